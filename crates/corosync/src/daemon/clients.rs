@@ -18,9 +18,9 @@ use crate::wire::{CsError, Fields};
 /// The id of CPG's multicast request.
 const CPG_MCAST: i32 = 2;
 /// CPG's request for one fragment, the offset of its type field, and the type of the last fragment.
-const CPG_PART: i32 = 12;
-const PART_KIND: usize = 48;
-const PART_LAST: u32 = 3;
+const CPG_PARTIAL_MCAST: i32 = 12;
+const FRAGMENT_TYPE_OFFSET: usize = 48;
+const FRAGMENT_LAST: u32 = 3;
 /// Maximum number of requests read on the fast path, ahead of the token.
 /// (`quorate bench engine knet:3`: 5 % lower latency, 10 % more throughput with short messages.)
 const FAST_PATH_MAX: usize = 8;
@@ -142,7 +142,7 @@ impl Daemon {
         let now = now();
         let id = Fields::new(bytes).i32(0).unwrap_or(-1);
         if service == ServiceId::Cpg && id == CPG_MCAST {
-            self.ipc.note_whole(conn);
+            self.ipc.note_unfragmented(conn);
             let full = self.admission(bytes.len()) == Admission::Full;
             if full || self.engine.is_syncing() || !self.parked.is_empty() {
                 // This request has no response that could say "try again". Park it and block the
@@ -152,9 +152,9 @@ impl Daemon {
                 return;
             }
         }
-        if service == ServiceId::Cpg && id == CPG_PART {
-            let is_last = Fields::new(bytes).u32(PART_KIND) == Some(PART_LAST);
-            self.ipc.note_part(conn, is_last);
+        if service == ServiceId::Cpg && id == CPG_PARTIAL_MCAST {
+            let is_last = Fields::new(bytes).u32(FRAGMENT_TYPE_OFFSET) == Some(FRAGMENT_LAST);
+            self.ipc.note_fragment(conn, is_last);
             let full = self.admission(bytes.len()) == Admission::Full;
             if (full || !self.parked.is_empty()) && !self.engine.is_syncing() {
                 // Delay the response instead of returning "try again". That would make the client

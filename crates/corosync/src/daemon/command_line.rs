@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn options_may_be_joined() {
+    fn short_options_can_be_combined() {
         let options = words("corosync -ft -c /x").unwrap();
         assert!(options.foreground && options.test && !options.version);
         assert_eq!(options.config, PathBuf::from("/x"));

@@ -81,7 +81,7 @@ pub(super) struct Daemon {
     pub(super) exit: Option<i32>,
     pub(super) is_leaving: bool,
     /// When a network fault was last logged.
-    pub(super) warned_at: Option<Time>,
+    pub(super) network_warned_at: Option<Time>,
     /// `logging.*` keys changed and are not applied yet.
     pub(super) log_changed: bool,
     /// `totem.*` keys changed and are not applied yet.
@@ -157,7 +157,7 @@ impl Daemon {
             bad_packet_logged_at: None,
             exit: None,
             is_leaving: false,
-            warned_at: None,
+            network_warned_at: None,
             log_changed: false,
             totem_changed: false,
             request: Vec::new(),
@@ -189,16 +189,16 @@ impl Daemon {
                 return status::FATAL;
             }
             let woken = now();
-            self.watch_schedule(deadline, woken);
+            self.warn_if_scheduled_late(deadline, woken);
             self.srp.note_wakeup(woken, deadline.unwrap_or(woken));
             // Read requests first, so that their messages can leave with a token that has just
             // arrived. "Flooded" means that this node's messages pile up in the ring's queue;
             // requests are then read in whole batches instead of on the fast path.
-            let ring_waits = events.iter().any(|event| event.token == RING);
+            let has_ring_packets = events.iter().any(|event| event.token == RING);
             let is_flooded = self.srp.is_flooded(woken);
-            if !is_flooded && (ring_waits || self.ipc.has_client_events(&events)) {
+            if !is_flooded && (has_ring_packets || self.ipc.has_client_events(&events)) {
                 self.serve_fast_path();
-                if ring_waits {
+                if has_ring_packets {
                     self.receive();
                 } else {
                     self.pump(woken);
@@ -206,10 +206,10 @@ impl Daemon {
             }
             for event in &events {
                 if let Some(index) = self.ipc.index_of(event.token) {
-                    self.serve(index, ring_waits && is_flooded);
+                    self.serve(index, has_ring_packets && is_flooded);
                 }
             }
-            if ring_waits && is_flooded {
+            if has_ring_packets && is_flooded {
                 self.receive();
             }
             if events.iter().any(|event| event.token == SIGNALS) {
@@ -229,7 +229,7 @@ impl Daemon {
     }
 
     fn next_deadline(&self) -> Option<Time> {
-        let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
+        let downcheck = self.needs_downcheck().then_some(self.downcheck_at);
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
         let (clients, wake) = (self.ipc.recheck_at, self.srp.wake_deadline());
@@ -239,7 +239,7 @@ impl Daemon {
             .min()
     }
 
-    fn wants_downcheck(&self) -> bool {
+    fn needs_downcheck(&self) -> bool {
         match &self.transport {
             Transport::Knet(_) => false,
             Transport::Udp(_) => true,
@@ -252,7 +252,7 @@ impl Daemon {
     }
 
     /// Warns if the process woke up late enough to risk a token timeout.
-    fn watch_schedule(&mut self, deadline: Option<Time>, woken: Time) {
+    fn warn_if_scheduled_late(&mut self, deadline: Option<Time>, woken: Time) {
         let Some(late) = deadline.filter(|at| *at > Time::ZERO).map(|at| woken.since(at)) else {
             return;
         };
@@ -277,7 +277,7 @@ impl Daemon {
     }
 
     /// Warns if the ring cannot form. The cause is nearly always a firewall.
-    fn watch_network(&mut self, now: Time) {
+    fn warn_on_network_fault(&mut self, now: Time) {
         let is_gathering = self.srp.state() == totem::State::Gather;
         let reason = if is_gathering && self.srp.stats(now).continuous_gather > GATHERS_MAX {
             "totem is continuously in gather state"
@@ -286,10 +286,10 @@ impl Daemon {
         } else {
             return;
         };
-        if self.warned_at.is_some_and(|at| now.since(at) < NETWORK_WARNING_EVERY) {
+        if self.network_warned_at.is_some_and(|at| now.since(at) < NETWORK_WARNING_EVERY) {
             return;
         }
-        self.warned_at = Some(now);
+        self.network_warned_at = Some(now);
         base::warning!(
             sub: "MAIN",
             "Totem is unable to form a cluster because of an operating system or network fault \
@@ -313,13 +313,13 @@ impl Daemon {
             self.engine.handle_timeout(now);
         }
         self.watchdog.handle_timeout(now);
-        self.watch_network(now);
-        if self.wants_downcheck() && self.downcheck_at <= now {
+        self.warn_on_network_fault(now);
+        if self.needs_downcheck() && self.downcheck_at <= now {
             // While the token circulates, a temporarily missing address is harmless.
             if self.is_cut_off() || self.transport.has_lost_group() {
                 self.check_interface(now);
             } else {
-                self.plan_downcheck(now);
+                self.schedule_downcheck(now);
             }
         }
         self.pump(now);
@@ -340,12 +340,12 @@ impl Daemon {
         }
     }
 
-    fn plan_downcheck(&mut self, now: Time) {
+    fn schedule_downcheck(&mut self, now: Time) {
         self.downcheck_at = now + Duration::from_millis(self.config.timing.downcheck.into());
     }
 
     pub(super) fn check_interface(&mut self, now: Time) {
-        self.plan_downcheck(now);
+        self.schedule_downcheck(now);
         match self.transport.check_interface() {
             Ok(None) => {}
             Ok(Some(_)) => {

@@ -171,7 +171,7 @@ impl Ipc {
 
     /// Queues an event for a client, and starts to throttle a CPG client that lags.
     pub(super) fn event(&mut self, conn: ConnId, bytes: Vec<u8>) {
-        let is_busy = self.mid_message.contains(&conn);
+        let is_mid_message = self.mid_message.contains(&conn);
         let is_exempt = self.exempt_bytes.contains_key(&conn);
         let Some((endpoint, own)) = self.split(conn) else { return };
         endpoint.server.event_owned(own, bytes);
@@ -179,15 +179,15 @@ impl Ipc {
             return;
         }
         let Some(stats) = endpoint.server.stats(own) else { return };
-        let is_over = is_exempt && !is_busy && stats.queued == 0;
-        if is_over {
+        let exemption_ends = is_exempt && !is_mid_message && stats.queued == 0;
+        if exemption_ends {
             endpoint.server.extend_queue_limit(own, 0);
         }
         let is_muted = stats.queued_bytes > LAGGING;
-        if is_muted && !is_busy {
+        if is_muted && !is_mid_message {
             endpoint.server.advise_flow_control(own, WORD_OFF);
         }
-        if is_over {
+        if exemption_ends {
             self.exempt_bytes.remove(&conn);
         }
         if is_muted || is_behind(&stats) {
@@ -224,7 +224,7 @@ impl Ipc {
 
     /// Records a fragment. A client reads no events until it has sent the whole message, so it must
     /// not be blocked for lagging in between.
-    pub(super) fn note_part(&mut self, conn: ConnId, is_last: bool) {
+    pub(super) fn note_fragment(&mut self, conn: ConnId, is_last: bool) {
         if let Some((endpoint, own)) = self.split(conn) {
             let unread = endpoint.server.queued_bytes(own);
             if unread > 0 {
@@ -252,9 +252,9 @@ impl Ipc {
 
     /// Records an unfragmented message. If the client was sending a fragmented one, it has
     /// abandoned it after a membership change.
-    pub(super) fn note_whole(&mut self, conn: ConnId) {
+    pub(super) fn note_unfragmented(&mut self, conn: ConnId) {
         if self.mid_message.contains(&conn) {
-            self.note_part(conn, true);
+            self.note_fragment(conn, true);
         }
     }
 
@@ -342,10 +342,10 @@ impl Ipc {
                 if self.held.contains(&conn) {
                     continue;
                 }
-                let is_busy = self.mid_message.contains(&conn);
-                endpoint.server.set_flow_control(own, self.flow.word(is_busy));
+                let is_mid_message = self.mid_message.contains(&conn);
+                endpoint.server.set_flow_control(own, self.flow.word(is_mid_message));
                 let is_muted = self.lagging.get(&conn).is_some_and(|progress| progress.is_muted);
-                if is_muted && !is_busy {
+                if is_muted && !is_mid_message {
                     endpoint.server.advise_flow_control(own, WORD_OFF);
                 }
             }

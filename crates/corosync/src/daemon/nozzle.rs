@@ -213,11 +213,11 @@ fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Scr
     command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
     let mut child = command.spawn()?;
     process::reset_scheduling(child.id());
-    let borrow_fd = ChildWatch::new(child.id()).and_then(|watch| {
+    let registered = ChildWatch::new(child.id()).and_then(|watch| {
         lp.add(&watch, SCRIPT, Interest::READ)?;
         Ok(watch)
     });
-    match borrow_fd {
+    match registered {
         Ok(watch) => Ok(Some(Script { hook, watch, output })),
         Err(error) => {
             // An old kernel without pidfd: wait synchronously.

@@ -48,7 +48,7 @@ impl Daemon {
                 break;
             }
         }
-        self.refill(now);
+        self.retry_queued(now);
         if self.srp.is_flooded(now) {
             self.flush_ring();
         }
@@ -247,7 +247,7 @@ impl Daemon {
     }
 
     /// Retries the messages that did not fit into the ring's queue.
-    fn refill(&mut self, now: Time) {
+    fn retry_queued(&mut self, now: Time) {
         while let Some((group, mut payload)) = self.overflow.pop_front() {
             if !self.send(now, group, &mut payload) {
                 self.overflow.push_front((group, payload));

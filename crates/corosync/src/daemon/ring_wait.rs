@@ -36,8 +36,8 @@ impl Daemon {
         let watch = |fd: &std::os::fd::RawFd| {
             PollFd::from_borrowed_fd(process::borrow_fd(*fd), PollFlags::IN)
         };
-        let mut borrow_fd: Vec<PollFd<'_>> = fds.iter().map(watch).collect();
+        let mut poll_fds: Vec<PollFd<'_>> = fds.iter().map(watch).collect();
         // The result does not matter: the caller polls its sockets next.
-        let _ = poll(&mut borrow_fd, Some(&limit));
+        let _ = poll(&mut poll_fds, Some(&limit));
     }
 }

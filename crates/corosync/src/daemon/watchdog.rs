@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_with_a_shorter_time_is_fed_more_often() {
+    fn a_device_with_a_shorter_timeout_is_fed_more_often() {
         for (wanted, real, ms) in [(12, 12, 6000), (12, 5, 2500), (12, 60, 6000), (12, 0, 6000)] {
             assert_eq!(interval(wanted, real).as_millis(), ms, "{wanted} {real}");
         }

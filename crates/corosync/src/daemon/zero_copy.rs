@@ -16,7 +16,7 @@ use crate::wire::{CsError, Fields};
 /// The size of the buffer's own header, which precedes the message.
 const HEADER: u64 = 16;
 /// The offset of the buffer's id in that header.
-const ADDRESS_AT: u64 = 8;
+const ID_OFFSET: u64 = 8;
 /// libcpg sends at most 1 MiB per message. The buffer itself may be larger.
 const MESSAGE_MAX: u64 = 1 << 20;
 /// Maximum number of buffers per client. Each buffer uses a descriptor.
@@ -38,7 +38,7 @@ struct Buffer {
 pub(super) struct Buffers {
     buffers: BTreeMap<(ConnId, u64), Buffer>,
     /// The buffer id that was assigned last.
-    next: u64,
+    last_id: u64,
 }
 
 impl Buffers {
@@ -59,14 +59,14 @@ impl Buffers {
         let Some(file) = open_as(path, uid) else { return CsError::InvalidParam };
         // Both sides have the file open, so the name is no longer needed.
         let _ = fs::remove_file(path);
-        self.next += 1;
-        let named = file
+        self.last_id += 1;
+        let prepared = file
             .set_len(size)
-            .and_then(|()| file.write_all_at(&self.next.to_ne_bytes(), ADDRESS_AT));
-        if named.is_err() {
+            .and_then(|()| file.write_all_at(&self.last_id.to_ne_bytes(), ID_OFFSET));
+        if prepared.is_err() {
             return CsError::InvalidParam;
         }
-        self.buffers.insert((conn, self.next), Buffer { file, size });
+        self.buffers.insert((conn, self.last_id), Buffer { file, size });
         CsError::Ok
     }
 
@@ -120,7 +120,7 @@ mod tests {
 
     const CONN: ConnId = ConnId(1);
 
-    fn ask(path: &Path) -> Vec<u8> {
+    fn alloc_request(path: &Path) -> Vec<u8> {
         let mut request = Message::request(ALLOC, 152);
         request.put_u64(16, 4096);
         request.put(24, path.as_os_str().as_bytes());
@@ -153,19 +153,19 @@ mod tests {
         let path = dir.path("corosync_zerocopy-abc");
         fs::write(&path, [0; 4096]).unwrap();
         let uid = fs::metadata(&path).unwrap().uid();
-        let (mut buffers, request) = (Buffers::default(), ask(&path));
+        let (mut buffers, request) = (Buffers::default(), alloc_request(&path));
         let file = File::open(&path).unwrap();
         assert_eq!(buffers.alloc(CONN, uid, &Fields::new(&request)), CsError::Ok);
         assert!(!path.exists(), "the file is unlinked");
         let mut name = [0; 8];
-        file.read_exact_at(&mut name, ADDRESS_AT).unwrap();
+        file.read_exact_at(&mut name, ID_OFFSET).unwrap();
         let mut free = Message::request(FREE, 32);
         free.put_u64(24, u64::from_ne_bytes(name));
         assert_eq!(buffers.free(CONN, &Fields::new(&free.into_bytes())), CsError::Ok);
     }
 
     #[test]
-    fn files_of_others_are_left_alone() {
+    fn links_and_files_of_other_users_are_rejected() {
         let dir = Dir::new("others");
         let secret = dir.path("secret");
         fs::write(&secret, b"what only root may change").unwrap();
@@ -178,7 +178,7 @@ mod tests {
         fs::write(&plain, b"not the client's").unwrap();
         let mut buffers = Buffers::default();
         for (path, uid) in [(&link, uid), (&hard, uid), (&plain, uid + 1), (&dir.0, uid)] {
-            let request = ask(path);
+            let request = alloc_request(path);
             let answer = buffers.alloc(CONN, uid, &Fields::new(&request));
             assert_eq!(answer, CsError::InvalidParam, "{}", path.display());
             assert!(path.symlink_metadata().is_ok(), "{} is gone", path.display());

@@ -104,15 +104,15 @@ impl Engine {
         } else if key.starts_with("resources.") {
             self.mon.handle_change(ctx!(self, now), change);
             self.wd.handle_change(ctx!(self, now), change);
-        } else if key == "runtime.blackbox.dump_flight_data" && is_request(change) {
+        } else if key == "runtime.blackbox.dump_flight_data" && is_triggered(change) {
             self.out.push_back(Output::DumpBlackbox);
-        } else if key == "runtime.blackbox.dump_state" && is_request(change) {
+        } else if key == "runtime.blackbox.dump_state" && is_triggered(change) {
             self.out.push_back(Output::DumpState);
         }
     }
 }
 
 /// Trigger keys fire when they are set to any value but "no".
-fn is_request(change: &Change) -> bool {
+fn is_triggered(change: &Change) -> bool {
     change.new.as_ref().is_some_and(|value| *value != "no".into())
 }

@@ -157,11 +157,11 @@ impl Engine {
             return invalid;
         }
         let id = Fields::new(bytes).i32(0).unwrap_or(-1);
-        let (count, free) = requests_of(service);
+        let (count, local_requests) = requests_of(service);
         if !(0..count).contains(&id) || admission == Admission::TooBig {
             return invalid;
         }
-        if free.contains(&id) {
+        if local_requests.contains(&id) {
             Ok(())
         } else if admission == Admission::Full {
             Err((CsError::TryAgain, "No buffer space available"))
@@ -212,9 +212,9 @@ impl Engine {
     fn refresh_runtime_keys(&mut self, now: Time, env: &dyn Environment) {
         let tracked = self.cmap.is_tracked("runtime.");
         self.publish_counters();
-        let is_listed = self.map.get("nodelist.local_node_pos").is_some();
+        let has_nodelist = self.map.get("nodelist.local_node_pos").is_some();
         let is_fresh = self.legacy_keys_at.is_some_and(|at| now.since(at) < LEGACY_KEYS_AGE);
-        if !is_listed && !is_fresh {
+        if !has_nodelist && !is_fresh {
             self.legacy_keys_at = Some(now);
             legacy_keys::publish(&mut self.map, &env.stats());
         }

@@ -217,7 +217,7 @@ mod tests {
     const RING: RingId = RingId { rep: NodeId(1), seq: 0xbe };
 
     #[test]
-    fn the_barrier_on_the_wire_is_upstreams() {
+    fn the_barrier_has_upstreams_wire_format() {
         let mut sync = Sync { ring: RING, ..Sync::default() };
         let mut wanted = vec![0u8; 32];
         wanted[8] = 0x20;

@@ -104,7 +104,7 @@ fn event_of(change: &Change) -> i32 {
 #[derive(Debug, Default)]
 pub struct Cmap {
     /// The clients that have selected the statistics map.
-    on_stats: Vec<ConnId>,
+    stats_clients: Vec<ConnId>,
     iterators: BTreeMap<u64, Iterator>,
     trackers: BTreeMap<u64, Tracker>,
     /// Whether a client tracks the message counters. Cached because it is checked for every
@@ -129,10 +129,10 @@ impl Tracker {
 
 impl Cmap {
     pub fn handle_disconnect(&mut self, conn: ConnId) {
-        self.on_stats.retain(|other| *other != conn);
+        self.stats_clients.retain(|other| *other != conn);
         self.iterators.retain(|_, iterator| iterator.conn != conn);
         self.trackers.retain(|_, tracker| tracker.conn != conn);
-        self.note_watchers();
+        self.update_counters_tracked();
     }
 
     /// Whether any client tracks keys with this prefix.
@@ -144,7 +144,7 @@ impl Cmap {
         self.are_counters_tracked
     }
 
-    fn note_watchers(&mut self) {
+    fn update_counters_tracked(&mut self) {
         self.are_counters_tracked = self.trackers.values().any(|tracker| {
             tracker.map == MapKind::Config
                 && tracker.kind & TRACK_MODIFY != 0
@@ -228,7 +228,7 @@ impl Cmap {
     }
 
     fn map_kind(&self, conn: ConnId) -> MapKind {
-        if self.on_stats.contains(&conn) { MapKind::Stats } else { MapKind::Config }
+        if self.stats_clients.contains(&conn) { MapKind::Stats } else { MapKind::Config }
     }
 
     fn refresh_stats(&mut self, now: Time, env: &dyn Environment) {
@@ -339,14 +339,14 @@ impl Cmap {
         Some(status(3, error))
     }
 
-    fn handle(&mut self) -> u64 {
+    fn new_handle(&mut self) -> u64 {
         self.next_handle += 1;
         self.next_handle
     }
 
     fn iter_init(&mut self, conn: ConnId, message: &Fields<'_>) -> Option<Message> {
         let prefix = key_at(message, 16)?;
-        let handle = self.handle();
+        let handle = self.new_handle();
         let map = self.map_kind(conn);
         self.iterators.insert(handle, Iterator { conn, map, prefix, last: None });
         let mut answer = Message::response(4, 32, CsError::Ok);
@@ -398,13 +398,13 @@ impl Cmap {
         if map == MapKind::Stats && kind & TRACK_PREFIX != 0 && kind & both != both {
             return Some(Message::response(7, 32, CsError::NotSupported));
         }
-        let handle = self.handle();
+        let handle = self.new_handle();
         let seen = (map == MapKind::Stats).then(|| self.stats.get(&key).cloned()).flatten();
         if self.next_deadline().is_none() {
             self.polled_at = now;
         }
         self.trackers.insert(handle, Tracker { conn, map, key, kind, instance, seen });
-        self.note_watchers();
+        self.update_counters_tracked();
         let mut answer = Message::response(7, 32, CsError::Ok);
         answer.put_u64(24, handle);
         Some(answer)
@@ -417,7 +417,7 @@ impl Cmap {
             return Some(Message::response(8, 32, CsError::BadHandle));
         }
         let instance = self.trackers.remove(&handle)?.instance;
-        self.note_watchers();
+        self.update_counters_tracked();
         let mut answer = Message::response(8, 32, CsError::Ok);
         answer.put_u64(24, instance);
         Some(answer)
@@ -429,12 +429,12 @@ impl Cmap {
         let error = match message.i32(16)? {
             _ if busy => CsError::Busy,
             0 => {
-                self.on_stats.retain(|other| *other != conn);
+                self.stats_clients.retain(|other| *other != conn);
                 CsError::Ok
             }
             1 => {
-                self.on_stats.retain(|other| *other != conn);
-                self.on_stats.push(conn);
+                self.stats_clients.retain(|other| *other != conn);
+                self.stats_clients.push(conn);
                 CsError::Ok
             }
             _ => CsError::NotExist,

@@ -37,15 +37,15 @@ fn track(key: &str, kind: u32, instance: u64) -> Vec<u8> {
 }
 
 /// One node, with client 9 connected as root.
-fn one() -> Cluster {
+fn one_node() -> Cluster {
     let mut cluster = Cluster::new(1, &[]);
     cluster.connect(1, 9, ServiceId::Cmap);
     cluster
 }
 
 #[test]
-fn values_are_set_and_got() {
-    let mut cluster = one();
+fn values_can_be_set_and_read() {
+    let mut cluster = one_node();
     assert_eq!(error(&cluster.ask(1, 9, set("my.key", 11, b"text"))), 1);
     let answer = cluster.ask(1, 9, get("my.key", 0));
     let fields = Fields::new(&answer[0]);
@@ -62,7 +62,7 @@ fn values_are_set_and_got() {
 /// The engine opens log files and reboots the host as root, so other users must not control that.
 #[test]
 fn privileged_keys_need_root() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let user = NOT_ROOT.0;
     cluster.connect(1, user, ServiceId::Cmap);
     for key in [
@@ -101,7 +101,7 @@ fn privileged_keys_need_root() {
 
 #[test]
 fn trackers_are_notified_before_the_response() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let answer = cluster.ask(1, 9, track("my.", 8 | 4 | 2 | 1, 77));
     let handle = Fields::new(&answer[0]).u64(24).unwrap();
     cluster.ask(1, 9, set("my.key", 2, &[1]));
@@ -129,7 +129,7 @@ fn trackers_are_notified_before_the_response() {
 
 #[test]
 fn iterations_end_with_no_sections() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let mut init = Message::request(4, 280);
     init.put_name(16, b"runtime.votequorum.t");
     let answer = cluster.ask(1, 9, init.into_bytes());
@@ -162,13 +162,13 @@ fn iterations_end_with_no_sections() {
 
 #[test]
 fn counters_of_cluster_messages_are_in_the_map() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let answer = cluster.ask(1, 9, get("runtime.services.cmap.0.rx", 8));
     assert_eq!(&answer[0][40..], 1u64.to_ne_bytes());
 }
 
 #[test]
-fn the_version_message_is_upstreams_and_stale_nodes_stop() {
+fn a_node_with_an_older_config_version_shuts_down() {
     let mut cluster = Cluster::new(2, &[]);
     cluster.form(&[&[1, 2]]);
     assert_eq!(cluster.engine(1).map().get_u64("runtime.members.2.config_version"), Some(0));
@@ -187,7 +187,7 @@ fn the_version_message_is_upstreams_and_stale_nodes_stop() {
 
 #[test]
 fn added_and_removed_stats_keys_are_notified() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let mut select = Message::request(9, 24);
     select.put_u32(16, 1);
     assert_eq!(error(&cluster.ask(1, 9, select.into_bytes())), 1);
@@ -210,7 +210,7 @@ fn added_and_removed_stats_keys_are_notified() {
 
 #[test]
 fn counter_trackers_see_every_message() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     cluster.connect(1, 8, ServiceId::Cfg);
     let reload = || Message::request(7, 16).into_bytes();
     cluster.ask(1, 8, reload());
@@ -230,7 +230,7 @@ fn counter_trackers_see_every_message() {
 
 #[test]
 fn a_deleted_version_is_remembered() {
-    let mut cluster = one();
+    let mut cluster = one_node();
     let version =
         |cluster: &mut Cluster| cluster.engine(1).map().get_u64("runtime.members.1.config_version");
     cluster.ask(1, 9, set("totem.config_version", 8, &7u64.to_ne_bytes()));

@@ -134,7 +134,7 @@ mod tests {
     use crate::engine::Input;
     use crate::engine::tests::Cluster;
 
-    fn begin(cluster: &mut Cluster, node: u32, word: &str) {
+    fn set_start_key(cluster: &mut Cluster, node: u32, word: &str) {
         let now = cluster.now;
         let engine = cluster.engine(node);
         engine.map_mut().put("pload.start", word.into());
@@ -142,7 +142,7 @@ mod tests {
         cluster.run();
     }
 
-    fn ends(cluster: &Cluster, node: usize) -> usize {
+    fn exit_count(cluster: &Cluster, node: usize) -> usize {
         let is_end = |output: &&Output| **output == Output::Exit { status: 99 };
         cluster.seen[node - 1].iter().filter(is_end).count()
     }
@@ -153,17 +153,17 @@ mod tests {
         let mut cluster = Cluster::new(3, &keys);
         cluster.form(&[&[1, 2, 3]]);
         for word in ["yes", "", &PHRASE[1..], &format!("{PHRASE} ")] {
-            begin(&mut cluster, 2, word);
-            assert_eq!((1..=3).map(|node| ends(&cluster, node)).sum::<usize>(), 0, "{word}");
+            set_start_key(&mut cluster, 2, word);
+            assert_eq!((1..=3).map(|node| exit_count(&cluster, node)).sum::<usize>(), 0, "{word}");
         }
-        begin(&mut cluster, 2, PHRASE);
-        assert_eq!((1..=3).map(|node| ends(&cluster, node)).collect::<Vec<_>>(), [1, 1, 1]);
+        set_start_key(&mut cluster, 2, PHRASE);
+        assert_eq!((1..=3).map(|node| exit_count(&cluster, node)).collect::<Vec<_>>(), [1, 1, 1]);
         let logged = format!("{:?}", cluster.seen[0]);
         assert!(logged.contains(" 5000 Writes 1000 bytes per write "), "{logged}");
     }
 
     #[test]
-    fn messages_without_a_beginning_do_nothing() {
+    fn messages_without_a_valid_start_are_ignored() {
         let mut cluster = Cluster::new(2, &[("pload.count", Value::U32(1))]);
         cluster.form(&[&[1, 2]]);
         let now = cluster.now;
@@ -175,6 +175,6 @@ mod tests {
             cluster.engine(1).handle_input(now, input);
         }
         cluster.run();
-        assert_eq!(ends(&cluster, 1), 0);
+        assert_eq!(exit_count(&cluster, 1), 0);
     }
 }

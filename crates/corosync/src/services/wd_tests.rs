@@ -17,7 +17,7 @@ fn set(cluster: &mut Cluster, key: &str, value: Value) {
     cluster.run();
 }
 
-fn pass(cluster: &mut Cluster, ms: u64) {
+fn advance_ms(cluster: &mut Cluster, ms: u64) {
     cluster.now = cluster.now + Duration::from_millis(ms);
     let now = cluster.now;
     cluster.engine(1).handle_timeout(now);
@@ -41,7 +41,7 @@ fn process(recovery: &str) -> Cluster {
 }
 
 #[test]
-fn a_process_that_shows_no_sign_of_life_fails() {
+fn a_process_that_stops_updating_fails() {
     let mut cluster = process("restart");
     set(&mut cluster, &format!("{BASE}.state"), "running".into());
     assert_eq!(
@@ -51,10 +51,10 @@ fn a_process_that_shows_no_sign_of_life_fails() {
     for _ in 0..5 {
         let now = cluster.now.as_nanos();
         set(&mut cluster, &format!("{BASE}.last_updated"), Value::U64(now));
-        pass(&mut cluster, 1000);
+        advance_ms(&mut cluster, 1000);
     }
     assert!(cluster.lines(1).is_empty(), "it lives");
-    pass(&mut cluster, 1000);
+    advance_ms(&mut cluster, 1000);
     let lines = cluster.lines(1);
     assert_eq!(lines[0], "last_updated 500 ms too late, period:1000.");
     assert_eq!(lines[1], "restart resource \"77\" failed!");
@@ -73,7 +73,7 @@ fn watchdog_recovery_stops_feeding() {
         let mut cluster = process(recovery);
         set(&mut cluster, &format!("{BASE}.state"), "running".into());
         set(&mut cluster, &format!("{BASE}.state"), "failed".into());
-        pass(&mut cluster, 1000);
+        advance_ms(&mut cluster, 1000);
         let done = cluster.seen[0].iter().find_map(|output| match output {
             Output::Watchdog(what) => Some(what.clone()),
             _ => None,
@@ -92,13 +92,13 @@ fn a_stopped_or_deleted_resource_is_left_alone() {
     assert!(cluster.engine(1).next_deadline().is_none());
     set(&mut cluster, &format!("{BASE}.state"), "running".into());
     assert!(cluster.engine(1).map_mut().delete(&format!("{BASE}.state")).is_ok());
-    pass(&mut cluster, 10);
+    advance_ms(&mut cluster, 10);
     assert!(cluster.lines(1).contains(&"resource \"77\" deleted from cmap!".to_owned()));
     assert!(cluster.engine(1).next_deadline().is_none());
 }
 
 #[test]
-fn the_device_and_its_time_are_taken_from_the_configuration() {
+fn the_device_and_its_timeout_come_from_the_configuration() {
     let device = ("resources.watchdog_device", "/dev/watchdog".into());
     for (timeout, used) in [(30, 30), (1, 6), (121, 6)] {
         let time = ("resources.watchdog_timeout", Value::U32(timeout));
@@ -113,9 +113,9 @@ fn the_device_and_its_time_are_taken_from_the_configuration() {
 fn an_invalid_timeout_is_reverted() {
     const KEY: &str = "resources.watchdog_timeout";
     let mut cluster = Cluster::new(1, &[(KEY, Value::U32(20))]);
-    let orders = |cluster: &Cluster| {
-        let orders = cluster.seen[0].iter().filter(|out| matches!(out, Output::Watchdog(_)));
-        orders.cloned().collect::<Vec<_>>()
+    let commands = |cluster: &Cluster| {
+        let commands = cluster.seen[0].iter().filter(|out| matches!(out, Output::Watchdog(_)));
+        commands.cloned().collect::<Vec<_>>()
     };
     cluster.lines(1);
     for wrong in [Value::U32(500), Value::U32(1), Value::U32(0), "40".into()] {
@@ -124,10 +124,10 @@ fn an_invalid_timeout_is_reverted() {
         assert_eq!(cluster.lines(1), ["Set watchdog_timeout is out of range (2..120)."]);
     }
     assert!(cluster.engine(1).map_mut().delete(KEY).is_ok());
-    pass(&mut cluster, 1);
-    assert_eq!(orders(&cluster), []);
+    advance_ms(&mut cluster, 1);
+    assert_eq!(commands(&cluster), []);
     set(&mut cluster, KEY, Value::U32(120));
-    assert_eq!(orders(&cluster), [Output::Watchdog(Watchdog::SetTimeout { timeout: 120 })]);
+    assert_eq!(commands(&cluster), [Output::Watchdog(Watchdog::SetTimeout { timeout: 120 })]);
 }
 
 #[test]

@@ -14,8 +14,8 @@ use crate::wire::Fields;
 /// The wire format's limit for members per session and sessions per list.
 const LIST_MAX: usize = 32;
 /// The sizes of a [`Session`] and a [`State`] on the wire, in bytes.
-const SESSION: usize = 136;
-const STATE: usize = 8852;
+const SESSION_SIZE: usize = 136;
+const STATE_SIZE: usize = 8852;
 
 /// The message types: a node's history, and its attempt to form a primary component.
 const SEND_STATE: u32 = 0;
@@ -83,7 +83,7 @@ impl Ykd {
         self.view = members.to_vec();
         self.mode = Mode::States;
         self.received.clear();
-        let mut message = Vec::with_capacity(4 + STATE);
+        let mut message = Vec::with_capacity(4 + STATE_SIZE);
         message.extend(SEND_STATE.to_ne_bytes());
         self.state.write(&mut message);
         message
@@ -133,12 +133,12 @@ impl Ykd {
             }
         }
         let tried = states().flat_map(|state| &state.ambiguous).filter(|one| one.id > last.id);
-        let holds = |session: &Session| {
+        let has_half_of = |session: &Session| {
             let here = session.members.iter().filter(|node| self.view.contains(node)).count();
             here * 2 >= session.members.len()
         };
-        let may = holds(&last) && tried.clone().all(holds);
-        if may {
+        let may_attempt = has_half_of(&last) && tried.clone().all(has_half_of);
+        if may_attempt {
             self.state.session = session.wrapping_add(1);
             let session = Session { members: self.view.clone(), id: self.state.session };
             // The format has no room for more. That many failed attempts are not expected in
@@ -148,13 +148,13 @@ impl Ykd {
             }
             self.state.ambiguous.push(session);
         }
-        may
+        may_attempt
     }
 }
 
 impl Session {
     fn write(&self, out: &mut Vec<u8>) {
-        let end = out.len() + SESSION;
+        let end = out.len() + SESSION_SIZE;
         let members = &self.members[..self.members.len().min(LIST_MAX)];
         for node in members {
             out.extend(node.0.to_ne_bytes());
@@ -188,8 +188,8 @@ impl State {
 
     fn read(message: &Fields<'_>, at: usize) -> Option<State> {
         let count = message.u32(at + 8844)? as usize;
-        let tried =
-            (0..count.min(LIST_MAX)).map(|nth| Session::read(message, at + 4492 + SESSION * nth));
+        let tried = (0..count.min(LIST_MAX))
+            .map(|nth| Session::read(message, at + 4492 + SESSION_SIZE * nth));
         Some(State {
             last_primary: Session::read(message, at)?,
             ambiguous: tried.collect::<Option<_>>()?,
@@ -216,7 +216,7 @@ mod tests {
             let mut queue: Vec<(NodeId, Vec<u8>)> = Vec::new();
             for id in ids {
                 let message = self.0.get_mut(id).unwrap().configuration(&view);
-                assert_eq!(message.len(), 4 + STATE);
+                assert_eq!(message.len(), 4 + STATE_SIZE);
                 queue.push((NodeId(*id), message));
             }
             let mut primary = 0;
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_of_the_last_primary_goes_on() {
+    fn the_majority_of_the_last_primary_stays_primary() {
         let all = usize::MAX;
         let mut nodes = Nodes::new(5);
         assert!(nodes.form(&[1, 2, 3, 4, 5], all));
@@ -280,14 +280,14 @@ mod tests {
         };
         let mut bytes = Vec::new();
         state.write(&mut bytes);
-        assert_eq!(bytes.len(), STATE);
+        assert_eq!(bytes.len(), STATE_SIZE);
         assert_eq!(State::read(&Fields::new(&bytes), 0), Some(state));
         for length in 0..bytes.len() {
             assert_eq!(State::read(&Fields::new(&bytes[..length]), 0), None);
         }
         let mut ykd = Ykd::new(NodeId(1));
         ykd.configuration(&[NodeId(1)]);
-        let wild = vec![0xff; 4 + STATE];
+        let wild = vec![0xff; 4 + STATE_SIZE];
         assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&wild)), None);
         assert_eq!(ykd.handle_delivery(NodeId(9), &Fields::new(&[0; 4])), None);
         assert_eq!(ykd.handle_delivery(NodeId(1), &Fields::new(&[])), None);

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crashed_engine_left_its_records() {
+    fn the_last_dump_is_used_if_the_engine_is_unreachable() {
         let dir = std::env::temp_dir().join(format!("blackbox-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         assert_eq!(last_dump(&dir, "no engine".into()), Err("no engine".into()));

@@ -227,7 +227,7 @@ fn connect_cmap() -> Option<Cmap> {
 }
 
 /// The name of a link's protocol, such as `udp`; empty unless the transport is knet.
-fn link_word(cmap: &mut Cmap, transport: &str, link: usize) -> String {
+fn link_protocol(cmap: &mut Cmap, transport: &str, link: usize) -> String {
     if transport != "knet" {
         return String::new();
     }
@@ -250,7 +250,7 @@ fn status(cfg: &mut Cfg, brief: bool, old_layout: bool) -> i32 {
         let shown = with_own_addresses(&statuses, local, &cluster.transport);
         for (number, link) in shown.map_or(&[][..], |status| &status.links).iter().enumerate() {
             if link.enabled {
-                let word = link_word(&mut cmap, &cluster.transport, number);
+                let word = link_protocol(&mut cmap, &cluster.transport, number);
                 write_link(&mut text, number, &word, link, &statuses, local, brief);
             }
         }
@@ -353,7 +353,7 @@ fn nodes(cfg: &mut Cfg) -> i32 {
                 word(status.external, " external")
             );
             for (number, link) in status.links.iter().enumerate().filter(|(_, l)| l.enabled) {
-                let over = link_word(&mut cmap, &cluster.transport, number);
+                let over = link_protocol(&mut cmap, &cluster.transport, number);
                 let arrow = if cluster.transport == "knet" { "->" } else { "" };
                 let _ = writeln!(
                     text,
@@ -391,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_is_this_nodes() {
+    fn the_local_nodes_address_is_shown() {
         let mut statuses = [node(1, true, true), node(2, true, true), node(3, true, true)];
         // With udp and udpu each status has the address of the node that it is about.
         for status in &mut statuses {

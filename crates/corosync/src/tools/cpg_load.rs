@@ -185,8 +185,8 @@ impl TimeSlot {
     fn parse(text: &str) -> Option<TimeSlot> {
         let (mine, of) = text.split_once('/')?;
         let (mine, of) = (mine.parse::<u64>().ok()?, of.parse::<u64>().ok()?);
-        let is_right = of <= 1000 && (1..=of).contains(&mine);
-        is_right.then(|| TimeSlot { mine: mine - 1, of })
+        let is_valid = of <= 1000 && (1..=of).contains(&mine);
+        is_valid.then(|| TimeSlot { mine: mine - 1, of })
     }
 
     /// The total time in our slots before `now`.
@@ -311,13 +311,13 @@ impl Load {
         if !wait.is_zero() {
             self.cpg.wait(Some(wait)).map_err(failed("wait"))?;
         }
-        self.take()
+        self.receive()
     }
 
     fn send_now(&mut self, kind: u32) -> Result<(), String> {
         while !self.send(kind)? {
             self.cpg.wait(Some(Duration::from_millis(1))).map_err(failed("wait"))?;
-            self.take()?;
+            self.receive()?;
         }
         Ok(())
     }
@@ -359,13 +359,13 @@ impl Load {
                 ));
             }
             self.cpg.wait(Some(Duration::from_millis(100))).map_err(failed("wait"))?;
-            self.take()?;
+            self.receive()?;
         }
         Ok(())
     }
 
     /// Receives a bounded number of messages, so that sending is not starved.
-    fn take(&mut self) -> Result<(), String> {
+    fn receive(&mut self) -> Result<(), String> {
         // Each member sends a batch in the time we send ours.
         for _ in 0..BATCH * (self.options.members + 1) {
             let Some(event) = self.cpg.dispatch().map_err(failed("dispatch"))? else { break };
@@ -411,11 +411,11 @@ impl Load {
             _ => {}
         }
         let next = self.next.entry((node, pid)).or_default();
-        let is_right = message.len() == self.options.size
+        let is_valid = message.len() == self.options.size
             && number == *next
             && (!self.options.verify || hash(FNV_START, &message[HEAD..]) == check);
         *next = number + 1;
-        self.faults += u64::from(!is_right);
+        self.faults += u64::from(!is_valid);
         self.order = hash(hash(self.order, &node.to_ne_bytes()), &number.to_ne_bytes());
         if self.messages == 0 {
             self.first = now;
@@ -552,7 +552,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_a_stream_stay_in_their_share_of_the_second() {
+    fn each_send_time_is_within_its_interval() {
         for number in 0..1000 {
             let at = send_time(7, number, 500.0).as_secs_f64() * 500.0;
             assert!((number as f64..=number as f64 + 1.0).contains(&(at + 1e-6)), "{number}: {at}");

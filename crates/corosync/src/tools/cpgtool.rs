@@ -71,7 +71,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 }
 
 /// A group name for printing. With `escape`, unprintable bytes become `\xNN`.
-fn shown(name: &[u8], escape: bool) -> String {
+fn printable_name(name: &[u8], escape: bool) -> String {
     if !escape {
         return String::from_utf8_lossy(name).into_owned();
     }
@@ -95,7 +95,7 @@ fn names(cpg: &mut Cpg, delimiter: Option<char>, escape: bool) -> Result<String,
     let end = delimiter.unwrap_or('\n');
     let mut text = String::new();
     for entry in &entries {
-        text.push_str(&shown(&entry.group, escape));
+        text.push_str(&printable_name(&entry.group, escape));
         text.push(end);
     }
     if delimiter.is_some() {
@@ -118,13 +118,13 @@ fn members(cpg: &mut Cpg, delimiter: Option<char>, escape: bool) -> Result<Strin
     let mut group: Option<&[u8]> = None;
     for entry in &entries {
         if let Some(d) = delimiter {
-            let name = shown(&entry.group, escape);
+            let name = printable_name(&entry.group, escape);
             let _ = writeln!(text, "{name}{d}{}{d}{}", entry.pid, entry.node);
             continue;
         }
         if group != Some(&entry.group) {
             group = Some(&entry.group);
-            let _ = writeln!(text, "{}", shown(&entry.group, escape));
+            let _ = writeln!(text, "{}", printable_name(&entry.group, escape));
         }
         let addresses = match cfg.node_addrs(entry.node) {
             Ok(addresses) => {
@@ -141,7 +141,7 @@ fn members(cpg: &mut Cpg, delimiter: Option<char>, escape: bool) -> Result<Strin
 mod tests {
     #[test]
     fn names_are_escaped() {
-        assert_eq!(super::shown(b"gr\\x01p one\0\xff", true), "gr\\\\x01p one\\x00\\xff");
-        assert_eq!(super::shown(b"a\\b", false), "a\\b");
+        assert_eq!(super::printable_name(b"gr\\x01p one\0\xff", true), "gr\\\\x01p one\\x00\\xff");
+        assert_eq!(super::printable_name(b"a\\b", false), "a\\b");
     }
 }

@@ -37,7 +37,7 @@ enum Action {
 /// The sort order of the member list (`-o`).
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Order {
-    Delivered,
+    AsReported,
     Name,
     Id,
 }
@@ -59,19 +59,19 @@ struct Style {
 fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
     let program = args.first().map_or("corosync-quorumtool", String::as_str);
     let flag = |letter| getopt::short(letter, false);
-    let with = |letter| getopt::short(letter, true);
+    let with_arg = |letter| getopt::short(letter, true);
     let known = [
         flag('s'),
         flag('m'),
         flag('l'),
         flag('a'),
         flag('p'),
-        with('v'),
-        with('n'),
-        with('e'),
+        with_arg('v'),
+        with_arg('n'),
+        with_arg('e'),
         flag('H'),
         flag('i'),
-        with('o'),
+        with_arg('o'),
         flag('f'),
         flag('h'),
         flag('V'),
@@ -83,7 +83,7 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
         numeric: false,
         all_addresses: false,
         device_column: false,
-        order: Order::Delivered,
+        order: Order::AsReported,
     };
     let refuse = |text: &str| {
         print_error(text);
@@ -119,7 +119,7 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
             }
             'o' => {
                 style.order = match value {
-                    "a" => Order::Delivered,
+                    "a" => Order::AsReported,
                     "n" => Order::Name,
                     "i" => Order::Id,
                     _ => {
@@ -277,7 +277,7 @@ impl Services {
     fn status(&mut self, style: Style) -> Result<i32, String> {
         let own = self.own_id()?;
         let view = self.view()?;
-        let text = self.block(own, &view, style)?;
+        let text = self.status_report(own, &view, style)?;
         print_out(&text);
         Ok(if view.quorate { 0 } else { EXIT_NOT_QUORATE })
     }
@@ -294,7 +294,7 @@ impl Services {
                 .next_view(None)
                 .map_err(|error| format!("Unable to dispatch quorum status: {error}"))?;
             if let Some(view) = view {
-                let text = self.block(own, &view, style)?;
+                let text = self.status_report(own, &view, style)?;
                 print_out(&format!("{text}\n"));
             }
         }
@@ -332,7 +332,7 @@ impl Services {
     }
 
     /// The full status report: quorum, votequorum and membership information.
-    fn block(&mut self, own: NodeId, view: &View, style: Style) -> Result<String, String> {
+    fn status_report(&mut self, own: NodeId, view: &View, style: Style) -> Result<String, String> {
         let ring = self
             .ring()
             .map_err(|error| format!("Unable to start votequorum status tracking: {error}"))?;
@@ -393,7 +393,7 @@ impl Services {
             rows.push((*node, self.name(*node, style)));
         }
         match style.order {
-            Order::Delivered => {}
+            Order::AsReported => {}
             Order::Name => rows.sort_by(|a, b| a.1.cmp(&b.1)),
             Order::Id => rows.sort_by_key(|row| row.0),
         }

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn the_device_has_a_line_where_it_is_known() {
+    fn the_device_line_needs_only_a_device_name() {
         let registered = votequorum::FLAG_QDEVICE_REGISTERED;
         let casts = registered | votequorum::FLAG_QDEVICE_CAST_VOTE;
         // A node without a running device client (flags 0) still shows the cluster's device.

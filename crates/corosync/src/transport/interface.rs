@@ -19,12 +19,12 @@ pub struct InterfaceAddr {
 pub fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     let all = sys::interfaces()?;
     let own = paths::addresses_of(&paths::host_name());
-    Ok(if own.is_empty() { all } else { shared(&all, &own) })
+    Ok(if own.is_empty() { all } else { assign_to_interfaces(&all, &own) })
 }
 
 /// Assigns each address in `own` to the interface whose network contains it. The interface need not
 /// have the address: every address in a loopback network is local.
-fn shared(all: &[InterfaceAddr], own: &[IpAddr]) -> Vec<InterfaceAddr> {
+fn assign_to_interfaces(all: &[InterfaceAddr], own: &[IpAddr]) -> Vec<InterfaceAddr> {
     let on_interface = |addr: &IpAddr| {
         let found = find_interface(all, *addr)?;
         Some(InterfaceAddr { addr: *addr, ..found.clone() })
@@ -95,7 +95,7 @@ mod tests {
     fn hosts_of_one_machine_have_a_loopback_address_each() {
         let list = [iface("lo", "127.0.0.1", "255.0.0.0"), iface("eth0", "10.0.0.1", "255.0.0.0")];
         let own = ["127.0.0.2", "192.168.0.1"].map(|ip| ip.parse().unwrap());
-        let found = shared(&list, &own);
+        let found = assign_to_interfaces(&list, &own);
         assert_eq!(found, [iface("lo", "127.0.0.2", "255.0.0.0")]);
         let bind = find_interface(&found, "127.0.0.0".parse().unwrap()).unwrap();
         assert_eq!(bind.addr.to_string(), "127.0.0.2");

@@ -370,7 +370,7 @@ impl Knet {
             if !open.outbox.is_empty() {
                 failures += open.outbox.flush_with(socket, &mut || {
                     let before = reports.len();
-                    collect(socket, number, reports);
+                    collect_reports(socket, number, reports);
                     reports[before..].iter().any(|(_, report)| report.errno != libc::EMSGSIZE)
                 });
                 for to in open.outbox.lost().iter().filter_map(SockAddr::as_socket) {
@@ -431,7 +431,7 @@ impl Knet {
                     // A socket stays ready until its error queue is read. A send may already have
                     // consumed the pending error code, so also check the queue when there is
                     // nothing to receive.
-                    any |= collect(&open.socket, open.number, &mut self.reports) > 0;
+                    any |= collect_reports(&open.socket, open.number, &mut self.reports) > 0;
                 }
                 let at = now();
                 for index in 0..count {
@@ -561,7 +561,7 @@ pub fn is_for(message: &Message<'_>, me: u16) -> bool {
 }
 
 /// Moves the entries of a socket's error queue to `reports`. Returns how many there were.
-fn collect(socket: &Socket, number: u8, reports: &mut Vec<(u8, Report)>) -> usize {
+fn collect_reports(socket: &Socket, number: u8, reports: &mut Vec<(u8, Report)>) -> usize {
     let before = reports.len();
     // Bounded: a long error queue holds mostly duplicates.
     for _ in 0..64 {

@@ -43,10 +43,10 @@ fn links_over(
         SocketAddr::from(([127, 0, 1 + number, node as u8], port + u16::from(number)))
     };
     // The SCTP tests may run in a slow emulator.
-    let pace = if carrier == Carrier::Sctp { 10 } else { 1 };
+    let slowdown = if carrier == Carrier::Sctp { 10 } else { 1 };
     let heartbeat = Heartbeat {
-        interval: Duration::from_millis(10) * pace,
-        timeout: Duration::from_millis(500) * pace,
+        interval: Duration::from_millis(10) * slowdown,
+        timeout: Duration::from_millis(500) * slowdown,
         precision: 100,
         pong_count: 2,
     };
@@ -129,7 +129,7 @@ fn a_closed_port_takes_the_link_down_at_once() {
 }
 
 #[test]
-fn links_come_and_go() {
+fn removing_all_links_closes_their_sockets() {
     let (mut one, mut two) = (node(1, 2, 2, 45_525), node(2, 1, 2, 45_525));
     run(&mut one, &mut two, |one, _, _| one.core().link(2, 1).is_some_and(|link| link.connected));
     one.set_links(&[]).unwrap();
@@ -164,7 +164,7 @@ fn reports_do_not_keep_a_socket_ready() {
 }
 
 #[test]
-fn frames_of_the_nozzle_go_past_the_ring() {
+fn nozzle_frames_bypass_the_ring() {
     let (mut one, mut two) = (node(1, 2, 1, 45_545), node(2, 1, 1, 45_545));
     run(&mut one, &mut two, |one, two, _| one.core().is_reachable(2) && two.core().is_reachable(1));
     let frame = |address: [u8; 6]| {

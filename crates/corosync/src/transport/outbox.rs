@@ -91,9 +91,9 @@ impl<P: AsRef<[u8]>> Outbox<P> {
                     // The segments exceed the path MTU, or GSO is unsupported: send them one by
                     // one.
                     self.gso_failures += 1;
-                    let row = runs.remove(from);
-                    let single = |packet| Run { to: row.to, packets: vec![packet] };
-                    runs.splice(from..from, row.packets.iter().copied().map(single));
+                    let failed = runs.remove(from);
+                    let single = |packet| Run { to: failed.to, packets: vec![packet] };
+                    runs.splice(from..from, failed.packets.iter().copied().map(single));
                 }
                 Err(_) if stale_errors > 0 && reported() => stale_errors -= 1,
                 Err(_) => {
@@ -135,24 +135,25 @@ fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Ve
     let mut runs: Vec<Run<'_>> = Vec::new();
     for destination in destinations.into_iter().rev() {
         // The segment size and total bytes of the last run, while that run can still grow.
-        let mut row: Option<(usize, usize)> = None;
+        let mut open_run: Option<(usize, usize)> = None;
         for (to, packet) in queue.iter().filter(|(to, _)| to == destination) {
             let packet = packet.as_ref();
             // All datagrams of a run have the same size, except that the last may be shorter.
             let fits = |(size, bytes): &(usize, usize)| {
                 packet.len() <= *size && bytes + packet.len() <= GSO_BYTES_MAX
             };
-            match (row.as_mut().filter(|row| use_gso && fits(row)), runs.last_mut()) {
+            match (open_run.as_mut().filter(|open_run| use_gso && fits(open_run)), runs.last_mut())
+            {
                 (Some((size, bytes)), Some(run)) if run.packets.len() < GSO_PACKETS_MAX => {
                     run.packets.push(packet);
                     *bytes += packet.len();
                     if packet.len() < *size {
-                        row = None;
+                        open_run = None;
                     }
                 }
                 _ => {
                     runs.push(Run { to, packets: vec![packet] });
-                    row = Some((packet.len(), packet.len()));
+                    open_run = Some((packet.len(), packet.len()));
                 }
             }
         }

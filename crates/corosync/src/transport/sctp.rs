@@ -30,9 +30,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum sockets served, and associations accepted, per loop iteration.
 const SOCKETS_MAX: usize = 32;
 /// Maximum messages read per association and iteration.
-const MESSAGES: usize = 8;
+const MESSAGES_MAX: usize = 8;
 /// Maximum associations per peer address: the current one and a stale one.
-const PER_PEER: usize = 2;
+const PER_PEER_MAX: usize = 2;
 /// Maximum associations from unlisted addresses, if those are allowed.
 const UNLISTED_MAX: usize = 32;
 
@@ -46,7 +46,7 @@ pub(super) trait Receiver {
 /// All links over SCTP.
 #[derive(Debug)]
 pub(super) struct Sctp {
-    watch: OwnedFd,
+    epoll_fd: OwnedFd,
     links: Vec<SctpLink>,
     /// The last epoll key. Keys are never reused, so a stale event matches no socket.
     last_key: u64,
@@ -105,7 +105,7 @@ enum ReadResult {
 impl Sctp {
     pub(super) fn new() -> io::Result<Sctp> {
         Ok(Sctp {
-            watch: epoll::create(CreateFlags::CLOEXEC)?,
+            epoll_fd: epoll::create(CreateFlags::CLOEXEC)?,
             links: Vec::new(),
             last_key: 0,
             buffer: vec![0; MAX_DATAGRAM],
@@ -116,7 +116,7 @@ impl Sctp {
 
     /// The epoll descriptor. It is readable when any of the sockets is ready.
     pub(super) fn fd(&self) -> RawFd {
-        self.watch.as_raw_fd()
+        self.epoll_fd.as_raw_fd()
     }
 
     /// The number and local address of each link.
@@ -136,7 +136,7 @@ impl Sctp {
         listener.set_reuse_address(true)?;
         listener.bind(&local.into())?;
         listener.listen(SOCKETS_MAX as i32)?;
-        let key = self.watch(&listener, EventFlags::IN)?;
+        let key = self.register(&listener, EventFlags::IN)?;
         let (outgoing, incoming) = (BTreeMap::new(), Vec::new());
         self.links.push(SctpLink { number, local, key, listener, outgoing, incoming });
         Ok(())
@@ -147,23 +147,23 @@ impl Sctp {
     pub(super) fn set_peers(&mut self, now: Time, number: u8, peers: &BTreeMap<u16, SocketAddr>) {
         let Some(link) = self.links.iter_mut().find(|link| link.number == number) else { return };
         let is_wanted = |ip: IpAddr| peers.values().any(|to| to.ip() == ip);
-        let gone = |dial: &&Outgoing| !is_wanted(dial.to.ip());
+        let gone = |peer: &&Outgoing| !is_wanted(peer.to.ip());
         let gone: Vec<IpAddr> =
-            link.outgoing.values().filter(gone).map(|dial| dial.to.ip()).collect();
-        link.outgoing.retain(|host, dial| peers.get(host) == Some(&dial.to));
+            link.outgoing.values().filter(gone).map(|peer| peer.to.ip()).collect();
+        link.outgoing.retain(|host, peer| peers.get(host) == Some(&peer.to));
         link.incoming.retain(|incoming| !gone.contains(&incoming.from));
         for (host, to) in peers {
             let state = State::Idle { retry_at: now };
-            let dial = Outgoing { to: *to, state, is_logged: false };
-            link.outgoing.entry(*host).or_insert(dial);
+            let peer = Outgoing { to: *to, state, is_logged: false };
+            link.outgoing.entry(*host).or_insert(peer);
         }
         self.handle_timeout(now);
     }
 
     /// Registers a socket with epoll and returns its key.
-    fn watch(&mut self, socket: &Socket, flags: EventFlags) -> io::Result<u64> {
+    fn register(&mut self, socket: &Socket, flags: EventFlags) -> io::Result<u64> {
         self.last_key += 1;
-        epoll::add(&self.watch, socket, EventData::new_u64(self.last_key), flags)?;
+        epoll::add(&self.epoll_fd, socket, EventData::new_u64(self.last_key), flags)?;
         Ok(self.last_key)
     }
 
@@ -173,8 +173,8 @@ impl Sctp {
     /// # Errors
     /// The kernel rejected the packet.
     pub(super) fn send(&mut self, now: Time, link: u8, host: u16, packet: &[u8]) -> io::Result<()> {
-        let Some(dial) = self.dial(link, host) else { return Ok(()) };
-        let State::Open { socket, .. } = &dial.state else { return Ok(()) };
+        let Some(peer) = self.outgoing_mut(link, host) else { return Ok(()) };
+        let State::Open { socket, .. } = &peer.state else { return Ok(()) };
         match socket.send_with_flags(packet, libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) {
             Ok(_) => Ok(()),
             Err(error) => {
@@ -185,8 +185,8 @@ impl Sctp {
                     )
                 );
                 if !is_about_packet {
-                    let to = dial.to;
-                    dial.state = State::Idle { retry_at: now + RETRY };
+                    let to = peer.to;
+                    peer.state = State::Idle { retry_at: now + RETRY };
                     self.lost.push(to);
                 }
                 Err(error)
@@ -194,18 +194,18 @@ impl Sctp {
         }
     }
 
-    fn dial(&mut self, link: u8, host: u16) -> Option<&mut Outgoing> {
+    fn outgoing_mut(&mut self, link: u8, host: u16) -> Option<&mut Outgoing> {
         self.links.iter_mut().find(|open| open.number == link)?.outgoing.get_mut(&host)
     }
 
     /// Reconnects after a link timed out. The kernel would otherwise keep retransmitting stale
     /// data.
     pub(super) fn reconnect(&mut self, now: Time, link: u8, host: u16) {
-        if let Some(dial) = self.dial(link, host)
-            && let State::Open { socket, .. } = &dial.state
+        if let Some(peer) = self.outgoing_mut(link, host)
+            && let State::Open { socket, .. } = &peer.state
         {
             abort(socket);
-            dial.state = State::Idle { retry_at: now };
+            peer.state = State::Idle { retry_at: now };
         }
     }
 
@@ -226,7 +226,7 @@ impl Sctp {
         let mut events = Vec::with_capacity(SOCKETS_MAX);
         let at_once = rustix::event::Timespec { tv_sec: 0, tv_nsec: 0 };
         let spare = rustix::buffer::spare_capacity(&mut events);
-        if epoll::wait(&self.watch, spare, Some(&at_once)).is_err() {
+        if epoll::wait(&self.epoll_fd, spare, Some(&at_once)).is_err() {
             return false;
         }
         self.is_drained &= events.len() < SOCKETS_MAX;
@@ -251,8 +251,8 @@ impl Sctp {
                     }
                     break;
                 }
-                if let Some(dial) = link.outgoing.values_mut().find(|dial| dial.has_key(key)) {
-                    if let Some(lost) = dial.proceed(now, &self.watch, buffer) {
+                if let Some(peer) = link.outgoing.values_mut().find(|peer| peer.has_key(key)) {
+                    if let Some(lost) = peer.handle_event(now, &self.epoll_fd, buffer) {
                         self.lost.push(lost);
                     }
                     break;
@@ -278,16 +278,16 @@ impl Sctp {
                 abort(&socket);
                 continue;
             }
-            let Ok(key) = self.watch(&socket, EventFlags::IN) else { continue };
+            let Ok(key) = self.register(&socket, EventFlags::IN) else { continue };
             let link = &mut self.links[index];
-            let is_peer = |ip: IpAddr| link.outgoing.values().any(|dial| dial.to.ip() == ip);
-            let (same, most): (Vec<usize>, usize) = if is_peer(from) {
-                (indices_of(&link.incoming, |ip| ip == from), PER_PEER)
+            let is_peer = |ip: IpAddr| link.outgoing.values().any(|peer| peer.to.ip() == ip);
+            let (same, limit): (Vec<usize>, usize) = if is_peer(from) {
+                (indices_of(&link.incoming, |ip| ip == from), PER_PEER_MAX)
             } else {
                 (indices_of(&link.incoming, |ip| !is_peer(ip)), UNLISTED_MAX)
             };
             // At the limit, the new association replaces the oldest.
-            if same.len() >= most {
+            if same.len() >= limit {
                 abort(&link.incoming.remove(same[0]).socket);
             }
             link.incoming.push(Incoming { key, socket, from, part: Vec::new() });
@@ -298,7 +298,7 @@ impl Sctp {
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let outgoing = self.links.iter().flat_map(|link| link.outgoing.values());
         outgoing
-            .filter_map(|dial| match dial.state {
+            .filter_map(|peer| match peer.state {
                 State::Idle { retry_at: at } | State::Connecting { until: at, .. } => Some(at),
                 State::Open { .. } => None,
             })
@@ -308,25 +308,25 @@ impl Sctp {
     /// Starts the connection attempts that are due.
     pub(super) fn handle_timeout(&mut self, now: Time) {
         for link in &mut self.links {
-            for dial in link.outgoing.values_mut() {
-                let is_due = match dial.state {
+            for peer in link.outgoing.values_mut() {
+                let is_due = match peer.state {
                     State::Idle { retry_at: at } | State::Connecting { until: at, .. } => at <= now,
                     State::Open { .. } => false,
                 };
                 if !is_due {
                     continue;
                 }
-                if let State::Connecting { .. } = dial.state {
+                if let State::Connecting { .. } = peer.state {
                     // The usual cause is a firewall that allows only UDP and TCP.
-                    dial.log_failure(&ErrorKind::TimedOut.into());
+                    peer.log_failure(&ErrorKind::TimedOut.into());
                 }
                 self.last_key += 1;
                 let key = self.last_key;
-                dial.state = match connect(&self.watch, key, link.local, dial.to) {
+                peer.state = match connect(&self.epoll_fd, key, link.local, peer.to) {
                     Ok(socket) => State::Connecting { key, socket, until: now + CONNECT_TIMEOUT },
                     // The local address does not exist yet, or the network is down.
                     Err(error) => {
-                        dial.log_failure(&error);
+                        peer.log_failure(&error);
                         State::Idle { retry_at: now + RETRY }
                     }
                 };
@@ -355,15 +355,20 @@ impl Outgoing {
     }
 
     /// Handles a socket event. Returns the peer's address if the association has closed.
-    fn proceed(&mut self, now: Time, watch: &OwnedFd, buffer: &mut [u8]) -> Option<SocketAddr> {
+    fn handle_event(
+        &mut self,
+        now: Time,
+        epoll_fd: &OwnedFd,
+        buffer: &mut [u8],
+    ) -> Option<SocketAddr> {
         let idle = State::Idle { retry_at: now + RETRY };
         match std::mem::replace(&mut self.state, idle) {
             State::Idle { .. } => None,
             State::Connecting { key, socket, .. } => {
-                let named = EventData::new_u64(key);
+                let event_data = EventData::new_u64(key);
                 let result = match socket.take_error() {
                     Ok(Some(error)) | Err(error) => Err(error),
-                    Ok(None) => epoll::modify(watch, &socket, named, EventFlags::IN)
+                    Ok(None) => epoll::modify(epoll_fd, &socket, event_data, EventFlags::IN)
                         .map_err(io::Error::from),
                 };
                 match result {
@@ -394,9 +399,9 @@ impl Outgoing {
 }
 
 impl Incoming {
-    /// Reads up to `MESSAGES` packets.
+    /// Reads up to `MESSAGES_MAX` packets.
     fn read(&mut self, buffer: &mut [u8], mut take: impl FnMut(IpAddr, &[u8])) -> ReadResult {
-        for _ in 0..MESSAGES {
+        for _ in 0..MESSAGES_MAX {
             match recv(&self.socket, buffer) {
                 Ok((0, _)) => return ReadResult::Ended,
                 Ok((len, is_whole)) => {
@@ -425,9 +430,9 @@ impl Incoming {
 }
 
 /// The indices of the associations whose address matches.
-fn indices_of(incoming: &[Incoming], is_one: impl Fn(IpAddr) -> bool) -> Vec<usize> {
+fn indices_of(incoming: &[Incoming], is_match: impl Fn(IpAddr) -> bool) -> Vec<usize> {
     let each = incoming.iter().enumerate();
-    each.filter(|(_, incoming)| is_one(incoming.from)).map(|(place, _)| place).collect()
+    each.filter(|(_, incoming)| is_match(incoming.from)).map(|(place, _)| place).collect()
 }
 
 /// Aborts an association and discards its unsent data.
@@ -437,7 +442,7 @@ fn abort(socket: &Socket) {
 }
 
 /// Begins to connect; the socket is writable when that is done.
-fn connect(watch: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
+fn connect(epoll_fd: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::Result<Socket> {
     let socket = sys_sctp::socket(local)?;
     sys_sctp::send_as_datagrams(&socket)?;
     socket.bind(&SocketAddr::new(local.ip(), 0).into())?;
@@ -445,14 +450,14 @@ fn connect(watch: &OwnedFd, key: u64, local: SocketAddr, to: SocketAddr) -> io::
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => return Err(error),
         _ => {}
     }
-    epoll::add(watch, &socket, EventData::new_u64(key), EventFlags::OUT)?;
+    epoll::add(epoll_fd, &socket, EventData::new_u64(key), EventFlags::OUT)?;
     Ok(socket)
 }
 
 /// Reads all or part of a message. Returns the length and whether the message is complete.
 fn recv(socket: &Socket, buffer: &mut [u8]) -> io::Result<(usize, bool)> {
     let mut control = RecvAncillaryBuffer::default();
-    let mut room = [IoSliceMut::new(buffer)];
-    let got = rustix::net::recvmsg(socket, &mut room, &mut control, RecvFlags::DONTWAIT)?;
+    let mut vectors = [IoSliceMut::new(buffer)];
+    let got = rustix::net::recvmsg(socket, &mut vectors, &mut control, RecvFlags::DONTWAIT)?;
     Ok((got.bytes, got.flags.contains(ReturnFlags::EOR)))
 }

@@ -97,8 +97,8 @@ impl Udp {
         let index = found.index;
         let group = socket_addr(self.config.mcastaddr, port, index);
         let mcast_recv = udp_socket(&group, true, dscp)?;
-        let below = socket_addr(found.addr, port.wrapping_sub(1), index);
-        let send = udp_socket(&below, true, dscp)?;
+        let send_addr = socket_addr(found.addr, port.wrapping_sub(1), index);
+        let send = udp_socket(&send_addr, true, dscp)?;
         let token = udp_socket(&socket_addr(found.addr, port, index), true, dscp)?;
         match (self.config.mcastaddr, found.addr) {
             (IpAddr::V4(group), _) if group == Ipv4Addr::BROADCAST => {
@@ -251,7 +251,7 @@ impl Udp {
                 && header.nodeid != 0
                 && header.nodeid != self.config.me.0
             {
-                note(&mut self.learned, NodeId(header.nodeid), from);
+                record_address(&mut self.learned, NodeId(header.nodeid), from);
             }
         }
     }
@@ -285,7 +285,7 @@ impl Udp {
 
 /// Records a node's address. Ids can be forged, so the table is cleared when it is full; real nodes
 /// are soon learned again.
-fn note(learned: &mut BTreeMap<NodeId, IpAddr>, node: NodeId, from: IpAddr) {
+fn record_address(learned: &mut BTreeMap<NodeId, IpAddr>, node: NodeId, from: IpAddr) {
     if learned.len() >= LEARNED_MAX && !learned.contains_key(&node) {
         learned.clear();
     }
@@ -320,11 +320,11 @@ mod tests {
     #[test]
     fn forged_ids_are_bounded_and_block_no_node() {
         let (mut learned, honest) = (BTreeMap::new(), IpAddr::from([10, 0, 0, 2]));
-        for name in 1000..100_000 {
-            note(&mut learned, NodeId(name), IpAddr::from([10, 0, 0, 66]));
+        for forged_id in 1000..100_000 {
+            record_address(&mut learned, NodeId(forged_id), IpAddr::from([10, 0, 0, 66]));
             assert!(learned.len() <= LEARNED_MAX);
         }
-        note(&mut learned, NodeId(2), honest);
+        record_address(&mut learned, NodeId(2), honest);
         assert_eq!(learned.get(&NodeId(2)), Some(&honest));
     }
 

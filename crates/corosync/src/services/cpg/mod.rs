@@ -63,7 +63,7 @@ struct Client {
     /// The number of membership changes sent to this client.
     transitions: u64,
     /// The value of `transitions` when its current fragmented message started.
-    first_fragment: u64,
+    transitions_at_first_fragment: u64,
 }
 
 impl Client {
@@ -110,7 +110,7 @@ impl Cpg {
             has_left: false,
             initial_sent: false,
             transitions: 0,
-            first_fragment: 0,
+            transitions_at_first_fragment: 0,
         });
     }
 
@@ -270,11 +270,11 @@ impl Cpg {
         let body = message.slice(56, message.u32(40)? as usize)?;
         let client = self.client(conn)?;
         if kind == wire::FIRST {
-            client.first_fragment = client.transitions;
+            client.transitions_at_first_fragment = client.transitions;
         }
         let error = match client.state {
             State::Unjoined | State::LeaveStarted => CsError::NotExist,
-            _ if client.first_fragment != client.transitions => CsError::Interrupt,
+            _ if client.transitions_at_first_fragment != client.transitions => CsError::Interrupt,
             State::JoinStarted | State::JoinCompleted => CsError::Ok,
         };
         // Respond first, so that the client can write the next fragment while we send this one.

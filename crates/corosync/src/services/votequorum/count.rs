@@ -32,8 +32,8 @@ impl Votequorum {
         if max_expected > 0 {
             highest = max_expected;
         }
-        let half = |votes: u32| (u64::from(votes) + 2) / 2;
-        let mut new = u32::try_from(half(highest).max(half(total))).unwrap_or(u32::MAX);
+        let majority = |votes: u32| (u64::from(votes) + 2) / 2;
+        let mut new = u32::try_from(majority(highest).max(majority(total))).unwrap_or(u32::MAX);
         if !allow_decrease {
             new = new.max(self.quorum);
         }
@@ -107,7 +107,7 @@ impl Votequorum {
         }
         let mut quorate = self.quorum <= total;
         if quorate {
-            self.publish_extremes(ctx);
+            self.record_lowest_and_highest_id(ctx);
         }
         if self.tie_breaker != TieBreaker::None && total == expected / 2 {
             let lost = self.previous_members.len() as i64 - self.members.len() as i64;
@@ -153,7 +153,7 @@ impl Votequorum {
     }
 
     /// Records the lowest and highest member ids for the tie breaker, and publishes them in cmap.
-    fn publish_extremes(&mut self, ctx: &mut Ctx<'_>) {
+    fn record_lowest_and_highest_id(&mut self, ctx: &mut Ctx<'_>) {
         let ids =
             || self.nodes.iter().filter(|node| node.state == NodeState::Member).map(|node| node.id);
         let (Some(lowest), Some(highest)) = (ids().min(), ids().max()) else { return };

@@ -75,13 +75,13 @@ impl Votequorum {
         node.flags = info.flags;
         node.votes = info.votes;
         node.state = NodeState::Member;
-        let (mut allow_downgrade, mut by_node) = (false, false);
+        let (mut allow_decrease, mut by_current_nodes) = (false, false);
         if info.flags & flag::LEAVING != 0 {
             node.state = NodeState::Leaving;
-            (allow_downgrade, by_node) = (true, true);
+            (allow_decrease, by_current_nodes) = (true, true);
         }
         if !self.is_quorate && info.flags & flag::QUORATE != 0 {
-            allow_downgrade = true;
+            allow_decrease = true;
             if let Some(us) = self.us() {
                 us.expected = info.expected;
             }
@@ -103,7 +103,7 @@ impl Votequorum {
         }
         is_new |= self.us_expected() != us_expected_before;
         if is_new || is_us || info.flags & flag::FIRST != 0 || self.nodes[at] != before {
-            self.recalculate(ctx, allow_downgrade, by_node);
+            self.recalculate(ctx, allow_decrease, by_current_nodes);
         }
         if self.wait_for_all
             && info.flags & flag::WFA_STATUS == 0
@@ -193,10 +193,10 @@ impl Votequorum {
         if members.len() > 1 {
             self.set_us_flag(flag::FIRST, false);
         }
-        let (mut any_left, mut is_missed) = (false, false);
+        let (mut any_left, mut listed_node_left) = (false, false);
         for gone in self.members.iter().filter(|node| !members.contains(node)) {
             any_left = true;
-            is_missed |= is_listed(ctx.map, *gone);
+            listed_node_left |= is_listed(ctx.map, *gone);
             if let Some(node) = self.nodes.iter_mut().find(|node| node.id == gone.0) {
                 node.state = NodeState::Dead;
             }
@@ -211,8 +211,8 @@ impl Votequorum {
         }
         self.previous_members = std::mem::replace(&mut self.members, members.to_vec());
         self.ring = ring;
-        if any_left && !is_missed {
-            self.forget_unlisted(ctx);
+        if any_left && !listed_node_left {
+            self.stop_expecting_unlisted(ctx);
         }
         let alive = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE;
         if self.us_flags() & alive == alive {
@@ -233,7 +233,7 @@ impl Votequorum {
     /// The caller must not do this if a listed node has left too, because that node could form a
     /// larger partition with the removed ones. It is also skipped if `block_unlisted_ips` is off,
     /// because the removed nodes could then join a listed node later.
-    fn forget_unlisted(&mut self, ctx: &mut Ctx<'_>) {
+    fn stop_expecting_unlisted(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.map.get_u32("runtime.config.totem.block_unlisted_ips") == Some(0) {
             return;
         }

@@ -26,7 +26,7 @@ struct NodelistTotals {
     expected: u32,
 }
 
-fn listed(map: &Map) -> NodelistTotals {
+fn nodelist_totals(map: &Map) -> NodelistTotals {
     let Some(own) = map.get_u32("nodelist.local_node_pos") else {
         return NodelistTotals::default();
     };
@@ -57,7 +57,7 @@ impl Votequorum {
         if !starting {
             self.tie_breaker = self.start_tie_breaker.clone();
         }
-        let list = listed(ctx.map);
+        let list = nodelist_totals(ctx.map);
         let expected = ctx.map.get_u32("quorum.expected_votes").filter(|votes| *votes != 0);
         let has_device =
             ctx.map.get_text("quorum.device.model").is_some_and(|model| !model.is_empty());

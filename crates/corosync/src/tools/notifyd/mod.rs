@@ -51,7 +51,7 @@ struct Options {
     prints: bool,
     traps: bool,
     signals: bool,
-    no_names: bool,
+    no_reverse_lookup: bool,
 }
 
 pub(super) fn run(args: &[String]) -> i32 {
@@ -87,7 +87,7 @@ fn read(args: &[String]) -> Result<Options, i32> {
             'o' => (options.logs, options.prints) = (true, true),
             's' => options.traps = true,
             'm' => (options.traps, options.manager) = (true, value.clone()),
-            'n' => options.no_names = true,
+            'n' => options.no_reverse_lookup = true,
             'd' => options.signals = true,
             _ => {
                 eprintln!("{USAGE}");
@@ -157,26 +157,27 @@ struct Notifier<'a> {
 
 impl<'a> Notifier<'a> {
     fn connect(options: &'a Options, log: &'a Log) -> Result<Notifier<'a>, String> {
-        let no = |what: &str| {
+        let init_error = |what: &str| {
             let what = what.to_owned();
             move |error: CsError| format!("Failed to initialize the {what} API. Error {}", error.0)
         };
-        let mut map = Cmap::connect().map_err(no("cmap"))?;
-        let mut stats = Cmap::connect_to(Map::Stats).map_err(no("cmap stats"))?;
-        let mut quorum = Quorum::connect().map_err(no("quorum"))?;
+        let mut map = Cmap::connect().map_err(init_error("cmap"))?;
+        let mut stats = Cmap::connect_to(Map::Stats).map_err(init_error("cmap stats"))?;
+        let mut quorum = Quorum::connect().map_err(init_error("quorum"))?;
         let me = Cfg::connect()
             .and_then(|mut cfg| cfg.local_get())
             .map_err(|error| format!("Failed to get the local node id. Error {}", error.0))?;
-        let failed = |error: CsError| format!("Failed to track the cmap key. Error {}", error.0);
+        let track_error =
+            |error: CsError| format!("Failed to track the cmap key. Error {}", error.0);
         let changes = TRACK_ADD_EVENTS | TRACK_MODIFY_EVENTS;
-        map.track("runtime.members.", TRACK_PREFIX | changes).map_err(failed)?;
-        let both = TRACK_PREFIX | TRACK_ADD_EVENTS | TRACK_DELETE_EVENTS;
-        stats.track("stats.ipcs.", both).map_err(failed)?;
-        stats.track("stats.knet.", both).map_err(failed)?;
+        map.track("runtime.members.", TRACK_PREFIX | changes).map_err(track_error)?;
+        let add_or_delete = TRACK_PREFIX | TRACK_ADD_EVENTS | TRACK_DELETE_EVENTS;
+        stats.track("stats.ipcs.", add_or_delete).map_err(track_error)?;
+        stats.track("stats.knet.", add_or_delete).map_err(track_error)?;
         let mut links = BTreeMap::new();
-        for (key, _) in stats.keys("stats.knet.").map_err(failed)? {
+        for (key, _) in stats.keys("stats.knet.").map_err(track_error)? {
             if let Some(link) = event::link_of(&key) {
-                links.insert(link, stats.track(&key, TRACK_MODIFY_EVENTS).map_err(failed)?);
+                links.insert(link, stats.track(&key, TRACK_MODIFY_EVENTS).map_err(track_error)?);
             }
         }
         if quorum.has_provider() {
@@ -208,19 +209,19 @@ impl<'a> Notifier<'a> {
     }
 
     fn run(&mut self) -> Result<(), String> {
-        let system = |error: std::io::Error| format!("The event loop failed: {error}");
-        let lp = Loop::new().map_err(system)?;
+        let loop_error = |error: std::io::Error| format!("The event loop failed: {error}");
+        let lp = Loop::new().map_err(loop_error)?;
         let signals =
-            Signals::new(&[libc::SIGINT, libc::SIGQUIT, libc::SIGTERM]).map_err(system)?;
-        lp.add(&signals, Token(0), Interest::READ).map_err(system)?;
-        lp.add(self.map.fd(), Token(1), Interest::READ).map_err(system)?;
-        lp.add(self.stats.fd(), Token(2), Interest::READ).map_err(system)?;
-        lp.add(self.quorum.fd(), Token(3), Interest::READ).map_err(system)?;
+            Signals::new(&[libc::SIGINT, libc::SIGQUIT, libc::SIGTERM]).map_err(loop_error)?;
+        lp.add(&signals, Token(0), Interest::READ).map_err(loop_error)?;
+        lp.add(self.map.fd(), Token(1), Interest::READ).map_err(loop_error)?;
+        lp.add(self.stats.fd(), Token(2), Interest::READ).map_err(loop_error)?;
+        lp.add(self.quorum.fd(), Token(3), Interest::READ).map_err(loop_error)?;
         notify_ready();
         let mut events = Vec::new();
         loop {
             self.dispatch()?;
-            lp.wait(None, &mut events).map_err(system)?;
+            lp.wait(None, &mut events).map_err(loop_error)?;
             if signals.read().is_some() {
                 return Ok(());
             }
@@ -228,19 +229,25 @@ impl<'a> Notifier<'a> {
     }
 
     fn dispatch(&mut self) -> Result<(), String> {
-        let gone = |what: &str, error: CsError| {
+        let dispatch_error = |what: &str, error: CsError| {
             format!("Could not dispatch {what} events. Error {}", error.0)
         };
-        while let Some(event) = self.quorum.dispatch().map_err(|error| gone("quorum", error))? {
+        while let Some(event) =
+            self.quorum.dispatch().map_err(|error| dispatch_error("quorum", error))?
+        {
             let quorum::Event::Quorum { quorate, .. } = event else { continue };
             if self.is_quorate.replace(quorate) != Some(quorate) {
                 self.report(&Event::Quorum { is_quorate: quorate });
             }
         }
-        while let Some(change) = self.map.dispatch().map_err(|error| gone("cmap", error))? {
+        while let Some(change) =
+            self.map.dispatch().map_err(|error| dispatch_error("cmap", error))?
+        {
             self.member_changed(&change);
         }
-        while let Some(change) = self.stats.dispatch().map_err(|error| gone("cmap", error))? {
+        while let Some(change) =
+            self.stats.dispatch().map_err(|error| dispatch_error("cmap", error))?
+        {
             self.statistic_changed(&change);
         }
         Ok(())
@@ -252,7 +259,7 @@ impl<'a> Notifier<'a> {
         let addresses = self.map.get_str(&format!("runtime.members.{id}.ip"));
         let addresses = addresses.ok().flatten().unwrap_or_default();
         let ip = event::ip_of(&addresses).unwrap_or_default().to_owned();
-        let name = if self.options.no_names {
+        let name = if self.options.no_reverse_lookup {
             ip.clone()
         } else {
             match event::parse_ip(&ip).and_then(|address| Machine.reverse(address)) {

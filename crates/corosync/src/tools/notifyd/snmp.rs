@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn traps_are_those_of_the_original() {
+    fn traps_match_upstreams() {
         let quorum = trap(
             &Event::Quorum { is_quorate: true },
             "pacemaker01",

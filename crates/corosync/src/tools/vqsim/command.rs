@@ -22,7 +22,7 @@ pub(super) enum Command {
     Autofence(bool),
     /// `sync`, `assert` or `timeout`: accepted for compatibility with scripts, and ignored. Our
     /// commands always complete synchronously.
-    Settled,
+    Ignored,
     Show,
     Exit,
     /// An empty line or a comment.
@@ -50,8 +50,8 @@ pub(super) fn read(line: &str) -> Result<Command, String> {
             Command::Device(is_on, nodes(&rest[1..])?)
         }
         "autofence" => Command::Autofence(switch(first, rest.first().copied())?),
-        "sync" | "assert" => switch(first, rest.first().copied()).map(|_| Command::Settled)?,
-        "timeout" => number(rest.first().copied().unwrap_or("")).map(|_| Command::Settled)?,
+        "sync" | "assert" => switch(first, rest.first().copied()).map(|_| Command::Ignored)?,
+        "timeout" => number(rest.first().copied().unwrap_or("")).map(|_| Command::Ignored)?,
         "show" => Command::Show,
         "exit" | "quit" => Command::Exit,
         _ => return Err(String::new()),
@@ -113,7 +113,7 @@ mod tests {
             ("join 0 1", Command::Join(vec![0, 1])),
             ("qdevice on 1", Command::Device(true, vec![1])),
             ("autofence off", Command::Autofence(false)),
-            ("timeout 250", Command::Settled),
+            ("timeout 250", Command::Ignored),
         ];
         for (line, wanted) in cases {
             assert_eq!(read(line), Ok(wanted), "{line}");

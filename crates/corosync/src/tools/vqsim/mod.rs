@@ -109,14 +109,14 @@ fn simulate(config: &Path, mut output: Box<dyn Write>) -> Result<(), String> {
     // A closed output ends the simulation like the end of input.
     let mut report = |text: &str| output.write_all(text.as_bytes()).and_then(|()| output.flush());
     let begin = Instant::now();
-    let is_asked = io::stdin().is_terminal();
+    let is_interactive = io::stdin().is_terminal();
     let mut answer = sim.state();
     let mut lines = io::stdin().lock().lines();
-    while report(&answer).is_ok() && (!is_asked || report("vqsim> ").is_ok()) {
+    while report(&answer).is_ok() && (!is_interactive || report("vqsim> ").is_ok()) {
         let Some(Ok(line)) = lines.next() else { break };
-        let passed = u64::try_from(begin.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        sim.world.advance(Time::from_nanos(passed));
-        answer = if is_asked { String::new() } else { format!("#vqsim> {line}\n") };
+        let elapsed_ns = u64::try_from(begin.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        sim.world.advance(Time::from_nanos(elapsed_ns));
+        answer = if is_interactive { String::new() } else { format!("#vqsim> {line}\n") };
         match command::read(&line) {
             Ok(Command::Exit) => {
                 let _ = report(&answer);
@@ -159,7 +159,7 @@ impl Simulation {
             Command::Split(places) => {
                 for place in places {
                     for id in place.nodes {
-                        text.push_str(&self.missing(id));
+                        text.push_str(&self.error_if_down(id));
                         self.world.move_node(id, place.partition);
                     }
                 }
@@ -176,7 +176,7 @@ impl Simulation {
             }
             Command::Device(wanted, nodes) => {
                 for id in nodes {
-                    text.push_str(&self.missing(id));
+                    text.push_str(&self.error_if_down(id));
                     self.world.set_device(id, wanted);
                 }
             }
@@ -184,7 +184,7 @@ impl Simulation {
                 self.autofence = wanted;
                 return format!("#autofence: {}\n", if wanted { "on" } else { "off" });
             }
-            Command::Settled | Command::Nothing | Command::Exit => return text,
+            Command::Ignored | Command::Nothing | Command::Exit => return text,
             Command::Show => {}
         }
         self.world.form();
@@ -194,7 +194,7 @@ impl Simulation {
     fn stop(&mut self, nodes: &[u32], why: &str) -> String {
         let mut text = String::new();
         for id in nodes {
-            text.push_str(&self.missing(*id));
+            text.push_str(&self.error_if_down(*id));
             if let Some(partition) = self.world.partition(*id) {
                 self.world.stop(*id);
                 text.push_str(&format!("{partition}:{id}: Quit ({why})\n"));
@@ -204,7 +204,7 @@ impl Simulation {
     }
 
     /// An error line if the node is not up, and otherwise an empty string.
-    fn missing(&self, id: u32) -> String {
+    fn error_if_down(&self, id: u32) -> String {
         if self.world.is_up(id) { String::new() } else { format!("ERR: node {id} is not up\n") }
     }
 }

@@ -74,9 +74,9 @@ impl World {
     /// The id and position of each nodelist entry.
     pub(super) fn listed(&self) -> Vec<(u32, u32)> {
         let entries = self.map.iter("nodelist.node.").filter_map(|(key, value)| {
-            let (place, name) = key["nodelist.node.".len()..].split_once('.')?;
+            let (position, name) = key["nodelist.node.".len()..].split_once('.')?;
             match value {
-                Value::U32(id) if name == "nodeid" => Some((*id, place.parse().ok()?)),
+                Value::U32(id) if name == "nodeid" => Some((*id, position.parse().ok()?)),
                 _ => None,
             }
         });
@@ -96,9 +96,9 @@ impl World {
         }
         let listed = self.listed();
         // A node that is not in the list has the votes of the first one.
-        let place = listed.iter().find(|node| node.0 == id).or(listed.first());
+        let position = listed.iter().find(|node| node.0 == id).or(listed.first());
         let mut map = self.map.clone();
-        map.put("nodelist.local_node_pos", Value::U32(place.map_or(0, |node| node.1)));
+        map.put("nodelist.local_node_pos", Value::U32(position.map_or(0, |node| node.1)));
         let id = NodeId(id);
         let mut engine = Engine::new(id, map);
         engine.load(self.now, 0).map_err(|error| error.reason)?;
@@ -137,9 +137,13 @@ impl World {
         for node in &self.nodes {
             rings.entry(node.partition).or_default().push(node.id);
         }
-        let is_old = |node: &Node| node.members == rings[&node.partition];
-        let changed: Vec<u32> =
-            self.nodes.iter().filter(|node| !is_old(node)).map(|node| node.partition).collect();
+        let is_unchanged = |node: &Node| node.members == rings[&node.partition];
+        let changed: Vec<u32> = self
+            .nodes
+            .iter()
+            .filter(|node| !is_unchanged(node))
+            .map(|node| node.partition)
+            .collect();
         rings.retain(|partition, _| changed.contains(partition));
         let before: BTreeMap<NodeId, RingId> =
             self.nodes.iter().map(|node| (node.id, node.ring)).collect();
@@ -149,7 +153,7 @@ impl World {
             *seq += 4;
             let ring = RingId { rep: members[0], seq: *seq };
             for node in self.nodes.iter_mut().filter(|node| node.partition == *partition) {
-                node.enter(self.now, ring, members, &before);
+                node.enter_ring(self.now, ring, members, &before);
             }
         }
         self.run();
@@ -171,7 +175,7 @@ impl World {
                 node.has_device = wanted;
                 let input = Input::Connect { conn: DEVICE_CLIENT, service: ServiceId::Votequorum };
                 node.engine.handle_input(now, input);
-                node.ask(now, if wanted { REGISTER } else { UNREGISTER });
+                node.send_device_request(now, if wanted { REGISTER } else { UNREGISTER });
             }
         }
         self.run();
@@ -181,7 +185,7 @@ impl World {
     fn run(&mut self) {
         self.deliver();
         for node in self.nodes.iter_mut().filter(|node| node.has_device) {
-            node.ask(self.now, POLL);
+            node.send_device_request(self.now, POLL);
         }
         self.deliver();
     }
@@ -215,9 +219,13 @@ impl World {
 
     /// The inquorate nodes, provided that some partition is quorate.
     pub(super) fn to_fence(&self) -> Vec<u32> {
-        let (safe, lost): (Vec<&Node>, Vec<&Node>) =
+        let (quorate, inquorate): (Vec<&Node>, Vec<&Node>) =
             self.nodes.iter().partition(|node| node.engine.is_quorate());
-        if safe.is_empty() { Vec::new() } else { lost.iter().map(|node| node.id.0).collect() }
+        if quorate.is_empty() {
+            Vec::new()
+        } else {
+            inquorate.iter().map(|node| node.id.0).collect()
+        }
     }
 
     /// The partition of a node that is up.
@@ -241,7 +249,7 @@ impl World {
 
 impl Node {
     /// Reports a new ring to this node's engine. `before` has each node's previous ring.
-    fn enter(
+    fn enter_ring(
         &mut self,
         now: Time,
         ring: RingId,
@@ -260,7 +268,7 @@ impl Node {
     }
 
     /// Sends a request to the engine as the quorum device's client.
-    fn ask(&mut self, now: Time, (id, size): (i32, usize)) {
+    fn send_device_request(&mut self, now: Time, (id, size): (i32, usize)) {
         let mut request = Message::request(id, size);
         request.put(16, DEVICE);
         if (id, size) == POLL {
