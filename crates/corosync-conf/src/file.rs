@@ -65,7 +65,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn a_wrong_file_changes_nothing_and_a_right_one_keeps_the_mode() {
+    fn a_rejected_file_changes_nothing_and_an_accepted_one_keeps_the_mode() {
         let dir = std::env::temp_dir().join(format!("crm-conf-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let (path, link) = (dir.join("real"), dir.join("link"));

@@ -37,7 +37,7 @@ pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
 }
 
 /// Names and addresses of the nodes' entries, with the entries' positions.
-fn words(entries: &[Entry]) -> Vec<(u32, &str)> {
+fn names_and_addresses(entries: &[Entry]) -> Vec<(u32, &str)> {
     // Use the order of cmap's keys, which sort as text: node 10 before node 2. Within an entry, the
     // name comes before the address.
     let mut sorted: Vec<&Entry> = entries.iter().collect();
@@ -56,13 +56,13 @@ fn exact(words: &[(u32, &str)], wanted: &str) -> Option<u32> {
 }
 
 /// The first label of a host name.
-fn head(word: &str) -> &str {
+fn first_label(word: &str) -> &str {
     word.split('.').next().unwrap_or("")
 }
 
 /// Matches the entries literally against this host's name and addresses.
 fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
-    let words = words(entries);
+    let words = names_and_addresses(entries);
 
     let nodename = host.nodename();
     let mut shorter = nodename.as_str();
@@ -78,7 +78,7 @@ fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     // Do not treat the first number of an address such as 10.0.0.1 as a host name.
     let is_address = |word: &str| word.parse::<IpAddr>().is_ok();
     if let Some((pos, _)) =
-        words.iter().find(|(_, word)| !is_address(word) && head(word) == shorter)
+        words.iter().find(|(_, word)| !is_address(word) && first_label(word) == shorter)
     {
         return Some(*pos);
     }
@@ -89,11 +89,11 @@ fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
 
 /// Matches the entries using DNS lookups.
 fn find_resolved(entries: &[Entry], host: &dyn Host) -> Option<u32> {
-    let words = words(entries);
+    let words = names_and_addresses(entries);
     let local = host.addresses();
     for address in local.iter().filter(|address| !address.ip.is_loopback()) {
         if let Some(name) = host.reverse(address.ip)
-            && let Some(pos) = exact(&words, &name).or_else(|| exact(&words, head(&name)))
+            && let Some(pos) = exact(&words, &name).or_else(|| exact(&words, first_label(&name)))
         {
             return Some(pos);
         }

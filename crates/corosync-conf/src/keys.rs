@@ -103,7 +103,7 @@ pub fn number_kind(section: &str, key: &str) -> Option<Kind> {
 
 /// The keys with a fixed set of values, as section, key, allowed values and error message.
 #[rustfmt::skip]
-const WORDS: &[(&str, &str, &[&str], &str)] = &[
+const CHOICES: &[(&str, &str, &[&str], &str)] = &[
     ("totem", "ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
     ("totem", "crypto_model", &["nss", "openssl"], "Invalid crypto model. Should be nss or openssl"),
     ("totem", "crypto_cipher", &["none", "aes256", "aes192", "aes128"], "Invalid cipher type. Should be none, aes256, aes192 or aes128"),
@@ -130,7 +130,7 @@ const WORDS: &[(&str, &str, &[&str], &str)] = &[
 
 /// The error message if `value` is not among the key's allowed values.
 pub fn invalid_choice_error(section: &str, key: &str, value: &str) -> Option<&'static str> {
-    WORDS
+    CHOICES
         .iter()
         .find(|(of, name, words, _)| *of == section && *name == key && !words.contains(&value))
         .map(|(_, _, _, text)| *text)
@@ -150,7 +150,7 @@ pub fn is_ignored_switch(section: &str, key: &str, value: &str) -> bool {
 }
 
 /// The supported string keys, by section. `*` matches any key, also in subsections.
-const TEXTS: &[(&str, &[&str])] = &[
+const STRINGS: &[(&str, &[&str])] = &[
     (
         "totem",
         &[
@@ -253,7 +253,7 @@ const LEGACY: &[(&str, &[&str])] = &[
 ];
 
 /// Whether `table` contains the key, by name or through `*`.
-fn lists(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
+fn table_contains(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
     table.iter().any(|(of, keys)| {
         let whole = keys.contains(&"*");
         let inside = section.strip_prefix(of).is_some_and(|rest| rest.starts_with('.'));
@@ -262,9 +262,9 @@ fn lists(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
 }
 
 pub fn key_status(section: &str, key: &str) -> KeyStatus {
-    if lists(LEGACY, section, key) {
+    if table_contains(LEGACY, section, key) {
         KeyStatus::Legacy
-    } else if number_kind(section, key).is_some() || lists(TEXTS, section, key) {
+    } else if number_kind(section, key).is_some() || table_contains(STRINGS, section, key) {
         KeyStatus::Known
     } else {
         KeyStatus::Unknown
@@ -277,7 +277,7 @@ const NODE: &[&str] = &["name", "nodeid", "quorum_votes", "ring0_addr", "ring1_a
 /// Suggests a known key for one that is probably misspelt.
 pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
     let numbers = NUMBERS.iter().filter(|(_, of, _)| *of == section).flat_map(|(.., keys)| *keys);
-    let texts = TEXTS.iter().filter(|(of, _)| *of == section).flat_map(|(_, keys)| *keys);
+    let texts = STRINGS.iter().filter(|(of, _)| *of == section).flat_map(|(_, keys)| *keys);
     let of_nodes = if section == "nodelist.node" { NODE } else { &[] };
     let known = || numbers.clone().chain(texts.clone()).chain(of_nodes).copied();
     let is_address = key.strip_prefix("ring").is_some_and(|rest| rest.ends_with("_addr"));
@@ -285,7 +285,7 @@ pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
         return None;
     }
     known()
-        .filter(|name| *name != "*" && !lists(LEGACY, section, name))
+        .filter(|name| *name != "*" && !table_contains(LEGACY, section, name))
         .map(|name| (strsim::osa_distance(name, key), name))
         .filter(|(distance, name)| *distance <= 1 + name.len() / 8)
         .min()
@@ -296,7 +296,7 @@ pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
 /// 0 only.
 pub fn names() -> impl Iterator<Item = String> {
     let numbers = NUMBERS.iter().map(|(_, section, keys)| (*section, *keys));
-    let all = numbers.chain(TEXTS.iter().copied());
+    let all = numbers.chain(STRINGS.iter().copied());
     all.filter(|(section, _)| section.starts_with("totem") || section.starts_with("quorum"))
         .flat_map(|(section, keys)| keys.iter().map(move |key| (section, *key)))
         .filter(|(_, key)| *key != "*")
@@ -350,7 +350,7 @@ mod tests {
             include_str!("../../../share/usr/share/man/man5/votequorum.5")
         );
         let numbers = NUMBERS.iter().map(|(_, section, keys)| (section, keys));
-        let texts = TEXTS.iter().map(|(section, keys)| (section, keys));
+        let texts = STRINGS.iter().map(|(section, keys)| (section, keys));
         for (section, keys) in numbers.chain(texts) {
             for key in keys.iter().filter(|key| **key != "*") {
                 let is_documented =

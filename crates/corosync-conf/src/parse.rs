@@ -147,9 +147,9 @@ impl<'a> Parser<'a> {
             for raw in body.split(|c| *c == b'\n') {
                 self.line += 1;
                 let lexed = lexer::lex(raw);
-                let (line, annotated) =
+                let (line, had_comment) =
                     lexed.map_err(|bad| self.error(describe_line_error(bad, raw)))?;
-                if annotated {
+                if had_comment {
                     self.warn(
                         "annotation".into(),
                         "text after ` #` or ` //` at the end of a line is ignored".into(),
@@ -166,13 +166,13 @@ impl<'a> Parser<'a> {
         if !self.stack.is_empty() {
             return Err(self.error("Missing closing brace"));
         }
-        self.place_rings()
+        self.store_legacy_rings()
     }
 
     /// Stores the interfaces that have a nonzero `ringnumber`. With a nodelist (Corosync 3),
     /// `ringnumber` is ignored and the section applies to link 0. In older files it describes a
     /// second ring, whose settings must not replace those of the first.
-    fn place_rings(&mut self) -> Result<(), ParseError> {
+    fn store_legacy_rings(&mut self) -> Result<(), ParseError> {
         for mut interface in std::mem::take(&mut self.rings) {
             if let Some(ring) = interface.ring
                 && self.nodes == 0

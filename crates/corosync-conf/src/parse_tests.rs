@@ -167,7 +167,7 @@ fn random_text_never_panics() {
 }
 
 #[test]
-fn a_node_is_named_with_its_number() {
+fn an_error_in_a_node_includes_its_position() {
     let error = read("nodelist {\n node {\n }\n node {\n  nodeid: x\n }\n}\n").unwrap_err();
     assert!(error.what.starts_with("Value of key \"nodelist.node.1.nodeid\" is"), "{error}");
 }

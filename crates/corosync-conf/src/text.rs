@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn brackets_that_do_not_match_are_named() {
+    fn syntax_errors_report_their_line() {
         for (text, error) in [
             ("totem {\n", ConfError::NotClosed(1, "totem".into())),
             ("a: b\n}\n", ConfError::NotOpen(2)),

@@ -206,16 +206,16 @@ mod tests {
         assert_eq!(timing(&[], 5).token, 3000 + 3 * 650);
         assert_eq!(timing(&[("token", 1000)], 3).token, 1650);
         assert_eq!(timing(&[("token", 1000), ("token_coefficient", 0)], 3).token, 1000);
-        let seed = timing(
+        let explicit = timing(
             &[("token", 3000), ("token_retransmits_before_loss_const", 10), ("consensus", 3600)],
             0,
         );
-        assert_eq!((seed.token_retransmit, seed.hold), (294, 225));
-        assert_eq!(seed.validate(), Ok(()));
+        assert_eq!((explicit.token_retransmit, explicit.hold), (294, 225));
+        assert_eq!(explicit.validate(), Ok(()));
     }
 
     #[test]
-    fn limits_are_named() {
+    fn values_out_of_range_are_reported() {
         for (keys, wanted) in [
             (
                 &[("token", 20)][..],

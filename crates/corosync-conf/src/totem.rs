@@ -140,7 +140,7 @@ pub fn read(
     warn_about_legacy_keys(map, transport, !listed.is_empty(), warnings);
     warn_about_encryption(map, transport, listed.is_empty() || has_old_rings, warnings);
     let ring = if listed.is_empty() {
-        unlisted(map, host, ip_version, clear_high_bit, transport)?
+        without_nodelist(map, host, ip_version, clear_high_bit, transport)?
     } else {
         warn_about_family(map, ip_version, &listed, warnings);
         from_nodelist(map, host, ip_version, clear_high_bit, &listed, transport)?
@@ -516,7 +516,7 @@ fn count_links(map: &Map, pos: u32) -> Result<usize, String> {
 }
 
 /// Finds the nodes without a nodelist, from `bindnetaddr` and the `member {}` sections.
-fn unlisted(
+fn without_nodelist(
     map: &mut Map,
     host: &dyn Host,
     ip_version: IpVersion,

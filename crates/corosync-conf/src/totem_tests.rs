@@ -56,7 +56,7 @@ fn a_nodelist_of_three_over_udpu() {
 }
 
 #[test]
-fn the_handbooks_file_of_corosync_2_makes_a_multicast_ring() {
+fn a_corosync_2_file_without_a_nodelist_makes_a_multicast_ring() {
     let (map, config, warnings) = read_text(
         "totem {\n version: 2\n token: 3000\n token_retransmits_before_loss_const: 10\n join: 60\n consensus: 3600\n vsftype: none\n max_messages: 20\n clear_node_high_bit: yes\n secauth: off\n threads: 0\n rrp_mode: active\n interface {\n ringnumber: 0\n bindnetaddr: 192.168.100.0\n mcastaddr: 239.255.100.0\n mcastport: 5405\n }\n}\nquorum {\n provider: corosync_votequorum\n expected_votes: 3\n}\n",
     );
@@ -222,7 +222,7 @@ fn crypto_words_override_secauth() {
 /// keys.
 #[test]
 fn files_of_old_tutorials_start_an_engine() {
-    const NEAR: Machine = Machine { name: "one", ips: &["192.168.1.7", "192.168.100.10"] };
+    const TUTORIAL_HOST: Machine = Machine { name: "one", ips: &["192.168.1.7", "192.168.100.10"] };
     let cases: &[(&str, &[u8], &str, &str, &[&str])] = &[
         (
             "1.x",
@@ -257,7 +257,7 @@ fn files_of_old_tutorials_start_an_engine() {
         for (key, value) in parsed.keys {
             map.put(&key, value);
         }
-        let config = read(&mut map, &NEAR, &mut Vec::new()).unwrap();
+        let config = read(&mut map, &TUTORIAL_HOST, &mut Vec::new()).unwrap();
         assert_eq!(config.bind.to_string(), *bind, "{what}");
         assert_eq!(config.mcast.unwrap().to_string(), *group, "{what}");
         assert!(crate::logging::read(&map).is_ok(), "{what}");

@@ -35,8 +35,8 @@ impl Section {
     /// The strings that identify a node, each with its line index: its addresses, then its name.
     fn names(&self) -> impl Iterator<Item = (usize, String)> + '_ {
         let is_address = |key: &str| key.starts_with("ring") && key.ends_with("_addr");
-        let pairs = move |wanted: bool| {
-            self.pairs.iter().filter(move |pair| match wanted {
+        let pairs = move |addresses: bool| {
+            self.pairs.iter().filter(move |pair| match addresses {
                 true => is_address(&pair.key),
                 false => pair.key == "name",
             })
@@ -73,7 +73,7 @@ impl Conf {
             ([], []) => return Err(EditError::NoSection(names.join("."))),
             ([], [section]) => {
                 let at = section.pairs.last().map_or(section.open, |pair| pair.line) + 1;
-                (at..at, self.sibling_indent(section, key, value))
+                (at..at, self.new_pair_line(section, key, value))
             }
             ([], _) => return Err(several(sections.iter().map(|s| s.open).collect())),
             _ => return Err(several(pairs.iter().map(|pair| pair.line).collect())),
@@ -196,7 +196,7 @@ impl Conf {
     }
 
     /// A new `key: value` line, indented like the last key of the section.
-    fn sibling_indent(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
+    fn new_pair_line(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
         let before = match section.pairs.last() {
             Some(pair) => indent(&self.lines[pair.line]),
             None => [&indent(&self.lines[section.open])[..], b"\t"].concat(),

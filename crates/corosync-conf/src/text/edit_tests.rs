@@ -106,7 +106,7 @@ fn a_node_is_deleted_by_address_or_name() {
 }
 
 #[test]
-fn a_device_that_votes_and_two_node_exclude_each_other() {
+fn two_node_is_not_set_with_a_quorum_device() {
     let mut conf = conf(
         "nodelist {\n node {\n ring0_addr: a\n }\n}\nquorum {\n provider: corosync_votequorum\n \
          device {\n model: net\n }\n}\n",
