@@ -146,18 +146,18 @@ impl Cfg {
     /// A node's status as seen from this node.
     pub fn node_status(&mut self, node: NodeId) -> Result<NodeStatus, CsError> {
         // The offset of the node status in the response, and the size of one link status.
-        const AT: usize = 24;
-        const LINK: usize = 520;
+        const STATUS_OFFSET: usize = 24;
+        const LINK_SIZE: usize = 520;
         let mut request = wire::request(request::NODE_STATUS_GET, 32);
         wire::put_u32(&mut request, 16, node.0);
         wire::put_u32(&mut request, 24, STATUS_VERSION);
         let response = Fields(self.connection.call(&[&request])?);
-        if response.u32(AT)? != STATUS_VERSION {
+        if response.u32(STATUS_OFFSET)? != STATUS_VERSION {
             return Err(CsError::LIBRARY);
         }
         let links = (0..LINKS_MAX)
             .map(|link| {
-                let at = AT + 16 + link * LINK;
+                let at = STATUS_OFFSET + 16 + link * LINK_SIZE;
                 Ok(LinkStatus {
                     enabled: response.u8(at)? != 0,
                     connected: response.u8(at + 1)? != 0,
@@ -169,10 +169,10 @@ impl Cfg {
             })
             .collect::<Result<_, CsError>>()?;
         Ok(NodeStatus {
-            node: NodeId(response.u32(AT + 4)?),
-            reachable: response.u8(AT + 8)? != 0,
-            remote: response.u8(AT + 9)? != 0,
-            external: response.u8(AT + 10)? != 0,
+            node: NodeId(response.u32(STATUS_OFFSET + 4)?),
+            reachable: response.u8(STATUS_OFFSET + 8)? != 0,
+            remote: response.u8(STATUS_OFFSET + 9)? != 0,
+            external: response.u8(STATUS_OFFSET + 10)? != 0,
             links,
         })
     }

@@ -18,7 +18,7 @@ const EVENT_PARTIAL_DELIVER: i32 = 17;
 
 const NAME_MAX: usize = 128;
 /// The size of one member in a message (`mar_cpg_address_t`).
-const ADDRESS: usize = 24;
+const MEMBER_SIZE: usize = 24;
 /// The delivery guarantee `CPG_TYPE_AGREED`.
 const AGREED: u32 = 2;
 // The position of a fragment in its message.
@@ -143,9 +143,9 @@ fn name(fields: &Fields<'_>, at: usize) -> Result<Vec<u8>, CsError> {
 }
 
 fn members(fields: &Fields<'_>, at: usize, count: u32) -> Result<Vec<Member>, CsError> {
-    let bytes = fields.bytes(at, (count as usize).saturating_mul(ADDRESS))?;
+    let bytes = fields.bytes(at, (count as usize).saturating_mul(MEMBER_SIZE))?;
     bytes
-        .chunks_exact(ADDRESS)
+        .chunks_exact(MEMBER_SIZE)
         .map(|address| {
             let address = Fields(address);
             Ok(Member {
@@ -235,11 +235,11 @@ impl Cpg {
             wire::put_u32(&mut header, 40, fragment.len() as u32);
             wire::put_u32(&mut header, 48, kind);
             // Sent fragments cannot be withdrawn, so retry until the message is complete.
-            let again = if sent == 0 { 0 } else { 10_000 };
+            let retries = if sent == 0 { 0 } else { 10_000 };
             if sent > 0 {
                 self.connection.client.set_flow_control_max(1);
             }
-            retry(again, Duration::from_millis(10), || {
+            retry(retries, Duration::from_millis(10), || {
                 self.connection.call(&[&header, fragment]).map(|_| ())
             })?;
             sent += fragment.len();
@@ -337,8 +337,8 @@ fn parse(
         EVENT_CONFCHG => {
             let (member_count, joined_count, left_count) =
                 (event.u32(160)?, event.u32(168)?, event.u32(176)?);
-            let left_at = 184 + member_count as usize * ADDRESS;
-            let joined_at = left_at + left_count as usize * ADDRESS;
+            let left_at = 184 + member_count as usize * MEMBER_SIZE;
+            let joined_at = left_at + left_count as usize * MEMBER_SIZE;
             let left = members(&event, left_at, left_count)?;
             // Drop the incomplete messages of members that left.
             for member in &left {
@@ -394,7 +394,7 @@ mod tests {
             wire::put_u32(&mut bytes, at, n);
             wire::put_u32(&mut bytes, at + 8, 10 * n);
             wire::put_u32(&mut bytes, at + 16, reason);
-            bytes.resize(at + ADDRESS, 0);
+            bytes.resize(at + MEMBER_SIZE, 0);
         }
         let member = |node, reason| Member { node: NodeId(node), pid: 10 * node, reason };
         let mut partial = BTreeMap::from([((NodeId(2), 20), vec![1]), ((NodeId(3), 30), vec![1])]);
