@@ -392,10 +392,10 @@ fn check_parameters(
 fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<&'a str> {
     let is_missing = |parameter: &&Parameter| {
         let names = metadata.names_of(&parameter.name);
-        let is_old = parameter.deprecated && names.len() > 1;
+        let is_deprecated_alias = parameter.deprecated && names.len() > 1;
         let is_given = names.iter().any(|name| given.contains(name));
         let is_target = is_fencing && names.contains(&"port");
-        parameter.required && !(is_old || is_given || is_target)
+        parameter.required && !(is_deprecated_alias || is_given || is_target)
     };
     let missing = metadata.parameters.iter().filter(is_missing);
     missing.map(|parameter| parameter.name.as_str()).collect()
@@ -403,7 +403,7 @@ fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<
 
 fn check_timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
     let id = primitive.id().unwrap_or("");
-    let general = configuration
+    let op_defaults_timeout = configuration
         .child("op_defaults")
         .into_iter()
         .flat_map(Element::descendants)
@@ -415,7 +415,7 @@ fn check_timeouts(primitive: &Element, configuration: &Element, metadata: &Metad
         else {
             continue;
         };
-        let Ok(advised_span) = interval::parse(advised) else { continue };
+        let Ok(advised_timeout) = interval::parse(advised) else { continue };
         let ops: Vec<&Element> = primitive
             .children_named("operations")
             .flat_map(Element::children)
@@ -426,14 +426,14 @@ fn check_timeouts(primitive: &Element, configuration: &Element, metadata: &Metad
         }
         let own = ops.iter().find_map(|op| op.get("timeout"));
         match own.and_then(|value| interval::parse(value).ok()) {
-            Some(span) if span < advised_span => console::warning(&format!(
+            Some(timeout) if timeout < advised_timeout => console::warning(&format!(
                 "{id}: specified timeout {} for {name} is smaller than the advised {advised}",
                 own.unwrap_or("")
             )),
-            None if general.unwrap_or(DEFAULT_TIMEOUT) < advised_span => {
+            None if op_defaults_timeout.unwrap_or(DEFAULT_TIMEOUT) < advised_timeout => {
                 console::warning(&format!(
                     "{id}: default timeout {}s for {name} is smaller than the advised {advised}",
-                    general.unwrap_or(DEFAULT_TIMEOUT).as_secs()
+                    op_defaults_timeout.unwrap_or(DEFAULT_TIMEOUT).as_secs()
                 ));
             }
             _ => {}

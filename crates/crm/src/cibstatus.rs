@@ -34,7 +34,7 @@ struct Snapshot {
 }
 
 /// Names accepted for an agent's exit status, with their OCF codes.
-const EXITS: &[(&str, i32)] = &[
+const EXIT_CODES: &[(&str, i32)] = &[
     ("success", 0),
     ("ok", 0),
     ("unknown", 1),
@@ -52,7 +52,7 @@ const EXITS: &[(&str, i32)] = &[
 ];
 
 /// Names accepted for an operation's execution status, with their `op-status` values.
-const STATES: &[(&str, i32)] = &[
+const OP_STATUSES: &[(&str, i32)] = &[
     ("pending", -1),
     ("done", 0),
     ("cancelled", 1),
@@ -126,15 +126,16 @@ impl Snapshot {
             .ok_or_else(|| format!("there is no resource {resource}"))?;
         let (state, node) = match more {
             [] => (0, None),
-            [one] => match number(one, STATES) {
+            [one] => match number(one, OP_STATUSES) {
                 Ok(state) => (state, None),
                 Err(_) => (0, Some(self.known_node(one)?)),
             },
-            [state, node] => (number(state, STATES)?, Some(self.known_node(node)?)),
+            [state, node] => (number(state, OP_STATUSES)?, Some(self.known_node(node)?)),
             _ => return Err("too many arguments".into()),
         };
-        let place = sched.rscs[rsc].active.first().map(|node| sched.nodes[*node].name.to_string());
-        let node = node.or(place).ok_or_else(|| {
+        let active_node =
+            sched.rscs[rsc].active.first().map(|node| sched.nodes[*node].name.to_string());
+        let node = node.or(active_node).ok_or_else(|| {
             format!("{resource} is not running; specify a node as the last argument")
         })?;
         let (task, interval) = match operation.split_once(':') {
@@ -144,23 +145,23 @@ impl Snapshot {
                     .map_err(|_| format!("`{interval}` is not a valid interval"))?,
             ),
             None if *operation == "probe" => ("monitor", 0),
-            None if *operation == "monitor" => ("monitor", only_monitor(&sched.rscs[rsc].xml)?),
+            None if *operation == "monitor" => ("monitor", monitor_interval(&sched.rscs[rsc].xml)?),
             None => (*operation, 0),
         };
-        let exit = number(exit, EXITS)?;
+        let exit = number(exit, EXIT_CODES)?;
         let key = format!("{resource}_{task}_{interval}");
         let op_inject = vec![format!("{key}@{node}={exit}").into()];
         let what = Injections { op_inject, ..Injections::default() };
         self.inject(&what, format!("{node}:{resource}:{operation} rc={exit},op-status={state}"));
         if state != 0 {
-            set_state(Arc::make_mut(&mut self.cib), &node, &key, state);
+            set_op_status(Arc::make_mut(&mut self.cib), &node, &key, state);
         }
         Ok(())
     }
 }
 
 /// The interval of the resource's monitor in milliseconds. Fails unless it has exactly one.
-fn only_monitor(resource: &Element) -> Result<u32, String> {
+fn monitor_interval(resource: &Element) -> Result<u32, String> {
     let ops = resource.children_named("operations").flat_map(Element::children);
     let monitors = ops.filter(|op| op.get("name") == Some("monitor"));
     let intervals: Vec<u32> =
@@ -172,7 +173,7 @@ fn only_monitor(resource: &Element) -> Result<u32, String> {
 }
 
 /// Sets the execution status of a recorded operation.
-fn set_state(cib: &mut Element, node: &str, key: &str, state: i32) {
+fn set_op_status(cib: &mut Element, node: &str, key: &str, state: i32) {
     let Some(status) = cib.child_mut("status") else { return };
     for of_node in status.children_mut().filter(|child| child.get("uname") == Some(node)) {
         of_node.for_each_mut(&mut |op| {

@@ -64,10 +64,10 @@ impl From<Parameter> for Key {
 impl Key {
     fn candidates(&self, partial: &str) -> Vec<Candidate> {
         let Key { name, about, default, values } = self;
-        let is_named =
+        let is_completing_value =
             partial.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with('='));
         let default = default.as_deref().filter(|default| !default.is_empty());
-        if !is_named {
+        if !is_completing_value {
             let about = match default {
                 Some(default) => format!("{about} [{default}]"),
                 None => about.clone(),
@@ -230,7 +230,7 @@ pub(crate) fn candidates(
         Some((command, position)) => {
             let kind = command.completions.get(position).or(command.completions.last());
             let first = words.get(words.len() - position).copied().unwrap_or("");
-            kind.map_or_else(Vec::new, |kind| words_of(*kind, names, first, partial))
+            kind.map_or_else(Vec::new, |kind| argument_candidates(*kind, names, first, partial))
         }
     };
     found.retain(|candidate| candidate.word.starts_with(partial));
@@ -308,7 +308,12 @@ fn in_definition(
 }
 
 /// Completions for an argument of this kind. `first` is the command's first argument.
-fn words_of(kind: Completion, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
+fn argument_candidates(
+    kind: Completion,
+    names: &Names,
+    first: &str,
+    partial: &str,
+) -> Vec<Candidate> {
     let plain = |words: &mut dyn Iterator<Item = &str>| words.map(Candidate::from).collect();
     let settings = |table: &[Setting]| -> Vec<Candidate> {
         let known = table.iter().filter(|setting| !setting.generated);

@@ -47,8 +47,9 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             [old, new] => with_session(shell, name, |session, _| {
                 // The cluster would stop the old id as an orphan. That would also stop the service
                 // that now runs under the new id.
-                let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
-                if session.resource(old).is_some_and(runs_itself)
+                let is_primitive_or_bundle =
+                    |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
+                if session.resource(old).is_some_and(is_primitive_or_bundle)
                     && running::state(location)
                         .is_some_and(|state| running::management(&state, old).is_some())
                 {
@@ -514,7 +515,7 @@ fn load(shell: &mut Shell, args: &[String]) -> Outcome {
     with_session(shell, "load", |session, agents| {
         if as_xml || content.trim_start().starts_with('<') {
             let document = xml::parse(&content).map_err(|error| format!("{file}: {error}"))?;
-            return edit::take_xml(session, document, method == "update");
+            return edit::load_xml(session, document, method == "update");
         }
         let definitions = text::definitions(&content, agents)?;
         let scope = if method == "update" { Scope::Update } else { Scope::All };

@@ -60,10 +60,10 @@ pub(crate) fn change(
         if text == before {
             return Outcome::Done;
         }
-        let taken = if as_xml {
+        let loaded = if as_xml {
             xml::parse(&text)
                 .map_err(|error| error.to_string())
-                .and_then(|document| take_xml(session, document, false))
+                .and_then(|document| load_xml(session, document, false))
         } else {
             text::definitions(&text, agents).and_then(|definitions| {
                 let scope = if ids.is_empty() { Scope::All } else { Scope::Objects(ids) };
@@ -71,7 +71,7 @@ pub(crate) fn change(
             })
         };
         live::print_notes(session);
-        match taken {
+        match loaded {
             Ok(()) => return Outcome::Done,
             Err(why) => console::error(&why),
         }
@@ -82,7 +82,7 @@ pub(crate) fn change(
 }
 
 /// Replaces the session's configuration with the document's or, with `update`, merges the two.
-pub(crate) fn take_xml(
+pub(crate) fn load_xml(
     session: &mut Session,
     document: Element,
     update: bool,

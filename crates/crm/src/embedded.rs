@@ -85,7 +85,7 @@ pub fn load(
     let loaded = match format {
         Format::Xml => xml::parse(content.trim_start_matches('\u{feff}'))
             .map_err(|error| error.to_string())
-            .and_then(|xml| edit::take_xml(&mut session, xml, !matches!(scope, Scope::All))),
+            .and_then(|xml| edit::load_xml(&mut session, xml, !matches!(scope, Scope::All))),
         Format::Text => text::definitions(content, &PlainAgents(InstalledAgents::system()))
             .and_then(|all| session.load(scope, all).map_err(|error| error.to_string())),
     };

@@ -60,7 +60,7 @@ pub struct History {
     /// The name under which these settings were last saved or loaded with `history session`.
     session: Option<String>,
     /// Cached until `refresh`, or until the source, period or nodes change.
-    record: Option<HistoryData>,
+    data: Option<HistoryData>,
 }
 
 /// The data read from a source.
@@ -186,7 +186,7 @@ impl History {
             "live" => Source::Live,
             path => Source::Report(path.to_owned(), open_report(Path::new(path))?),
         };
-        self.record = None;
+        self.data = None;
         Ok(())
     }
 
@@ -224,17 +224,17 @@ impl History {
             (Cmd::Incident, []) => self.print_incident(location)?,
             (Cmd::Source, []) => console::out(&format!("Current source: {}\n", self.source_name())),
             (Cmd::Source, [source]) => self.set_source(source)?,
-            (Cmd::Limit, []) => (self.from, self.to, self.record) = (None, None, None),
+            (Cmd::Limit, []) => (self.from, self.to, self.data) = (None, None, None),
             (Cmd::Limit, [from]) => self.limit(from, None)?,
             (Cmd::Limit, [from, to]) => self.limit(from, Some(to))?,
             (Cmd::Refresh, [] | ["force"]) => {
-                self.record = None;
+                self.data = None;
                 others::clear_cache();
-                self.record(location)?;
+                self.data(location)?;
             }
             (Cmd::Setnodes, [_, ..]) => {
                 self.nodes.clone_from(&args.to_vec());
-                self.record = None;
+                self.data = None;
             }
             (Cmd::Detail, [level]) => {
                 let level: u32 =
@@ -273,8 +273,8 @@ impl History {
             (Cmd::Page(page), _) => {
                 let (detail, excludes) = (self.detail, self.excludes.clone());
                 let source = self.source_name();
-                let record = self.record(location)?;
-                return pages::show(record, page, &words, &source, &|line| {
+                let data = self.data(location)?;
+                return pages::show(data, page, &words, &source, &|line| {
                     lines::is_shown(line, detail, &excludes)
                 });
             }
@@ -300,21 +300,21 @@ impl History {
         if to.is_some_and(|to| to < from) {
             return Err("invalid period: the end is before the start".into());
         }
-        (self.from, self.to, self.record) = (Some(from), to, None);
+        (self.from, self.to, self.data) = (Some(from), to, None);
         Ok(())
     }
 
     fn log(&mut self, location: &CibLocation, wanted: &lines::Filter) -> Result<(), String> {
         let (detail, excludes) = (self.detail, self.excludes.clone());
-        let record = self.record(location)?;
-        for line in record.lines(record.span) {
+        let data = self.data(location)?;
+        for line in data.lines(data.span) {
             if wanted.has(&line, detail) && !lines::is_excluded(&line, &excludes) {
                 console::out(&format!("{}\n", line.text));
             }
         }
         // Warn last, so that the warning does not scroll away.
-        for node in &record.nodes {
-            for warning in node.truncation_warnings(record.span, &record.clock) {
+        for node in &data.nodes {
+            for warning in node.truncation_warnings(data.span, &data.clock) {
                 console::warning(&warning);
             }
         }
@@ -324,31 +324,31 @@ impl History {
     fn print_incident(&mut self, location: &CibLocation) -> Result<(), String> {
         let is_limited = self.from.is_some();
         let now = clock::now() * 1000;
-        let record = self.record(location)?;
-        let mut found = incident::last(&record.transitions, record);
+        let data = self.data(location)?;
+        let mut found = incident::last(&data.transitions, data);
         if found.is_none() && !is_limited {
             // Scheduler inputs go back beyond the default period. Search all of them, without logs.
-            let all = Span { from: 0, to: record.span.to };
-            let inputs = record.nodes.iter().map(|node| Node { logs: Vec::new(), ..node.clone() });
+            let all = Span { from: 0, to: data.span.to };
+            let inputs = data.nodes.iter().map(|node| Node { logs: Vec::new(), ..node.clone() });
             let inputs: Vec<Node> = inputs.collect();
-            let transitions = transitions::of_all(&inputs, all, &record.clock);
-            found = incident::last(&transitions, record);
+            let transitions = transitions::of_all(&inputs, all, &data.clock);
+            found = incident::last(&transitions, data);
         }
         let text = match found {
             Some(incident) => incident.report(now),
-            None => no_incident_text(record),
+            None => no_incident_text(data),
         };
         console::out_escaped(&format!("{}\n", text.join("\n")));
         Ok(())
     }
 
     /// The source's data, read on first use.
-    fn record(&mut self, location: &CibLocation) -> Result<&HistoryData, String> {
-        let record = match self.record.take() {
+    fn data(&mut self, location: &CibLocation) -> Result<&HistoryData, String> {
+        let data = match self.data.take() {
             Some(cached) => HistoryData { location: location.clone(), ..cached },
             None => self.read(location)?,
         };
-        Ok(self.record.insert(record))
+        Ok(self.data.insert(data))
     }
 
     fn read(&self, location: &CibLocation) -> Result<HistoryData, String> {
@@ -365,8 +365,8 @@ impl History {
                 let others = others::nodes(location, &here, &self.nodes, span, &clock);
                 nodes.extend(others.nodes);
                 nodes.retain(is_wanted);
-                let record = HistoryData::new(location, true, nodes, span, clock);
-                Ok(HistoryData { unresponsive: others.unresponsive, ..record })
+                let data = HistoryData::new(location, true, nodes, span, clock);
+                Ok(HistoryData { unresponsive: others.unresponsive, ..data })
             }
             Source::Report(_, folder) => {
                 let mut nodes = records::nodes_of_report(folder)?;
@@ -388,10 +388,10 @@ impl History {
 
 /// The text to print when no transition shows a failure. It claims that nothing failed only if the
 /// CIB records no failure and all nodes responded.
-fn no_incident_text(record: &HistoryData) -> Vec<String> {
-    let problems = record.document().map(incident::current_problems).unwrap_or_default();
-    let unresponsive = record.unresponsive.join(", ");
-    let mut text = match (&problems[..], &unresponsive[..], record.transitions.first()) {
+fn no_incident_text(data: &HistoryData) -> Vec<String> {
+    let problems = data.document().map(incident::current_problems).unwrap_or_default();
+    let unresponsive = data.unresponsive.join(", ");
+    let mut text = match (&problems[..], &unresponsive[..], data.transitions.first()) {
         ([], "", Some(first)) => vec![format!(
             "Nothing has failed since {}, the time of the oldest transition examined.",
             clock::iso_local(first.begun / 1000)

@@ -5,10 +5,10 @@ use std::io::BufRead;
 /// Yields each line, or an error message if it cannot be read or decoded.
 pub(crate) fn lines(mut reader: impl BufRead) -> impl Iterator<Item = Result<String, String>> {
     // UTF-16 cannot be split at newline bytes, so decode all of it at once.
-    let is_wide = reader
+    let is_utf16 = reader
         .fill_buf()
         .is_ok_and(|bytes| bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff"));
-    let whole: Vec<Result<String, String>> = match is_wide.then(|| xml::read(&mut reader)) {
+    let whole: Vec<Result<String, String>> = match is_utf16.then(|| xml::read(&mut reader)) {
         Some(Ok(text)) => text.lines().map(|line| Ok(line.to_owned())).collect(),
         Some(Err(error)) => vec![Err(error.to_string())],
         None => Vec::new(),

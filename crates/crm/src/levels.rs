@@ -93,7 +93,7 @@ const fn command(
 
 use Completion::{Nothing, Words};
 
-const SETOPS: &[&str] = &["set", "show", "delete"];
+const SET_SHOW_DELETE: &[&str] = &["set", "show", "delete"];
 
 /// Commands that every level has.
 #[rustfmt::skip]

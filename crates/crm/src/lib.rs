@@ -153,7 +153,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let mut options = Options { wait, ..Options::default() };
     let mut file: Option<String> = None;
     let mut report: Option<String> = None;
-    let mut folders: Option<String> = None;
+    let mut script_dirs: Option<String> = None;
     let mut rest = args[1..].iter();
     let mut words: Vec<String> = Vec::new();
     while let Some(arg) = rest.next() {
@@ -185,7 +185,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             "-n" | "--no" => options.assume_no = true,
             "-d" | "--debug" | "-R" | "--regression-tests" => {}
             "-H" | "--history" => report = take(),
-            "--scriptdir" => folders = take(),
+            "--scriptdir" => script_dirs = take(),
             "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {
                 take();
             }
@@ -207,7 +207,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let on_terminal = std::io::stdin().is_terminal();
     let interactive = words.is_empty() && file.is_none() && on_terminal;
     let mut shell = Shell::new(&location, options, interactive);
-    shell.scripts = folders.as_deref().map(script::parse_search_path).unwrap_or_default();
+    shell.scripts = script_dirs.as_deref().map(script::parse_search_path).unwrap_or_default();
     if let Some(Err(why)) = report.map(|report| shell.history.set_source(&report)) {
         console::error(&why);
         return 1;
@@ -218,9 +218,9 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             return 2;
         }
         // If the arguments only name a level, read commands for that level from stdin.
-        let is_open = outcome == Outcome::Done && !shell.level().name.is_empty();
-        let shows_incident = is_open && shell.level().name == levels::HISTORY_NAME;
-        if is_open && on_terminal {
+        let entered_level = outcome == Outcome::Done && !shell.level().name.is_empty();
+        let shows_incident = entered_level && shell.level().name == levels::HISTORY_NAME;
+        if entered_level && on_terminal {
             let shown = !shows_incident || shell.history.incident(&shell.location) == Outcome::Done;
             // Do not open a prompt if the output is redirected.
             if shows_incident && !std::io::stdout().is_terminal() {
@@ -228,7 +228,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             }
             shell.interactive = true;
             interactive::run(&mut shell)
-        } else if is_open {
+        } else if entered_level {
             let mut lines = input::lines(std::io::stdin().lock()).peekable();
             if shows_incident && lines.peek().is_none() {
                 shell.history.incident(&shell.location) == Outcome::Done

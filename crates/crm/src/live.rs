@@ -44,8 +44,8 @@ pub fn verify(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
-    let (found, words) = findings(cib);
-    print_findings(&found, words)
+    let (found, wording) = findings(cib);
+    print_findings(&found, wording)
 }
 
 /// Like [`verify`], but silent if the configuration is valid. As long as there are no resources,
@@ -54,14 +54,14 @@ pub fn verify_for_commit(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
-    let (mut found, words) = findings(cib);
+    let (mut found, wording) = findings(cib);
     let resources = cib.at(&["configuration", "resources"]);
     if resources.is_none_or(|all| all.children().next().is_none()) {
         found.messages.retain(|message| {
             message.kind != MessageKind::NoFencing && message.severity == Severity::ConfigError
         });
     }
-    found.is_clean() || print_findings(&found, words)
+    found.is_clean() || print_findings(&found, wording)
 }
 
 /// Prints an error and returns `true` if ACLs hide attributes that verification needs.
@@ -78,25 +78,25 @@ fn cannot_be_checked(cib: &Element) -> bool {
 }
 
 fn findings(cib: &Element) -> (Findings, Wording) {
-    let words = Wording::of(cib);
+    let wording = Wording::of(cib);
     let set = cib::FeatureSet::of(cib);
-    let found = admin::verify::verify(cib.clone(), words, set);
+    let found = admin::verify::verify(cib.clone(), wording, set);
     if found.problems.is_empty() {
-        return (found, words);
+        return (found, wording);
     }
     // Reparse, so that line numbers refer to the output of `show xml`.
     let read = xml::parse(&cib.to_pretty());
-    (read.map_or(found, |cib| admin::verify::verify(cib, words, set)), words)
+    (read.map_or(found, |cib| admin::verify::verify(cib, wording, set)), wording)
 }
 
 /// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
 /// configuration is valid.
-fn print_findings(found: &Findings, words: Wording) -> bool {
+fn print_findings(found: &Findings, wording: Wording) -> bool {
     found.problems.iter().for_each(|problem| console::error(&problem.to_string()));
     for message in &found.messages {
         let (text, severity) = (&message.text, message.severity);
         let is_config = matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
-        let named = |word: &str| match words {
+        let named = |word: &str| match wording {
             Wording::Newest if is_config => format!("{word}: {text}"),
             Wording::Newest | Wording::Pacemaker2 => {
                 format!("({}) \t{word}: {text}", message.source)
@@ -113,7 +113,7 @@ fn print_findings(found: &Findings, words: Wording) -> bool {
     if found.is_clean() {
         return true;
     }
-    console::error(match (words, found.errors()) {
+    console::error(match (wording, found.errors()) {
         (Wording::Newest, _) => "Configuration invalid",
         (Wording::Pacemaker2, 0) => {
             "crm_verify: Warnings found during check: config may not be valid"

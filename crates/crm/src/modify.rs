@@ -216,7 +216,7 @@ pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String
 
 /// An object, the containers that it is in, and the constraints on it.
 fn related(session: &Session, id: &str) -> Vec<String> {
-    let names = |element: &Element| {
+    let refers_to_id = |element: &Element| {
         element.attrs().any(|(name, value)| name != "id" && value == id)
             || element.descendants().skip(1).any(|inner| {
                 inner.id() == Some(id)
@@ -226,7 +226,7 @@ fn related(session: &Session, id: &str) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let all = session.configuration().into_iter().flat_map(Element::descendants);
     all.filter(|element| section_of(element.name()).is_some() && element.name() != "node")
-        .filter(|element| element.id() == Some(id) || names(element))
+        .filter(|element| element.id() == Some(id) || refers_to_id(element))
         .filter_map(|element| element.id().map(str::to_owned))
         .filter(|id| seen.insert(id.clone()))
         .collect()

@@ -204,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_come_from_the_cib_and_new_ones_from_the_list() {
+    fn node_lists_of_cib_and_corosync_conf_are_merged() {
         let cib = xml::parse(
             "<cib><configuration><nodes><node id=\"1\" uname=\"a\"/><node id=\"2\" uname=\"b\" \
              type=\"member\"/><node id=\"r\" uname=\"r\" type=\"remote\"/></nodes></configuration>\
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shell_leaves_quoted_words_alone() {
+    fn quoting_prevents_shell_expansion() {
         let word = "a'b $c `d`";
         let output = Nodes { here: "x".into(), location: CibLocation::local() }
             .run("x", &format!("printf %s {}", quoted(word)));

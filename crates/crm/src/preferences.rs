@@ -98,7 +98,7 @@ fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str
 fn read(text: &str, name: &str) -> Option<String> {
     let (section, key) = name.split_once('.')?;
     entries(text)
-        .filter(|(of, ..)| *of == section)
+        .filter(|(line_section, ..)| *line_section == section)
         .find_map(|(_, pair, _)| pair.filter(|(known, _)| *known == key))
         .map(|(_, value)| value.to_owned())
 }
@@ -109,14 +109,14 @@ fn with_value(text: &str, name: &str, value: Option<&str>) -> String {
     let new = value.map(|value| format!("{key} = {value}"));
     let mut lines: Vec<String> = Vec::new();
     let (mut end, mut is_done) = (None, new.is_none());
-    for (of, pair, line) in entries(text) {
-        if of == section && pair.is_some_and(|(known, _)| known == key) {
+    for (line_section, pair, line) in entries(text) {
+        if line_section == section && pair.is_some_and(|(known, _)| known == key) {
             lines.extend(new.clone().filter(|_| !is_done));
             is_done = true;
             continue;
         }
         lines.push(line.to_owned());
-        if of == section {
+        if line_section == section {
             end = Some(lines.len());
         }
     }

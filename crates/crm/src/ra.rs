@@ -144,7 +144,7 @@ pub fn daemon(name: &str) -> Option<String> {
         "pacemaker-fenced" | "stonithd" | "stonith-ng" => what.to_owned(),
         _ => format!("Options of the cluster that the {what} reads"),
     };
-    Some(page(&Metadata { shortdesc, parameters, ..Metadata::default() }, name, &[]))
+    Some(info_page(&Metadata { shortdesc, parameters, ..Metadata::default() }, name, &[]))
 }
 
 fn parameter_of(setting: &Setting) -> Parameter {
@@ -161,11 +161,11 @@ fn parameter_of(setting: &Setting) -> Parameter {
 /// `ra info`: formats an agent's metadata.
 pub fn info(metadata: &Metadata, name: &AgentName) -> String {
     let common: &[Setting] = if name.class == Class::Stonith { FENCING } else { &[] };
-    page(metadata, &name.to_string(), common)
+    info_page(metadata, &name.to_string(), common)
 }
 
 /// The text of `ra info`. The settings in `common` are listed after the agent's own parameters.
-fn page(metadata: &Metadata, name: &str, common: &[Setting]) -> String {
+fn info_page(metadata: &Metadata, name: &str, common: &[Setting]) -> String {
     let mut text = String::new();
     if metadata.shortdesc.is_empty() {
         text.push_str(&format!("{name}\n"));

@@ -108,8 +108,8 @@ pub(crate) fn run(words: &[String]) -> Outcome {
 fn create(args: Args) -> Result<bool, String> {
     let now = || Zoned::now().strftime("crm_report-%Y-%m-%d-%H%M%S").to_string();
     let dest = args.dest.unwrap_or_else(now);
-    let packed = format!("{}.tar.bz2", dest.strip_suffix(".tar.bz2").unwrap_or(&dest));
-    let result = PathBuf::from(if args.as_directory { &dest } else { &packed });
+    let archive = format!("{}.tar.bz2", dest.strip_suffix(".tar.bz2").unwrap_or(&dest));
+    let result = PathBuf::from(if args.as_directory { &dest } else { &archive });
     if args.overwrite {
         remove(&result)?;
     }

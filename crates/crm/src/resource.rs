@@ -333,8 +333,8 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
 }
 
 /// Moves a resource, or bans it from a node.
-fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Outcome {
-    let force = rest.contains(&"force") || shell.options.force && moves && rest.is_empty();
+fn relocate(shell: &mut Shell, id: &str, rest: &[&str], is_move: bool) -> Outcome {
+    let force = rest.contains(&"force") || shell.options.force && is_move && rest.is_empty();
     let rest: Vec<&str> = rest.iter().copied().filter(|word| *word != "force").collect();
     let is_lifetime = |word: &str| word.starts_with('P') && Duration::parse(word).is_some();
     // A lifetime may be given without a node.
@@ -343,9 +343,9 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Outcome 
         [lifetime] if is_lifetime(lifetime) => (None, Some(lifetime)),
         [node] => (Some(node), None),
         [node, lifetime] => (Some(node), Some(lifetime)),
-        _ => return crate::usage("resource", if moves { "move" } else { "ban" }),
+        _ => return crate::usage("resource", if is_move { "move" } else { "ban" }),
     };
-    if moves && node.is_none() && !force {
+    if is_move && node.is_none() && !force {
         console::error(
             "resource.move: No target node: Move requires either a target node or 'force'",
         );
@@ -353,12 +353,12 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Outcome 
     }
     let request = Move { resource: id, node, lifetime, force, promoted: false };
     let outcome =
-        with_cluster(&shell.location, &mut ignore_progress, |cluster, progress| match moves {
+        with_cluster(&shell.location, &mut ignore_progress, |cluster, progress| match is_move {
             true => moves::relocate(cluster, &request, progress),
             false => moves::ban(cluster, &request, progress),
         });
     if outcome == Outcome::Done {
-        let (what, to) = if moves { ("Move", "to") } else { ("Ban", "on") };
+        let (what, to) = if is_move { ("Move", "to") } else { ("Ban", "on") };
         let target = node.map_or(String::new(), |node| format!(" {to} {node}"));
         console::info(&format!("{what} constraint created for {id}{target}"));
         console::info(&format!("Use `crm resource clear {id}` to remove this constraint"));

@@ -64,8 +64,9 @@ pub(crate) fn run(
             output.is_ok()
         };
         // Also stop a resource that failed to start, since it may be partly running.
-        let tried = ids.iter().position(|id| !START_OPTIONS.iter().all(|option| act(id, option)));
-        let until = tried.map_or(ids.len(), |at| at + 1);
+        let first_failed =
+            ids.iter().position(|id| !START_OPTIONS.iter().all(|option| act(id, option)));
+        let until = first_failed.map_or(ids.len(), |at| at + 1);
         for id in ids[..until].iter().rev() {
             act(id, STOP_OPTION);
         }

@@ -55,12 +55,13 @@ pub(crate) fn management(cluster: &Cluster, id: &str) -> Option<Management> {
     if !parts.iter().any(is_unmanaged) {
         return Some(Management::Managed);
     }
-    let is_wide_maintenance = Values::without_rules(&cluster.view.cib).get(&MAINTENANCE_MODE)
+    let is_cluster_or_node_maintenance = Values::without_rules(&cluster.view.cib)
+        .get(&MAINTENANCE_MODE)
         || parts
             .iter()
             .flat_map(|part| &sched.rscs[*part].active)
             .all(|node| sched.nodes[*node].maintenance);
-    Some(if is_wide_maintenance {
+    Some(if is_cluster_or_node_maintenance {
         Management::ClusterOrNodeMaintenance
     } else {
         Management::Unmanaged
@@ -186,7 +187,7 @@ impl<'a> Service<'a> {
 mod tests {
     use super::*;
 
-    fn service(cib: &Element, id: &str) -> bool {
+    fn is_same_as_old(cib: &Element, id: &str) -> bool {
         let all = primitives(cib);
         let (old, new) = (Service::of(all["old"], cib), Service::of(all[id], cib));
         old.is_same_service(&new, &InstalledAgents::system())
@@ -228,7 +229,7 @@ mod tests {
             (dummy.to_owned(), dummy.to_owned(), false),
             ("class='stonith' type='f'>".to_owned(), "class='stonith' type='f'>".to_owned(), false),
         ] {
-            assert_eq!(service(&cib(&old, &new), "new"), same, "{old} {new}");
+            assert_eq!(is_same_as_old(&cib(&old, &new), "new"), same, "{old} {new}");
         }
     }
 }

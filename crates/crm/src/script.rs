@@ -182,7 +182,7 @@ impl ScriptRunner<'_> {
     /// Handles `script json`. The reply has one JSON object per line.
     fn json_reply(&mut self, request: &str) -> Vec<String> {
         let answers = self
-            .objects(request)
+            .run_json_request(request)
             .unwrap_or_else(|why| vec![Json::Object(vec![("error", why.as_str().into())])]);
         // JSON strings cannot contain raw newlines, so trimming removes only indentation.
         let line = |json: Json| json.to_string().lines().map(str::trim).collect::<String>();
@@ -191,7 +191,7 @@ impl ScriptRunner<'_> {
 
     /// Executes a JSON request, `[COMMAND, SCRIPT, {NAME: VALUE, …}]`, and returns the reply
     /// objects.
-    fn objects(&mut self, request: &str) -> Result<Vec<Json>, String> {
+    fn run_json_request(&mut self, request: &str) -> Result<Vec<Json>, String> {
         // JSON is a subset of YAML.
         let read = |text: &str| YamlLoader::load_from_str(text).map_err(|error| error.to_string());
         let mut parsed = read(request)?;

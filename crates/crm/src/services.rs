@@ -18,7 +18,7 @@ const START: &str = "\
 if systemctl is-active --quiet corosync.service && systemctl is-active --quiet pacemaker.service; \
 then echo already; else systemctl start pacemaker.service; fi";
 
-const START_WITH_DEVICE: &str = "\
+const START_WITH_QDEVICE: &str = "\
 if systemctl is-active --quiet corosync.service && systemctl is-active --quiet pacemaker.service; \
 then echo already; else systemctl start corosync-qdevice.service && \
 systemctl start pacemaker.service; fi";
@@ -33,7 +33,7 @@ if systemctl is-active --quiet corosync-qdevice.service; \
 then systemctl stop corosync-qdevice.service; fi; systemctl stop corosync.service";
 
 const ENABLE: &str = "systemctl enable pacemaker.service";
-const ENABLE_WITH_DEVICE: &str = "systemctl enable pacemaker.service corosync-qdevice.service";
+const ENABLE_WITH_QDEVICE: &str = "systemctl enable pacemaker.service corosync-qdevice.service";
 
 const DISABLE: &str = "\
 systemctl disable pacemaker.service && \
@@ -54,7 +54,7 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String])
         Cmd::Stop => stop(&cluster, &wanted),
         Cmd::Restart => stop(&cluster, &wanted) && start(&cluster, &wanted),
         Cmd::Enable => {
-            let line = if has_device() { ENABLE_WITH_DEVICE } else { ENABLE };
+            let line = if has_quorum_device() { ENABLE_WITH_QDEVICE } else { ENABLE };
             run_on_all(&cluster, &wanted, "enable", "enabled", line)
         }
         Cmd::Disable => run_on_all(&cluster, &wanted, "disable", "disabled", DISABLE),
@@ -82,14 +82,14 @@ fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String>
     }
 }
 
-fn has_device() -> bool {
+fn has_quorum_device() -> bool {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let model = conf.and_then(|conf| conf.get("quorum.device.model").ok());
     model.is_some_and(|model| !model.is_empty())
 }
 
 fn start(cluster: &Nodes, nodes: &[String]) -> bool {
-    let line = if has_device() { START_WITH_DEVICE } else { START };
+    let line = if has_quorum_device() { START_WITH_QDEVICE } else { START };
     run_on_all(cluster, nodes, "start", "started", line)
 }
 
@@ -105,7 +105,7 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     let mut ok = true;
     for (node, output) in &answers {
         if !output.is_ok() {
-            failed("stop", node, output);
+            report_failure("stop", node, output);
             ok = false;
         } else if had_nothing_to_do(output) {
             console::info_stdout(&format!("Cluster services already stopped on {node}"));
@@ -133,7 +133,7 @@ fn run_on_all(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &
     let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, line)) {
         if !output.is_ok() {
-            failed(name, node, &output);
+            report_failure(name, node, &output);
             ok = false;
         } else if had_nothing_to_do(&output) {
             console::info_stdout(&format!("Cluster services already {done} on {node}"));
@@ -150,7 +150,7 @@ fn had_nothing_to_do(output: &Output) -> bool {
     output.stdout.lines().next_back() == Some(ALREADY)
 }
 
-fn failed(name: &str, node: &str, output: &Output) {
+fn report_failure(name: &str, node: &str, output: &Output) {
     console::error(&format!(
         "cluster.{name}: Failed on {node}: {}",
         nodes::describe_failure(output)

@@ -388,7 +388,7 @@ impl Session {
 
     fn merge_defaults(&mut self, kind: DefaultsKind, mut set: Element) -> Result<(), EditError> {
         if kind == DefaultsKind::Property {
-            self.move_old_default(&mut set)?;
+            self.convert_default_stickiness(&mut set)?;
             if set.is_leaf() {
                 return Ok(());
             }
@@ -430,7 +430,7 @@ impl Session {
 
     /// `default-resource-stickiness` was a cluster option until schema 1.x; today it is the
     /// resource default `resource-stickiness`, and the old spelling would be refused.
-    fn move_old_default(&mut self, set: &mut Element) -> Result<(), EditError> {
+    fn convert_default_stickiness(&mut self, set: &mut Element) -> Result<(), EditError> {
         const OLD: &str = "default-resource-stickiness";
         let value = set
             .children_named("nvpair")

@@ -231,19 +231,19 @@ impl Shell {
     /// Leaves all levels, committing pending changes (after confirmation, if interactive). A commit
     /// that was already rejected is retried only interactively.
     pub fn leave(&mut self) -> Outcome {
-        self.up_to(0, self.confirms())
+        self.up_to(0, self.should_confirm())
     }
 
-    fn confirms(&self) -> bool {
+    fn should_confirm(&self) -> bool {
         self.interactive && !self.options.force
     }
 
     /// Leaves levels until `depth` remain.
-    fn up_to(&mut self, depth: usize, confirms: bool) -> Outcome {
+    fn up_to(&mut self, depth: usize, should_confirm: bool) -> Outcome {
         let mut outcome = Outcome::Done;
         while self.path.len() > depth {
             if self.level().name == "configure" {
-                outcome = self.finish(confirms);
+                outcome = self.finish(should_confirm);
             }
             self.path.pop();
         }
@@ -251,13 +251,14 @@ impl Shell {
     }
 
     /// Commits pending changes unless the user declines, and discards the session.
-    fn finish(&mut self, confirms: bool) -> Outcome {
+    fn finish(&mut self, should_confirm: bool) -> Outcome {
         let mut outcome = configure::apply_deferred(self);
-        if !confirms && self.session.as_ref().is_some_and(Session::is_rejected) {
+        if !should_confirm && self.session.as_ref().is_some_and(Session::is_rejected) {
             outcome = Outcome::Failed;
         } else if self.has_pending_changes() {
             let question = "There are changes pending. Do you want to commit them";
-            let wanted = !confirms || (!self.options.assume_no && console::confirm(question, true));
+            let wanted =
+                !should_confirm || (!self.options.assume_no && console::confirm(question, true));
             if wanted && configure::commit(self, self.options.force) != Outcome::Done {
                 outcome = Outcome::Failed;
             }
@@ -283,7 +284,7 @@ impl Shell {
         match command.action {
             Action::Common(CommonCmd::Quit) => Outcome::Quit { ok: self.leave() == Outcome::Done },
             Action::Common(CommonCmd::Up) => {
-                self.up_to(self.path.len().saturating_sub(1), self.confirms())
+                self.up_to(self.path.len().saturating_sub(1), self.should_confirm())
             }
             Action::Common(CommonCmd::Cd) => self.cd(args),
             Action::Common(CommonCmd::Ls) => {
@@ -360,7 +361,7 @@ impl Shell {
     fn cib(&mut self, cmd: CibCmd, name: &str, args: &[String]) -> Outcome {
         let before = self.location.shadow.clone();
         let is_ready = match before {
-            Some(_) => self.finish(self.confirms()),
+            Some(_) => self.finish(self.should_confirm()),
             None => configure::apply_deferred(self),
         };
         if is_ready != Outcome::Done {
@@ -414,7 +415,7 @@ impl Shell {
             }
         }
         let same = self.path.iter().zip(&path).take_while(|(a, b)| a.name == b.name).count();
-        let outcome = self.up_to(same, self.confirms());
+        let outcome = self.up_to(same, self.should_confirm());
         self.path = path;
         if outcome == Outcome::Done { self.enter() } else { outcome }
     }

@@ -23,15 +23,19 @@ pub const BREAK: &str = " \\\n\t";
 
 /// Renders one object, preceded by its comments. Ids of child elements are shown only if they are
 /// referenced.
-pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn AgentResolver) -> String {
-    let typed = |definition| match definition {
+pub fn object(
+    element: &Element,
+    referenced: &BTreeSet<&str>,
+    agents: &dyn AgentResolver,
+) -> String {
+    let from_definition = |definition| match definition {
         Definition::Object { mut element, members } => {
             members.iter().for_each(|member| element.push(placeholder(member)));
             Some(element)
         }
         _ => None,
     };
-    as_text(to_crm_syntax(&without_ids(element, referenced)), element, world, typed)
+    as_text(to_crm_syntax(&without_ids(element, referenced)), element, agents, from_definition)
         .unwrap_or_else(|| as_xml(element))
 }
 
@@ -46,37 +50,38 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     for child in copy.children_mut() {
         child.for_each_mut(&mut |part| {
             // The ids of a bundle's port and storage mappings are part of the crm syntax.
-            let is_own = part.name().ends_with("-mapping");
+            let is_mapping = part.name().ends_with("-mapping");
             if ids::takes_id(part.name())
-                && !is_own
+                && !is_mapping
                 && !part.id().is_some_and(|id| referenced.contains(id))
             {
                 part.unset("id");
             }
         });
     }
-    let is_seen =
+    let is_shown =
         |node: &Node| !matches!(node, Node::Element(e) if is_empty_set(e) && !e.has("id"));
-    copy.for_each_mut(&mut |part| part.nodes_mut().retain(is_seen));
+    copy.for_each_mut(&mut |part| part.nodes_mut().retain(is_shown));
     copy
 }
 
 /// Returns `text`, preceded by the element's comments, only if parsing it gives an equivalent
-/// element. Otherwise the caller falls back to XML. `typed` extracts the element to
+/// element. Otherwise the caller falls back to XML. `from_definition` extracts the element to
 /// compare from the parsed definition.
 fn as_text(
     text: Option<String>,
     element: &Element,
-    world: &dyn AgentResolver,
-    typed: impl Fn(Definition) -> Option<Element>,
+    agents: &dyn AgentResolver,
+    from_definition: impl Fn(Definition) -> Option<Element>,
 ) -> Option<String> {
     let comments = text::comments_in(element);
     let text =
-        text.filter(|_| !has_controls(element)).map(|text| prepend_comments(&comments, &text));
+        text.filter(|_| !has_control_chars(element)).map(|text| prepend_comments(&comments, &text));
     let reads_back = |text: &String| {
-        let definitions = text::definitions(text, world).ok();
+        let definitions = text::definitions(text, agents).ok();
         let one = definitions.filter(|all| all.len() == 1).and_then(|mut all| all.pop());
-        one.and_then(&typed).is_some_and(|typed| is_equivalent(&with_placeholders(element), &typed))
+        one.and_then(&from_definition)
+            .is_some_and(|parsed| is_equivalent(&with_placeholders(element), &parsed))
     };
     text.filter(reads_back)
 }
@@ -91,7 +96,7 @@ fn prepend_comments(comments: &[String], text: &str) -> String {
 }
 
 /// Whether any value has control characters, which only XML can escape.
-fn has_controls(element: &Element) -> bool {
+fn has_control_chars(element: &Element) -> bool {
     element.descendants().any(|e| e.attrs().any(|(_, value)| value.chars().any(char::is_control)))
 }
 
@@ -152,10 +157,10 @@ pub fn defaults(
     set: &Element,
     kind: DefaultsKind,
     referenced: &BTreeSet<&str>,
-    world: &dyn AgentResolver,
+    agents: &dyn AgentResolver,
 ) -> String {
-    let typed = |definition| match definition {
-        Definition::Defaults { kind: typed, set } if typed == kind => Some(set),
+    let from_definition = |definition| match definition {
+        Definition::Defaults { kind: parsed_kind, set } if parsed_kind == kind => Some(set),
         _ => None,
     };
     let mut whole = set.clone();
@@ -169,7 +174,7 @@ pub fn defaults(
             }
         });
     }
-    as_text(options(&without_ids(set, referenced), kind.keyword()), set, world, typed)
+    as_text(options(&without_ids(set, referenced), kind.keyword()), set, agents, from_definition)
         .unwrap_or_else(|| as_xml(&whole))
 }
 

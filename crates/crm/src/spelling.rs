@@ -102,7 +102,7 @@ fn findings(configuration: &Element) -> Vec<Finding> {
             if kind == DefaultsKind::Property && set.id() != Some(kind.default_id()) {
                 continue;
             }
-            attributes(set.id().unwrap_or(""), set, tables, &mut found);
+            check_attributes(set.id().unwrap_or(""), set, tables, &mut found);
         }
     }
     for element in configuration.child("resources").into_iter().flat_map(Element::descendants) {
@@ -115,16 +115,21 @@ fn findings(configuration: &Element) -> Vec<Finding> {
         };
         let id = element.id().unwrap_or("");
         for set in element.children_named("meta_attributes") {
-            attributes(id, set, tables, &mut found);
+            check_attributes(id, set, tables, &mut found);
         }
         for op in element.children_named("operations").flat_map(Element::children) {
-            operation(id, op, &mut found);
+            check_operation(id, op, &mut found);
         }
     }
     found
 }
 
-fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: &mut Vec<Finding>) {
+fn check_attributes(
+    owner: &str,
+    set: &Element,
+    tables: &[&'static [Setting]],
+    found: &mut Vec<Finding>,
+) {
     let known = || tables.iter().flat_map(|table| table.iter()).map(|setting| setting.name);
     for name in set.children_named("nvpair").filter_map(|pair| pair.get("name")) {
         if !known().chain(EXTRA_NAMES.iter().copied()).any(|known| known == name) {
@@ -143,12 +148,12 @@ fn attributes(owner: &str, set: &Element, tables: &[&'static [Setting]], found: 
     for pair in set.children_named("nvpair").filter(|pair| !pair.has("id-ref")) {
         let mut settings = tables.iter().flat_map(|table| table.iter());
         let setting = settings.find(|setting| pair.get("name") == Some(setting.name));
-        found.extend(setting.and_then(|setting| value(owner, setting, pair.get("value"))));
+        found.extend(setting.and_then(|setting| check_value(owner, setting, pair.get("value"))));
     }
 }
 
 /// Returns a finding if the value is missing or invalid for the setting.
-fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
+fn check_value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
     let is_valid = |value: &str| match setting.kind {
         // Be strict: the cluster would read `1h30m` as one hour.
         Kind::Duration | Kind::Timeout => {
@@ -177,7 +182,7 @@ fn value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding>
     })
 }
 
-fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
+fn check_operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     let name = op.get("name").unwrap_or("");
     // Agents may define custom operations, so warn only about near matches of standard ones.
     if !OPERATIONS.contains(&name)
@@ -189,7 +194,7 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     for setting in OPERATION {
         let is_time = matches!(setting.kind, Kind::Duration | Kind::Timeout);
         if let Some(text) = op.get(setting.name).filter(|_| is_time) {
-            found.extend(value(&format!("{owner}: op {name}"), setting, Some(text)));
+            found.extend(check_value(&format!("{owner}: op {name}"), setting, Some(text)));
         }
     }
     // A misspelt operation attribute ends up as a parameter of the agent.

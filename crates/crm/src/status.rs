@@ -101,8 +101,8 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
     // Add the problem list only on a terminal, so that scripts get exactly crm_mon's output.
-    let is_for_people = words.is_empty() && std::io::stdout().is_terminal();
-    let output_format = if is_for_people { Format::TextAndProblems } else { output_format };
+    let is_interactive = words.is_empty() && std::io::stdout().is_terminal();
+    let output_format = if is_interactive { Format::TextAndProblems } else { output_format };
     Outcome::of(print(location, output_format, &show))
 }
 

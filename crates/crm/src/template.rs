@@ -156,7 +156,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     }
     let mut parts: Vec<(String, String)> = Vec::new();
     for wanted in templates {
-        pull(wanted, &mut parts)?;
+        add_with_dependencies(wanted, &mut parts)?;
     }
     let text = form::new(name, &parts, &values)?;
     let named = |error: std::io::Error| format!("{}: {error}", file.display());
@@ -165,7 +165,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
 }
 
 /// Appends a template's name and text to `parts`, after the templates that it depends on.
-fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
+fn add_with_dependencies(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     if parts.iter().any(|(known, _)| known == name) {
         return Ok(());
     }
@@ -176,7 +176,7 @@ fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     parts.push((name.to_owned(), text.clone()));
     for line in text.lines().filter_map(|line| line.strip_prefix("%depends_on")) {
         for other in line.split_whitespace() {
-            pull(other, parts)?;
+            add_with_dependencies(other, parts)?;
         }
     }
     let own = parts.iter().position(|(known, _)| known == name).unwrap_or(0);

@@ -9,7 +9,7 @@ use crate::words;
 /// Parses all definitions. The error lists every syntax error, each prefixed with its line number.
 pub(crate) fn definitions(
     text: &str,
-    world: &dyn AgentResolver,
+    agents: &dyn AgentResolver,
 ) -> Result<Vec<Definition>, String> {
     let mut definitions = Vec::new();
     let mut errors: Vec<String> = Vec::new();
@@ -39,7 +39,7 @@ pub(crate) fn definitions(
             comments.push(whole.to_owned());
         } else if !whole.is_empty() {
             let own = std::mem::take(&mut comments);
-            match line_of(whole, world) {
+            match parse_line(whole, agents) {
                 Ok(mut definition) => {
                     add_comments(&mut definition, &own);
                     definitions.push(definition);
@@ -66,14 +66,14 @@ pub(crate) fn ends_a_script(line: &str) -> bool {
 }
 
 /// Parses one logical line. Raw XML is not split into words, because that would remove its quotes.
-fn line_of(line: &str, world: &dyn AgentResolver) -> Result<Definition, String> {
+fn parse_line(line: &str, agents: &dyn AgentResolver) -> Result<Definition, String> {
     let words = match line.split_once(char::is_whitespace) {
         Some((head, rest)) if head.eq_ignore_ascii_case("xml") => {
             vec![head.to_owned(), rest.to_owned()]
         }
         _ => words::split(line).map_err(|error| error.to_string())?,
     };
-    grammar::parse(&words, world).map_err(|error| error.to_string())
+    grammar::parse(&words, agents).map_err(|error| error.to_string())
 }
 
 /// Attaches comments to a definition, as the first children of its element.
@@ -92,12 +92,12 @@ pub(crate) fn add_comments(definition: &mut Definition, lines: &[String]) {
 
 /// Inserts lines as XML comments before an element's children.
 pub(crate) fn prepend(element: &mut Element, lines: &[String]) {
-    let comments = lines.iter().map(|line| Node::Comment(storable(line).into()));
+    let comments = lines.iter().map(|line| Node::Comment(xml_comment_text(line).into()));
     element.nodes_mut().splice(0..0, comments);
 }
 
 /// Adds spaces where needed, because an XML comment must not contain `--` or end with `-`.
-fn storable(line: &str) -> String {
+fn xml_comment_text(line: &str) -> String {
     let mut text = line.to_owned();
     while text.contains("--") {
         text = text.replace("--", "- -");

@@ -22,12 +22,12 @@ struct Selection<'a> {
 fn parse_selection<'a>(words: &[&'a str]) -> Option<Selection<'a>> {
     let mut selection = Selection::default();
     for word in words {
-        let place = match word.chars().next()? {
+        let slot = match word.chars().next()? {
             '/' => &mut selection.folder,
             first if first.is_ascii_digit() => &mut selection.interval,
             _ => &mut selection.operation,
         };
-        if place.replace(word).is_some() {
+        if slot.replace(word).is_some() {
             return None;
         }
     }

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn quotes_around_an_argument_are_taken_off() {
+    fn quotes_around_an_argument_are_removed() {
         for (word, plain) in [
             ("ip=\"10.0.0.1\"", "ip=10.0.0.1"),
             ("$id='a'", "$id=a"),

@@ -28,10 +28,10 @@ const AGENT: &str = "ocf:pacemaker:booth-site";
 const GROUP: &str = "g-booth";
 /// A shell script that prints `booth.conf` and the key, each preceded by a NUL. This separates them
 /// from any output of login scripts; only the key can itself contain NULs.
-const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
-                    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
-                    exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
-                    if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
+const SEND_SCRIPT: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
+    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
+    exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
+    if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
 /// `geo_init`. The outer `Err` is a usage error.
 pub(super) fn init(location: &CibLocation, args: &Args) -> Result<Result<(), String>, String> {
@@ -207,7 +207,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
     console::info(&format!("Retrieving configuration from {host}{asks}"));
-    let result = programs::capture(join::command(host, SEND), None);
+    let result = programs::capture(join::command(host, SEND_SCRIPT), None);
     let bytes = match result {
         Ok(output) if output.status.success() => output.stdout,
         result => {
@@ -218,7 +218,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
     parse_files(&bytes).map_err(|why| format!("{host}: {why}"))
 }
 
-/// Parses the output of [`SEND`].
+/// Parses the output of [`SEND_SCRIPT`].
 fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
@@ -239,9 +239,9 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
         return Err("the configuration cannot be read".into());
     };
     let definitions = text::definitions(&text, agents)?;
-    let taken = session.load(Scope::Update, definitions);
+    let loaded = session.load(Scope::Update, definitions);
     live::print_notes(session);
-    taken.map_err(|error| error.to_string())?;
+    loaded.map_err(|error| error.to_string())?;
     // Identical resources may already exist.
     if session.is_changed() && configure::commit(shell, false) != Outcome::Done {
         return Err("cannot commit the booth resources; /etc/booth is unchanged".into());
@@ -293,7 +293,7 @@ mod tests {
     use crate::ra::InstalledAgents;
 
     #[test]
-    fn a_cluster_has_to_be_one_of_the_sites() {
+    fn local_cluster_must_be_one_of_the_sites() {
         let cib = "<cib><configuration><crm_config><cluster_property_set id='a'>\
                    <nvpair id='b' name='cluster-name' value='rome'/></cluster_property_set>\
                    </crm_config></configuration></cib>";

@@ -47,9 +47,9 @@ pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
 /// Builds an ssh command. It may prompt for a password if stdin is a terminal.
 pub(super) fn command(host: &str, line: &str) -> Command {
     let mut command = Command::new("ssh");
-    let asks = std::io::stdin().is_terminal();
+    let may_prompt = std::io::stdin().is_terminal();
     command.args(SSH_OPTIONS.iter().map(|word| match *word {
-        "BatchMode=yes" if asks => "BatchMode=no",
+        "BatchMode=yes" if may_prompt => "BatchMode=no",
         word => word,
     }));
     command.args([host, "--", line]);

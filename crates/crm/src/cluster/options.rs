@@ -52,11 +52,12 @@ const fn ignored(long: &'static str, short: char) -> Opt {
     hidden_alias(long, short, "ignored", Arg::None)
 }
 
-const QDEVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
-                       quorum.device section of corosync.conf (man corosync-qdevice)";
-const FILES: &str = "configure cluster file systems as resources (dlm, then the file system)";
+const QDEVICE_ADVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
+                              quorum.device section of corosync.conf (man corosync-qdevice)";
+const FILE_SYSTEM_ADVICE: &str =
+    "configure cluster file systems as resources (dlm, then the file system)";
 
-const REMOVE_QDEVICE: &str = "remove the quorum.device section with `crm corosync edit`";
+const REMOVE_QDEVICE_ADVICE: &str = "remove the quorum.device section with `crm corosync edit`";
 
 // In these tables, a short name of ' ' means that the option has none. The two empty strings are
 // the help group and help text, which are not used: the help comes from `crate::levels`.
@@ -82,18 +83,18 @@ pub(super) const INIT: &[Opt] = &[
     value("sbd-device", 's', "DISK", "", ""),
     flag("enable-sbd", 'S', "", ""),
     WATCHDOG,
-    unsupported("ocfs2-device", 'o', FILES),
-    unsupported("gfs2-device", 'g', FILES),
-    unsupported("cluster-lvm2", 'C', FILES),
-    unsupported("mount-point", 'm', FILES),
-    unsupported("qnetd-hostname", ' ', QDEVICE),
-    unsupported("qnetd-port", ' ', QDEVICE),
-    unsupported("qdevice-port", ' ', QDEVICE),
-    unsupported("qdevice-algo", ' ', QDEVICE),
-    unsupported("qdevice-tie-breaker", ' ', QDEVICE),
-    unsupported("qdevice-tls", ' ', QDEVICE),
-    unsupported("qdevice-heuristics", ' ', QDEVICE),
-    unsupported("qdevice-heuristics-mode", ' ', QDEVICE),
+    unsupported("ocfs2-device", 'o', FILE_SYSTEM_ADVICE),
+    unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
+    unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
+    unsupported("mount-point", 'm', FILE_SYSTEM_ADVICE),
+    unsupported("qnetd-hostname", ' ', QDEVICE_ADVICE),
+    unsupported("qnetd-port", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-port", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-algo", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-tie-breaker", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-tls", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-heuristics", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-heuristics-mode", ' ', QDEVICE_ADVICE),
     ignored("unicast", 'u'),
     ignored("skip-csync2-sync", 'x'),
     ignored("no-overwrite-sshkey", ' '),
@@ -112,8 +113,13 @@ pub(super) const JOIN: &[Opt] = &[
     ignored("no-use-ssh-agent", ' '),
 ];
 
-pub(super) const REMOVE: &[Opt] =
-    &[YES, QUIET, flag("force", 'F', "", ""), HOST, unsupported("qdevice", ' ', REMOVE_QDEVICE)];
+pub(super) const REMOVE: &[Opt] = &[
+    YES,
+    QUIET,
+    flag("force", 'F', "", ""),
+    HOST,
+    unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
+];
 
 pub(super) const GEO_INIT: &[Opt] = &[
     YES,

@@ -183,7 +183,7 @@ pub(super) fn ticket(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError>
             set_member(&mut element, &only, "rsc", "rsc-role", "rsc-instance");
         }
         Resources::Pair(a, b) => {
-            set::build(vec![a, b], set::Kind::default(), "role")
+            set::build(vec![a, b], set::SetOptions::default(), "role")
                 .into_iter()
                 .for_each(|set| element.push(set));
         }

@@ -179,9 +179,9 @@ impl Keyword {
 }
 
 /// Parses one definition. Its keyword is case-insensitive.
-pub fn parse(words: &[String], world: &dyn AgentResolver) -> Result<Definition, SyntaxError> {
+pub fn parse(words: &[String], resolver: &dyn AgentResolver) -> Result<Definition, SyntaxError> {
     match words.first().and_then(|word| Keyword::parse(word)) {
-        Some(keyword) => parse_as(keyword, words, world),
+        Some(keyword) => parse_as(keyword, words, resolver),
         None => Err(Cursor::new(words).fail("Unknown command")),
     }
 }
@@ -190,11 +190,11 @@ pub fn parse(words: &[String], world: &dyn AgentResolver) -> Result<Definition, 
 pub(crate) fn parse_as(
     keyword: Keyword,
     words: &[String],
-    world: &dyn AgentResolver,
+    resolver: &dyn AgentResolver,
 ) -> Result<Definition, SyntaxError> {
     let mut cursor = Cursor::new(words);
     match keyword {
-        Keyword::Primitive => resource::primitive(&mut cursor, world),
+        Keyword::Primitive => resource::primitive(&mut cursor, resolver),
         Keyword::Group => resource::group(&mut cursor),
         Keyword::Bundle => bundle::bundle(&mut cursor),
         Keyword::Alert => alert::alert(&mut cursor),

@@ -22,7 +22,7 @@ const OP_ATTRIBUTES: &[&str] = &[
 
 pub(super) fn primitive(
     cursor: &mut Cursor<'_>,
-    world: &dyn AgentResolver,
+    resolver: &dyn AgentResolver,
 ) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
     let is_template = cursor.keyword().eq_ignore_ascii_case("rsc_template");
@@ -34,7 +34,7 @@ pub(super) fn primitive(
         element.set("template", template);
     } else {
         let unknown = || cursor.fail(format!("Unknown resource type: {agent}"));
-        let (class, provider, kind) = split_agent(agent, world).ok_or_else(unknown)?;
+        let (class, provider, kind) = split_agent(agent, resolver).ok_or_else(unknown)?;
         element.set("class", class);
         if let Some(provider) = provider {
             element.set("provider", provider);
@@ -81,7 +81,10 @@ pub(super) fn primitive(
 
 /// Parses `class:provider:type`, `class:type` or `type` into `(class, provider, type)`. Only OCF
 /// has providers. An incomplete name that matches no installed agent defaults to `ocf:heartbeat`.
-fn split_agent(agent: &str, world: &dyn AgentResolver) -> Option<(String, Option<String>, String)> {
+fn split_agent(
+    agent: &str,
+    resolver: &dyn AgentResolver,
+) -> Option<(String, Option<String>, String)> {
     let parts: Vec<&str> = agent.split(':').collect();
     if parts.iter().any(|part| part.is_empty()) {
         return None;
@@ -90,12 +93,12 @@ fn split_agent(agent: &str, world: &dyn AgentResolver) -> Option<(String, Option
         [class, provider, kind] => Some((class.into(), Some(provider.into()), kind.into())),
         [class, kind] if class != "ocf" => Some((class.into(), None, kind.into())),
         [_, kind] => Some(
-            world
+            resolver
                 .resolve_agent(agent)
                 .unwrap_or_else(|| ("ocf".into(), Some("heartbeat".into()), kind.into())),
         ),
         [kind] => Some(
-            world
+            resolver
                 .resolve_agent(kind)
                 .unwrap_or_else(|| ("ocf".into(), Some("heartbeat".into()), kind.into())),
         ),

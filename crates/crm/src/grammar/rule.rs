@@ -5,10 +5,10 @@ use xml::Element;
 use super::score::{TypedScore, typed_score};
 use super::{Cursor, SyntaxError};
 
-const BINARY: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
+const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
 const TYPES: &[&str] = &["string", "version", "number", "integer"];
 /// The attributes of `<duration>` and `<date_spec>`. The schema keeps the misspelled `yearsdays`.
-const DURATION: &[&str] = &[
+const DATE_FIELDS: &[&str] = &[
     "hours",
     "monthdays",
     "weekdays",
@@ -94,10 +94,10 @@ fn expression(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
         None => (None, operator),
     };
     let operator = operator.to_ascii_lowercase();
-    if !BINARY.contains(&operator.as_str()) {
+    if !COMPARISONS.contains(&operator.as_str()) {
         return Err(cursor.fail(format!(
             "Expected one of {} after `{first}`, found `{operator}`",
-            BINARY.join(", ")
+            COMPARISONS.join(", ")
         )));
     }
     element.set("operation", operator);
@@ -172,7 +172,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
 fn date_pairs<'a>(cursor: &mut Cursor<'a>, also: &[&str]) -> Vec<(&'a str, &'a str)> {
     let mut pairs = Vec::new();
     while let Some((name, value)) = cursor.peek().and_then(|word| word.split_once('=')) {
-        if !DURATION.contains(&name) && !also.contains(&name) {
+        if !DATE_FIELDS.contains(&name) && !also.contains(&name) {
             break;
         }
         pairs.push((name, value));

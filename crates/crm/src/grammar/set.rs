@@ -24,14 +24,14 @@ pub enum Resources {
 
 /// A set's options.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Kind {
+pub struct SetOptions {
     /// `sequential=false`.
     unordered: bool,
     /// `require-all=false`.
     one_is_enough: bool,
 }
 
-impl Kind {
+impl SetOptions {
     /// Consumes `sequential=…` or `require-all=…`. Returns `false` for any other word.
     fn take(&mut self, cursor: &mut Cursor<'_>) -> Result<bool, SyntaxError> {
         let Some((name, value)) = cursor.peek().and_then(|word| word.split_once('=')) else {
@@ -58,12 +58,16 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
     let mut sets: Vec<Element> = Vec::new();
     // Resources outside brackets, and the set options that follow them.
     let mut run: Vec<Member> = Vec::new();
-    let mut kind = Kind::default();
+    let mut options = SetOptions::default();
     let mut is_simple = true;
     while let Some(word) = cursor.peek() {
         match word {
             "(" | "[" => {
-                sets.extend(build(std::mem::take(&mut run), std::mem::take(&mut kind), qualifier));
+                sets.extend(build(
+                    std::mem::take(&mut run),
+                    std::mem::take(&mut options),
+                    qualifier,
+                ));
                 sets.extend(bracket(cursor, qualifier)?);
                 is_simple = false;
             }
@@ -74,7 +78,7 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
                 cursor.take();
             }
             _ if word.contains('=') => {
-                if !kind.take(cursor)? {
+                if !options.take(cursor)? {
                     break;
                 }
                 is_simple = false;
@@ -95,7 +99,7 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
         }
         _ => {}
     }
-    sets.extend(build(run, kind, qualifier));
+    sets.extend(build(run, options, qualifier));
     Ok(Resources::Sets(sets))
 }
 
@@ -104,7 +108,7 @@ fn bracket(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Vec<Element>, Syn
     let one_is_enough = cursor.take() == Some("[");
     let closing = if one_is_enough { "]" } else { ")" };
     let mut members: Vec<Member> = Vec::new();
-    let mut kind = Kind { unordered: true, one_is_enough };
+    let mut options = SetOptions { unordered: true, one_is_enough };
     loop {
         let Some(word) = cursor.peek() else {
             return Err(cursor.fail("Unmatched opening bracket"));
@@ -114,7 +118,7 @@ fn bracket(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Vec<Element>, Syn
             ")" | "]" if word != closing => return Err(cursor.fail("Mismatched closing bracket")),
             ")" | "]" => break,
             _ if word.contains('=') => {
-                if !kind.take(cursor)? {
+                if !options.take(cursor)? {
                     return Err(cursor.fail(format!("Unknown arguments: {word}")));
                 }
             }
@@ -128,7 +132,7 @@ fn bracket(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Vec<Element>, Syn
         return Err(cursor.fail("Empty resource set"));
     }
     cursor.take();
-    Ok(build(members, kind, qualifier))
+    Ok(build(members, options, qualifier))
 }
 
 /// `resource` or `resource:qualifier`.
@@ -142,14 +146,14 @@ fn member(word: &str) -> Member {
 }
 
 /// Builds one set for each run of consecutive members with the same role or action.
-pub fn build(members: Vec<Member>, kind: Kind, qualifier: &str) -> Vec<Element> {
+pub fn build(members: Vec<Member>, options: SetOptions, qualifier: &str) -> Vec<Element> {
     let runs = members.chunk_by(|a, b| a.qualifier == b.qualifier);
     let set = |run: &[Member]| {
         let mut set = Element::new("resource_set");
-        if kind.one_is_enough {
+        if options.one_is_enough {
             set.set("require-all", "false");
         }
-        if kind.unordered {
+        if options.unordered {
             set.set("sequential", "false");
         }
         if let Some(value) = run.first().and_then(|member| member.qualifier.as_deref()) {

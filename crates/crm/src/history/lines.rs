@@ -54,7 +54,8 @@ impl Filter {
     /// Whether a line passes the filter. `detail` admits less important lines.
     pub(super) fn has(&self, line: &Line, detail: bool) -> bool {
         let (priority, message) = lines::split(&line.text);
-        let is_at_least = |most: Priority| priority.is_some_and(|priority| priority <= most);
+        let is_at_least =
+            |threshold: Priority| priority.is_some_and(|priority| priority <= threshold);
         match self {
             Filter::All(nodes) => nodes.is_empty() || nodes.contains(&line.node),
             Filter::Events => is_at_least(if detail { Priority::Warning } else { Priority::Error }),
@@ -71,14 +72,14 @@ impl Filter {
                     }
             }
             Filter::Nodes(names) => {
-                let is_own = names.is_match(&line.node)
+                let is_logged_by_node = names.is_match(&line.node)
                     && ["Starting Pacemaker ", "Shutting down Pacemaker", "A processor failed"]
                         .iter()
                         .any(|words| message.contains(words));
-                let is_about = names.is_match(message)
+                let is_about_node = names.is_match(message)
                     && NODE_PHRASES.iter().any(|words| message.contains(words))
                     && is_at_least(if detail { Priority::Info } else { Priority::Notice });
-                is_own || is_about
+                is_logged_by_node || is_about_node
             }
         }
     }

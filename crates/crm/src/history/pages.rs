@@ -27,64 +27,64 @@ type LineFilter<'a> = &'a dyn Fn(&Line) -> bool;
 
 /// Runs a command. Returns whether it succeeded, or `None` if its arguments are invalid.
 pub(super) fn show(
-    record: &HistoryData,
+    data: &HistoryData,
     cmd: Cmd,
     words: &[&str],
     source: &str,
     shown: LineFilter<'_>,
 ) -> Result<Option<bool>, String> {
     let page = match (cmd, words) {
-        (Cmd::Info, []) => info(record, source),
+        (Cmd::Info, []) => info(data, source),
         (Cmd::Transitions, []) => {
-            let rows: String = record.transitions.iter().map(row).collect();
+            let rows: String = data.transitions.iter().map(row).collect();
             format!("{:<45} {:<15} {:<15} Tags\n", "Time", "Name", "Node") + &rows
         }
-        (Cmd::Peinputs, words) => inputs(record, words)?,
+        (Cmd::Peinputs, words) => inputs(data, words)?,
         (Cmd::Latest, []) => {
             // Wait for a transition in progress, since that is the latest one.
-            if source == "live" && live::is_live(&record.location) {
+            if source == "live" && live::is_live(&data.location) {
                 admin::wait_idle::wait(
-                    &record.location,
+                    &data.location,
                     "crm_resource",
                     admin::wait_idle::DEFAULT_TIMEOUT,
                 )
                 .map_err(|error| error.report())?;
             }
-            return show_transition(record, &[], shown).map(Some);
+            return show_transition(data, &[], shown).map(Some);
         }
         (Cmd::Transition, ["log", word]) => {
-            let transition = record.transition(word)?;
-            lines(record, transition, &|_| true)
+            let transition = data.transition(word)?;
+            lines(data, transition, &|_| true)
         }
         (Cmd::Transition, ["tags", word]) => {
-            let tags = &record.transition(word)?.tags;
+            let tags = &data.transition(word)?.tags;
             format!("{}\n", tags.iter().cloned().collect::<Vec<_>>().join(" "))
         }
         (Cmd::Transition, ["showdot", word]) => {
-            let file = record.file(record.transition(word)?)?.to_string_lossy();
+            let file = data.file(data.transition(word)?)?.to_string_lossy();
             let words = ["crm_simulate", "-Q", "-x", &file, "-S", "-D", "/dev/stdout"];
-            return Ok(Some(programs::run_tool(&record.location, &words) == 0));
+            return Ok(Some(programs::run_tool(&data.location, &words) == 0));
         }
         (Cmd::Transition, ["save", word, more @ ..]) if more.len() < 2 => {
-            let transition = record.transition(word)?;
+            let transition = data.transition(word)?;
             let name = more.first().copied().unwrap_or(&transition.name);
-            cib_level::save_shadow(&record.location, name, &record.input(transition)?)?;
+            cib_level::save_shadow(&data.location, name, &data.input(transition)?)?;
             format!("transition {} saved to shadow {name}\n", transition.title())
         }
-        (Cmd::Transition, words) => return show_transition(record, words, shown).map(Some),
-        (Cmd::Show, [word]) => configuration(&document(record, word)?)?,
-        (Cmd::Show, [word, "status"]) => state(document(record, word)?),
+        (Cmd::Transition, words) => return show_transition(data, words, shown).map(Some),
+        (Cmd::Show, [word]) => configuration(&document(data, word)?)?,
+        (Cmd::Show, [word, "status"]) => status_text(document(data, word)?),
         (Cmd::Diff, [old, new, how @ ..])
             if how.iter().all(|how| ["status", "html"].contains(how)) =>
         {
-            let texts = render_pair(record, old, new, how.contains(&"status"))?;
+            let texts = render_pair(data, old, new, how.contains(&"status"))?;
             difference(&texts, (old, new), how.contains(&"html"))
         }
         (Cmd::Wdiff, [old, new, how @ ..]) if how.iter().all(|how| *how == "status") => {
-            word_diff(&render_pair(record, old, new, !how.is_empty())?)
+            word_diff(&render_pair(data, old, new, !how.is_empty())?)
         }
         (Cmd::Graph, [word, how @ ..]) if how.len() <= 3 => {
-            return graph::show(&Session::new(document(record, word)?), how).map(Some);
+            return graph::show(&Session::new(document(data, word)?), how).map(Some);
         }
         (
             Cmd::Diff
@@ -109,35 +109,35 @@ fn time(ms: i64, format: &str) -> String {
     )
 }
 
-const DAY: &str = "%Y-%m-%d %H:%M:%S";
-const CLOCK: &str = "%H:%M:%S";
+const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S";
+const TIME_OF_DAY: &str = "%H:%M:%S";
 
 fn end(transition: &Transition) -> String {
-    transition.ended.map_or_else(|| "--:--:--".to_owned(), |at| time(at, CLOCK))
+    transition.ended.map_or_else(|| "--:--:--".to_owned(), |at| time(at, TIME_OF_DAY))
 }
 
 fn row(transition: &Transition) -> String {
     let tags: Vec<&str> = transition.tags.iter().map(String::as_str).collect();
-    let when = format!("{} - {}:", time(transition.begun, DAY), end(transition));
+    let when = format!("{} - {}:", time(transition.begun, DATE_AND_TIME), end(transition));
     format!("{when:<45} {:<15} {:<15} {}", transition.name, transition.node, tags.join(" "))
         .trim_end()
         .to_owned()
         + "\n"
 }
 
-fn info(record: &HistoryData, source: &str) -> String {
+fn info(data: &HistoryData, source: &str) -> String {
     let mut text = format!("Source: {source}\n");
-    let period = |at: i64| time(at.saturating_mul(1000), DAY);
-    let first = record.transitions.first().map(|transition| transition.begun / 1000);
-    let from = if record.span.from == 0 { first.unwrap_or(0) } else { record.span.from };
-    let to = record.span.to.min(record.clock.now);
+    let period = |at: i64| time(at.saturating_mul(1000), DATE_AND_TIME);
+    let first = data.transitions.first().map(|transition| transition.begun / 1000);
+    let from = if data.span.from == 0 { first.unwrap_or(0) } else { data.span.from };
+    let to = data.span.to.min(data.clock.now);
     text.push_str(&format!("Period: {} - {}\n", period(from), period(to)));
     let mut list = |title: &str, names: Vec<String>| {
         text.push_str(format!("{title}: {}", names.join(" ")).trim_end());
         text.push('\n');
     };
-    list("Nodes", record.nodes.iter().map(|node| node.name.clone()).collect());
-    let document = record.document().unwrap_or_default();
+    list("Nodes", data.nodes.iter().map(|node| node.name.clone()).collect());
+    let document = data.document().unwrap_or_default();
     let resources = document.at(&["configuration", "resources"]);
     let all: Vec<&Element> = resources.into_iter().flat_map(Element::descendants).collect();
     let ids_of = |kinds: &[&str]| -> Vec<String> {
@@ -153,12 +153,12 @@ fn info(record: &HistoryData, source: &str) -> String {
             number_of(&transition.name).map_or_else(|| transition.name.clone(), |n| n.to_string());
         if transition.tags.is_empty() { number } else { number + "*" }
     };
-    list("Transitions", record.transitions.iter().map(number).collect());
+    list("Transitions", data.transitions.iter().map(number).collect());
     text
 }
 
 /// `peinputs [N|FROM:TO…] [v]`: lists scheduler inputs by number; with `v`, as a table.
-fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
+fn inputs(data: &HistoryData, words: &[&str]) -> Result<String, String> {
     let is_long = words.last() == Some(&"v");
     let mut ranges = Vec::new();
     for word in words.iter().filter(|word| **word != "v") {
@@ -174,7 +174,7 @@ fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
             "Date       Start    End       Filename             Client  User    Origin  Tags\n",
         );
     }
-    for transition in &record.transitions {
+    for transition in &data.transitions {
         let (Some(path), Some(number)) = (&transition.file, number_of(&transition.name)) else {
             continue;
         };
@@ -185,13 +185,13 @@ fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
             text.push_str(&format!("{}\n", path.display()));
             continue;
         }
-        let document = record.input(transition).unwrap_or_default();
+        let document = data.input(transition).unwrap_or_default();
         let by = |name: &str| document.get(name).unwrap_or("-").to_owned();
         let tags: Vec<&str> = transition.tags.iter().map(String::as_str).collect();
         let line = format!(
             "{} {} {}  {:<20} {:<7} {:<7} {:<7} {}",
             time(transition.begun, "%Y-%m-%d"),
-            time(transition.begun, CLOCK),
+            time(transition.begun, TIME_OF_DAY),
             end(transition),
             transition.name,
             by("update-client"),
@@ -208,7 +208,7 @@ fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
 /// `transition [PE] [nograph] [v…] [scores] [actions] [utilization]`: prints a transition's plan
 /// and log lines. PE names its scheduler input; the default, `0`, is the latest.
 fn show_transition(
-    record: &HistoryData,
+    data: &HistoryData,
     words: &[&str],
     shown: LineFilter<'_>,
 ) -> Result<bool, String> {
@@ -220,11 +220,11 @@ fn show_transition(
         [word, options @ ..] if !is_option(word) => (*word, options),
         options => ("0", options),
     };
-    let transition = record.transition(word)?;
+    let transition = data.transition(word)?;
     let options: Vec<String> = options.iter().map(|word| (*word).to_owned()).collect();
     let ok = match &transition.file {
         Some(file) => {
-            simulate::input(&record.location, &file.to_string_lossy(), Depth::Plan, &options)?
+            simulate::input(&data.location, &file.to_string_lossy(), Depth::Plan, &options)?
         }
         None => {
             console::warning(&format!("the input of {} is no longer stored", transition.title()));
@@ -234,13 +234,13 @@ fn show_transition(
     let mut text = format!(
         "\nTransition {} ({} - {}):\n",
         transition.title(),
-        time(transition.begun, CLOCK),
+        time(transition.begun, TIME_OF_DAY),
         end(transition)
     );
     if let Some((counts, how)) = &transition.outcome {
         text.push_str(&format!("{}, {how}\n", totals(counts)));
     }
-    console::out_escaped(&(text + &lines(record, transition, shown)));
+    console::out_escaped(&(text + &lines(data, transition, shown)));
     Ok(ok)
 }
 
@@ -259,21 +259,21 @@ fn totals(counts: &Counts) -> String {
 }
 
 /// The log lines of all nodes from the start to the end of a transition.
-fn lines(record: &HistoryData, transition: &Transition, shown: LineFilter<'_>) -> String {
+fn lines(data: &HistoryData, transition: &Transition, shown: LineFilter<'_>) -> String {
     let until = transition.ended.unwrap_or(transition.begun);
     let span = Span { from: transition.begun / 1000, to: until / 1000 + 1 };
-    let lines = record.lines(span);
+    let lines = data.lines(span);
     let own =
         lines.iter().filter(|line| (transition.begun..=until).contains(&line.at) && shown(line));
     own.map(|line| format!("{}\n", line.text)).collect()
 }
 
 /// The scheduler input that `word` names, or the current CIB for `live`.
-fn document(record: &HistoryData, word: &str) -> Result<Element, String> {
+fn document(data: &HistoryData, word: &str) -> Result<Element, String> {
     if word == "live" {
-        return live::read(&record.location);
+        return live::read(&data.location);
     }
-    record.input(record.transition(word)?)
+    data.input(data.transition(word)?)
 }
 
 /// Formats a configuration like `configure show`.
@@ -284,7 +284,7 @@ fn configuration(document: &Element) -> Result<String, String> {
 }
 
 /// Formats the status of nodes and resources.
-fn state(document: Element) -> String {
+fn status_text(document: Element) -> String {
     let date = document.get("execution-date").and_then(scheduler::text::scan_int);
     let mut view = View::new(document, date.unwrap_or_else(clock::now), None);
     let mut show = Show { inactive: true, ..Show::default() };
@@ -295,14 +295,14 @@ fn state(document: Element) -> String {
 
 /// The configuration (or the status) at two transitions, as text to compare.
 fn render_pair(
-    record: &HistoryData,
+    data: &HistoryData,
     old: &str,
     new: &str,
     status: bool,
 ) -> Result<(String, String), String> {
     let text = |word: &str| {
-        let document = document(record, word)?;
-        if status { Ok(state(document)) } else { configuration(&document) }
+        let document = document(data, word)?;
+        if status { Ok(status_text(document)) } else { configuration(&document) }
     };
     // Join continuation lines, so that each object is one line.
     let joined = |text: String| text.replace(" \\\n\t", " ");

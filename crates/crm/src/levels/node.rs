@@ -1,7 +1,7 @@
 //! The command table of the `node` level.
 
 use super::Completion::{Attribute, Node, Nothing, Words};
-use super::{Command, Level, SETOPS, command};
+use super::{Command, Level, SET_SHOW_DELETE, command};
 use crate::commands::{Action, NodeCmd};
 
 #[rustfmt::skip]
@@ -14,7 +14,7 @@ pub(super) const NODE: Level = Level {
             Action::Node(NodeCmd::Attribute),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
+            &[Node, Words(SET_SHOW_DELETE), Attribute, Nothing],
         ),
         command("clearstate", Action::Node(NodeCmd::Clearstate), "[NODE]", "Clean up an online node, or confirm that an offline node is powered off", &[Node]),
         command("delete", Action::Node(NodeCmd::Delete), "NODE", "Remove a node that has left the cluster permanently", &[Node]),
@@ -30,14 +30,14 @@ pub(super) const NODE: Level = Level {
             Action::Node(NodeCmd::StatusAttr),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage status attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
+            &[Node, Words(SET_SHOW_DELETE), Attribute, Nothing],
         ),
         command(
             "utilization",
             Action::Node(NodeCmd::Utilization),
             "NODE {set|show|delete} NAME [VALUE]",
             "Manage utilization attributes",
-            &[Node, Words(SETOPS), Attribute, Nothing],
+            &[Node, Words(SET_SHOW_DELETE), Attribute, Nothing],
         ),
     ],
     levels: &[],

@@ -1,7 +1,7 @@
 //! The command table of the `resource` level.
 
 use super::Completion::{Node, Nothing, Pair, Resource, Words};
-use super::{Command, Level, SETOPS, command};
+use super::{Command, Level, SET_SHOW_DELETE, command};
 use crate::commands::{Action, ResourceCmd};
 
 const ONOFF: &[&str] = &["on", "off"];
@@ -31,7 +31,7 @@ pub(super) const RESOURCE: Level = Level {
             Action::Resource(ResourceCmd::Failcount),
             "RSC {set|show|delete} NODE [VALUE]",
             "Manage failcounts",
-            &[Resource, Words(SETOPS), Node],
+            &[Resource, Words(SET_SHOW_DELETE), Node],
         ),
         command("locate", Action::Resource(ResourceCmd::Locate), "[RSC...]", "Show the location of resources", &[Resource]),
         command(
@@ -47,7 +47,7 @@ pub(super) const RESOURCE: Level = Level {
             Action::Resource(ResourceCmd::Meta),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a meta attribute",
-            &[Resource, Words(SETOPS), Pair, Nothing],
+            &[Resource, Words(SET_SHOW_DELETE), Pair, Nothing],
         ),
         Command {
             deprecated: &["migrate"],
@@ -65,7 +65,7 @@ pub(super) const RESOURCE: Level = Level {
             Action::Resource(ResourceCmd::Param),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a parameter of a resource",
-            &[Resource, Words(SETOPS), Pair, Nothing],
+            &[Resource, Words(SET_SHOW_DELETE), Pair, Nothing],
         ),
         command("promote", Action::Resource(ResourceCmd::Promote), "RSC [RSC...]", "Promote a promotable resource", &[Resource]),
         Command {
@@ -110,7 +110,7 @@ pub(super) const RESOURCE: Level = Level {
             Action::Resource(ResourceCmd::Utilization),
             "RSC {set|show|delete} NAME [VALUE]",
             "Manage a utilization attribute",
-            &[Resource, Words(SETOPS), Pair, Nothing],
+            &[Resource, Words(SET_SHOW_DELETE), Pair, Nothing],
         ),
     ],
     levels: &[],

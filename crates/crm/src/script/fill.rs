@@ -76,11 +76,11 @@ struct Values<'a> {
 /// Substitutes values into a script. Fails if a parameter is missing, unknown or of the wrong type.
 pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<FilledScript, String> {
     let mut parameters = Vec::new();
-    script.steps.iter().for_each(|step| gather(step, &mut parameters));
+    script.steps.iter().for_each(|step| collect_parameters(step, &mut parameters));
     let mut given = BTreeMap::new();
     let mut common = BTreeMap::new();
     for (name, value) in pairs {
-        match named(&parameters, name) {
+        match resolve_name(&parameters, name) {
             Some(path) => _ = given.insert(path, value.clone()),
             None if COMMON.contains(&name.as_str()) => _ = common.insert(name.as_str(), value),
             None => return Err(format!("Unknown parameter {name}")),
@@ -89,12 +89,12 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<FilledScript,
     let mut absent = Vec::new();
     script.steps.iter().for_each(|step| collect_omitted(step, &given, &mut absent));
     let values = Values { parameters, agents: &script.agents, given, absent };
-    let is_wanted = |one: &&&Parameter| one.required && !values.is_absent(&one.path);
+    let is_required = |one: &&&Parameter| one.required && !values.is_absent(&one.path);
     let missing: Vec<&str> = values
         .parameters
         .iter()
-        .filter(is_wanted)
-        .filter(|one| values.of(one, 0).is_none_or(|value| value.is_empty()))
+        .filter(is_required)
+        .filter(|one| values.value_of(one, 0).is_none_or(|value| value.is_empty()))
         .map(|one| one.path.as_str())
         .collect();
     if !missing.is_empty() {
@@ -102,7 +102,7 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<FilledScript,
     }
     let mut all = BTreeMap::new();
     for one in &values.parameters {
-        if let Some(value) = values.of(one, 0) {
+        if let Some(value) = values.value_of(one, 0) {
             check(one, &value)?;
             all.insert(one.path.clone(), value);
         }
@@ -124,7 +124,11 @@ pub fn fill(script: &Script, pairs: &[(String, String)]) -> Result<FilledScript,
         }
     }
     let dry_run = common.get("dry_run").and_then(|value| scheduler::text::parse_bool(value));
-    Ok(FilledScript { actions: joined(actions), values: all, dry_run: dry_run.unwrap_or(false) })
+    Ok(FilledScript {
+        actions: merge_cib_actions(actions),
+        values: all,
+        dry_run: dry_run.unwrap_or(false),
+    })
 }
 
 /// Substitutes values into one of the script's template files.
@@ -132,13 +136,13 @@ pub fn fill_file(text: &str, values: &BTreeMap<String, String>) -> String {
     render(text, &|name| values.get(name).cloned())
 }
 
-fn gather<'a>(step: &'a Step, all: &mut Vec<&'a Parameter>) {
+fn collect_parameters<'a>(step: &'a Step, all: &mut Vec<&'a Parameter>) {
     all.extend(&step.parameters);
-    step.steps.iter().for_each(|inner| gather(inner, all));
+    step.steps.iter().for_each(|inner| collect_parameters(inner, all));
 }
 
 /// Finds a parameter by its full name or an unambiguous abbreviation.
-fn named(parameters: &[&Parameter], name: &str) -> Option<String> {
+fn resolve_name(parameters: &[&Parameter], name: &str) -> Option<String> {
     let exact = parameters.iter().find(|one| one.path == name);
     let mut others = parameters.iter().filter(|one| is_short_for(name, &one.path));
     let only = exact.or_else(|| others.next().filter(|_| others.next().is_none()))?;
@@ -168,7 +172,7 @@ fn collect_omitted(step: &Step, given: &BTreeMap<String, String>, absent: &mut V
 
 /// Checks that a value has the parameter's type.
 fn check(parameter: &Parameter, value: &str) -> Result<(), String> {
-    let (is_right, kind) = match parameter.kind.as_str() {
+    let (is_valid, kind) = match parameter.kind.as_str() {
         _ if value.is_empty() => return Ok(()),
         "integer" => (value.trim().parse::<i64>().is_ok(), "an integer"),
         "boolean" => (scheduler::text::parse_bool(value).is_some(), "a boolean"),
@@ -176,7 +180,7 @@ fn check(parameter: &Parameter, value: &str) -> Result<(), String> {
         _ => return Ok(()),
     };
     let name = &parameter.path;
-    if is_right { Ok(()) } else { Err(format!("{name}={value} is not {kind}")) }
+    if is_valid { Ok(()) } else { Err(format!("{name}={value} is not {kind}")) }
 }
 
 fn is_id(value: &str) -> bool {
@@ -192,7 +196,7 @@ impl Values<'_> {
 
     /// A parameter's value: the given one, or else its expanded default. `depth` counts the
     /// defaults that are being expanded.
-    fn of(&self, parameter: &Parameter, depth: usize) -> Option<String> {
+    fn value_of(&self, parameter: &Parameter, depth: usize) -> Option<String> {
         if self.is_absent(&parameter.path) || depth == MAX_DEPTH {
             return None;
         }
@@ -219,10 +223,10 @@ impl Values<'_> {
             let found = self.parameters.iter().find(|one| one.path == exact);
             let found = found.or_else(|| self.parameters.iter().find(|one| is_below(&one.path)));
             if let Some(parameter) = found {
-                let value = self.of(parameter, depth)?;
-                let is_no = parameter.kind == "boolean"
+                let value = self.value_of(parameter, depth)?;
+                let is_false = parameter.kind == "boolean"
                     && scheduler::text::parse_bool(&value) == Some(false);
-                return Some(value).filter(|_| !is_no);
+                return Some(value).filter(|_| !is_false);
             }
             if let Some((path, action)) = self.agents.iter().find(|(path, _)| *path == exact) {
                 return Some(self.definition(action))
@@ -244,7 +248,7 @@ impl Values<'_> {
         let mut text = String::new();
         for parameter in &self.parameters {
             let Some(name) = parameter.path.strip_prefix(&start) else { continue };
-            let Some(value) = self.of(parameter, 0) else { continue };
+            let Some(value) = self.value_of(parameter, 0) else { continue };
             if name == "id" {
                 id = value;
             } else if parameter.is_agent_parameter && !name.contains(':') {
@@ -301,7 +305,7 @@ fn tidy(text: &str) -> String {
 }
 
 /// Merges consecutive `cib` actions into one, which gets the last non-empty title.
-fn joined(actions: Vec<PlannedAction>) -> Vec<PlannedAction> {
+fn merge_cib_actions(actions: Vec<PlannedAction>) -> Vec<PlannedAction> {
     let mut all: Vec<PlannedAction> = Vec::new();
     for action in actions {
         match (all.last_mut(), &action.kind) {
@@ -335,10 +339,10 @@ fn render(text: &str, find: &dyn Fn(&str) -> Option<String>) -> String {
         let is_alone = is_mark && bare.ends_with("}}") && bare.matches("{{").count() == 1;
         joined.push_str(if is_alone { bare } else { line });
     }
-    parts(&joined, find)
+    expand_tags(&joined, find)
 }
 
-fn parts(text: &str, find: &dyn Fn(&str) -> Option<String>) -> String {
+fn expand_tags(text: &str, find: &dyn Fn(&str) -> Option<String>) -> String {
     let mut filled = String::new();
     let mut rest = text;
     while let Some((before, (tag, after))) =
@@ -355,7 +359,7 @@ fn parts(text: &str, find: &dyn Fn(&str) -> Option<String>) -> String {
         let (inner, after) = rest.split_once(&end).unwrap_or((rest, ""));
         let has_value = find(name.trim()).is_some_and(|value| !value.is_empty());
         if has_value == tag.starts_with('#') {
-            filled.push_str(&parts(inner, find));
+            filled.push_str(&expand_tags(inner, find));
         }
         rest = after;
     }
@@ -367,7 +371,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_filled_in() {
+    fn tags_are_expanded() {
         let find = |name: &str| (name == "a").then(|| "1".to_owned());
         let text =
             "x {{a}}{{b}}\n  {{#a}}\n  y={{ a }}\n  {{/a}}\n{{^a}}\nno\n{{/a}}\n{{#b}}z{{/b}}end";

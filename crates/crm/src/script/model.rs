@@ -120,7 +120,7 @@ fn is_true(yaml: &Yaml, key: &str, default: bool) -> bool {
     value.map_or(default, |value| scheduler::text::parse_bool(&value).unwrap_or(default))
 }
 
-fn below(scope: &str, name: &str) -> String {
+fn scoped_name(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { format!("{scope}:{name}") }
 }
 
@@ -135,14 +135,14 @@ fn load_scoped(
     agents: &InstalledAgents,
     depth: usize,
 ) -> Result<Script, String> {
-    let (text_of, folder) = find(name).ok_or_else(|| format!("Script not found: {name}"))?;
-    let wrong = |why: String| format!("Error when loading script {name}: {why}");
+    let (source, folder) = find(name).ok_or_else(|| format!("Script not found: {name}"))?;
+    let load_error = |why: String| format!("Error when loading script {name}: {why}");
     if depth == 0 {
-        return Err(wrong("it includes itself".into()));
+        return Err(load_error("it includes itself".into()));
     }
     let documents =
-        YamlLoader::load_from_str(&text_of).map_err(|error| wrong(error.to_string()))?;
-    let main = documents.first().ok_or_else(|| wrong("it is empty".into()))?;
+        YamlLoader::load_from_str(&source).map_err(|error| load_error(error.to_string()))?;
+    let main = documents.first().ok_or_else(|| load_error("it is empty".into()))?;
     let mut script = Script {
         name: name.to_owned(),
         short: text(main, "shortdesc"),
@@ -168,7 +168,7 @@ fn load_scoped(
     let mut includes: Vec<(String, Vec<Action>)> = Vec::new();
     for include in list(main, "include") {
         let Included { key, step, actions, agents, long } =
-            included(include, name, scope, find, agents, depth).map_err(&wrong)?;
+            included(include, name, scope, find, agents, depth).map_err(&load_error)?;
         includes.push((key, actions));
         script.agents.extend(agents);
         let is_main_agent = step.prefix == scope;
@@ -192,14 +192,14 @@ fn load_scoped(
             let found = includes.iter().find(|(key, _)| key == wanted);
             let (_, actions) = found.ok_or_else(|| {
                 let known: Vec<&str> = includes.iter().map(|(key, _)| key.as_str()).collect();
-                wrong(format!(
+                load_error(format!(
                     "Script references '{wanted}', but only includes: {}",
                     known.join(", ")
                 ))
             })?;
             script.actions.extend(actions.iter().cloned());
         } else {
-            script.actions.push(action(one, scope).map_err(&wrong)?);
+            script.actions.push(action(one, scope).map_err(&load_error)?);
         }
     }
     Ok(script)
@@ -212,7 +212,7 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
     };
     let default = scalar(&yaml["value"]).or_else(|| scalar(&yaml["default"]));
     Parameter {
-        path: below(scope, &text(yaml, "name")),
+        path: scoped_name(scope, &text(yaml, "name")),
         short: text(yaml, "shortdesc"),
         long: text(yaml, "longdesc"),
         required: is_true(yaml, "required", false),
@@ -263,8 +263,9 @@ fn included(
         let kind = agent.rsplit(':').next().unwrap_or(agent).to_owned();
         let key = named.unwrap_or(kind);
         // An agent with the same name as the script shares the script's scope.
-        let own_scope = if key == script_name { scope.to_owned() } else { below(scope, &key) };
-        let (step, long) = of_agent(yaml, agent, &own_scope, scope, agents)?;
+        let own_scope =
+            if key == script_name { scope.to_owned() } else { scoped_name(scope, &key) };
+        let (step, long) = agent_step(yaml, agent, &own_scope, scope, agents)?;
         let kind = ActionKind::Agent { agent: agent.to_owned(), ops: text(yaml, "ops") };
         let action = Action {
             short: String::new(),
@@ -275,7 +276,7 @@ fn included(
             kind,
         };
         return Ok(Included {
-            agents: vec![(below(scope, &key), action.clone())],
+            agents: vec![(scoped_name(scope, &key), action.clone())],
             step: Step { required, ..step },
             actions: vec![action],
             key,
@@ -285,7 +286,7 @@ fn included(
     let script =
         yaml["script"].as_str().ok_or("an include must have an `agent` or `script` key")?;
     let key = named.unwrap_or_else(|| script.to_owned());
-    let inner_scope = below(scope, &key);
+    let inner_scope = scoped_name(scope, &key);
     let mut inner = load_scoped(script, &inner_scope, find, agents, depth - 1)?;
     for change in list(yaml, "parameters") {
         let name = text(change, "name");
@@ -323,7 +324,7 @@ fn apply_override(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
 
 /// Builds the step for an included agent, and returns it with the agent's long description.
 /// Optional parameters that the script does not list are marked as advanced.
-fn of_agent(
+fn agent_step(
     yaml: &Yaml,
     agent: &str,
     own_scope: &str,
@@ -334,7 +335,7 @@ fn of_agent(
     let metadata = name.and_then(|name| agents::run::metadata(&name, agents.places()).ok());
     let metadata = metadata.ok_or_else(|| format!("No meta-data for agent: {agent}"))?;
     let id = Parameter {
-        path: below(own_scope, "id"),
+        path: scoped_name(own_scope, "id"),
         short: "Identifier for the cluster resource".into(),
         kind: "resource".into(),
         required: true,
@@ -344,7 +345,7 @@ fn of_agent(
     };
     let mut parameters = vec![id];
     let known = metadata.parameters.iter().map(|one| Parameter {
-        path: below(own_scope, &one.name),
+        path: scoped_name(own_scope, &one.name),
         short: one.shortdesc.trim().to_owned(),
         long: one.longdesc.trim().to_owned(),
         kind: one.content_type.clone(),
@@ -426,8 +427,9 @@ fn packages(yaml: &Yaml) -> String {
         None => scalar(yaml).unwrap_or_else(|| names(yaml)),
         Some(all) => {
             let release = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
-            let is_ours = |name: &str| release.to_lowercase().contains(&name.to_lowercase());
-            let own = all.iter().find(|(name, _)| name.as_str().is_some_and(is_ours));
+            let is_this_distribution =
+                |name: &str| release.to_lowercase().contains(&name.to_lowercase());
+            let own = all.iter().find(|(name, _)| name.as_str().is_some_and(is_this_distribution));
             own.map_or_else(String::new, |(_, list)| names(list))
         }
     }

@@ -65,9 +65,12 @@ fn run_action(
 ) -> Result<String, String> {
     match &action.kind {
         ActionKind::Cib(text) => {
-            let file =
-                TempFile::new(&std::env::temp_dir(), "crm-script", continued(text).as_bytes())
-                    .map_err(|error| format!("cannot write a temporary file: {error}"))?;
+            let file = TempFile::new(
+                &std::env::temp_dir(),
+                "crm-script",
+                with_continuations(text).as_bytes(),
+            )
+            .map_err(|error| format!("cannot write a temporary file: {error}"))?;
             let path = file.path().to_string_lossy();
             let line = ["configure", "load", "update", &path].map(str::to_owned);
             if crm(&line) {
@@ -117,7 +120,7 @@ fn run_action(
 
 /// Converts to crm syntax: an indented line continues a definition, so the line before it gets a
 /// trailing backslash. Drops empty lines.
-fn continued(text: &str) -> String {
+fn with_continuations(text: &str) -> String {
     let mut whole = String::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         if !whole.is_empty() {
@@ -170,10 +173,13 @@ mod tests {
     #[test]
     fn indented_lines_continue_a_definition() {
         let text = "primitive a Dummy\n\tfake=\"1\"\n\ngroup g\n  a\n";
-        assert_eq!(continued(text), "primitive a Dummy \\\n\tfake=\"1\"\ngroup g \\\n  a\n");
+        assert_eq!(
+            with_continuations(text),
+            "primitive a Dummy \\\n\tfake=\"1\"\ngroup g \\\n  a\n"
+        );
     }
 
-    fn here(kind: ActionKind) -> PlannedAction {
+    fn local_action(kind: ActionKind) -> PlannedAction {
         PlannedAction { title: "t".into(), long: String::new(), nodes: Some("local".into()), kind }
     }
 
@@ -185,8 +191,9 @@ mod tests {
         let mut filled = FilledScript::default();
         filled.values.insert("port".into(), "80".into());
         let mut crm = |_: &[String]| false;
-        let mut done =
-            |kind| run_action(&CibLocation::local(), &here(kind), &filled, Some(&dir), &mut crm);
+        let mut done = |kind| {
+            run_action(&CibLocation::local(), &local_action(kind), &filled, Some(&dir), &mut crm)
+        };
         let to = dir.join("it's here").to_string_lossy().into_owned();
         let copy = ActionKind::Copy { from: "web.conf".into(), to: to.clone(), template: true };
         assert_eq!(done(copy).unwrap(), "");

@@ -3,10 +3,10 @@
 /// Evaluates a condition, resolving names with `find`. Fails on a syntax error.
 pub fn evaluate(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Result<bool, String> {
     let words = words(condition);
-    let mut reader = Parser { words: &words, find };
-    let result = reader.or_expression();
+    let mut parser = Parser { words: &words, find };
+    let result = parser.or_expression();
     match result {
-        Some(result) if reader.words.is_empty() => Ok(result),
+        Some(result) if parser.words.is_empty() => Ok(result),
         _ => Err(format!("invalid condition `{condition}`")),
     }
 }
@@ -35,7 +35,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn next_is(&mut self, wanted: &str) -> bool {
+    fn consume(&mut self, wanted: &str) -> bool {
         let is_next = self.words.first().is_some_and(|word| word == wanted);
         self.words = &self.words[usize::from(is_next)..];
         is_next
@@ -43,7 +43,7 @@ impl Parser<'_> {
 
     fn or_expression(&mut self) -> Option<bool> {
         let mut result = self.and_expression()?;
-        while self.next_is("or") {
+        while self.consume("or") {
             result |= self.and_expression()?;
         }
         Some(result)
@@ -51,24 +51,24 @@ impl Parser<'_> {
 
     fn and_expression(&mut self) -> Option<bool> {
         let mut result = self.operand()?;
-        while self.next_is("and") {
+        while self.consume("and") {
             result &= self.operand()?;
         }
         Some(result)
     }
 
     fn operand(&mut self) -> Option<bool> {
-        if self.next_is("not") {
+        if self.consume("not") {
             return self.operand().map(|result| !result);
         }
-        if self.next_is("(") {
-            return self.or_expression().filter(|_| self.next_is(")"));
+        if self.consume("(") {
+            return self.or_expression().filter(|_| self.consume(")"));
         }
         let value = self.value()?;
-        if self.next_is("==") {
+        if self.consume("==") {
             return Some(value == self.value()?);
         }
-        if self.next_is("!=") {
+        if self.consume("!=") {
             return Some(value != self.value()?);
         }
         Some(!value.is_empty() && scheduler::text::parse_bool(&value) != Some(false))
@@ -78,12 +78,12 @@ impl Parser<'_> {
     fn value(&mut self) -> Option<String> {
         let (first, rest) = self.words.split_first()?;
         self.words = rest;
-        let is_sign = matches!(first.as_str(), "and" | "or" | ")" | "==" | "!=" | "=" | "!");
+        let is_operator = matches!(first.as_str(), "and" | "or" | ")" | "==" | "!=" | "=" | "!");
         let quoted = first.strip_prefix(['"', '\'']).map(|text| text.trim_end_matches(['"', '\'']));
         let is_literal = first.bytes().all(|byte| byte.is_ascii_digit())
             || scheduler::text::parse_bool(first).is_some();
         match quoted {
-            _ if is_sign => None,
+            _ if is_operator => None,
             Some(text) => Some(text.to_owned()),
             None if is_literal => Some(first.clone()),
             None => Some((self.find)(first).unwrap_or_default()),

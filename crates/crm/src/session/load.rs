@@ -79,7 +79,7 @@ impl Session {
             self.unmask(definition)?;
         }
         let mut copy = self.clone();
-        let sorted = sort(definitions);
+        let sorted = group_by_kind(definitions);
         let defined: BTreeSet<String> = sorted
             .resources
             .iter()
@@ -116,7 +116,7 @@ impl Session {
         for element in sorted.others {
             let id = element.get("uname").or(element.id()).map(str::to_owned);
             if let Some(duplicate) = seen.insert(id, element.clone()) {
-                return Err(exists(&element, duplicate.name()));
+                return Err(id_in_use_error(&element, duplicate.name()));
             }
             copy.load_object(element, &mut index)?;
         }
@@ -161,7 +161,7 @@ impl Session {
             if !old.contains(&id)
                 && let Some(other) = index.object(&id)
             {
-                return Err(exists(&element, other.name()));
+                return Err(id_in_use_error(&element, other.name()));
             }
             if element.children().any(|child| placeholder_id(child).is_some()) {
                 containers.push(id.clone());
@@ -215,7 +215,7 @@ impl Session {
         if let Some(other) = other
             && section_of(other.name()) != Some(section)
         {
-            return Err(exists(&element, other.name()));
+            return Err(id_in_use_error(&element, other.name()));
         }
         let parent = self.section_mut(section)?;
         let at = if is_node { position(parent, &id) } else { index.position_of(parent, &id) };
@@ -307,11 +307,11 @@ impl Session {
     }
 }
 
-fn sort(definitions: Vec<Definition>) -> ByKind {
+fn group_by_kind(definitions: Vec<Definition>) -> ByKind {
     let mut sorted = ByKind::default();
     for definition in definitions {
         match definition {
-            Definition::Object { element, members } if is_part(element.name()) => {
+            Definition::Object { element, members } if is_resource_or_template(element.name()) => {
                 flatten(&element, &members, false, &mut sorted.resources);
             }
             Definition::Fencing { .. } => sorted.topology = Some(definition),
@@ -327,7 +327,7 @@ fn sort(definitions: Vec<Definition>) -> ByKind {
 }
 
 /// The error for an `element` whose id is already used by an element named `other`.
-fn exists(element: &Element, other: &str) -> EditError {
+fn id_in_use_error(element: &Element, other: &str) -> EditError {
     EditError::Exists {
         kind: keyword_of(element.name()).to_owned(),
         id: element.id().unwrap_or("").to_owned(),
@@ -335,7 +335,7 @@ fn exists(element: &Element, other: &str) -> EditError {
     }
 }
 
-fn is_part(name: &str) -> bool {
+fn is_resource_or_template(name: &str) -> bool {
     is_resource(name) || name == "template"
 }
 
@@ -405,7 +405,7 @@ fn deduplicate(
             continue;
         };
         if !duplicate.is_nested && !resource.is_nested {
-            return Err(exists(&resource.element, duplicate.element.name()));
+            return Err(id_in_use_error(&resource.element, duplicate.element.name()));
         }
         // Prefer the XML, which is exact; the crm syntax omits details such as ids.
         let (xml, line) =

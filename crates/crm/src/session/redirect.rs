@@ -19,7 +19,7 @@ pub(super) fn redirect(
     let mut redundant: BTreeSet<String> = BTreeSet::new();
     for constraint in constraints.children_mut() {
         let id = constraint.id().unwrap_or("").to_owned();
-        if defined.contains(&id) || !follow(constraint, from, to) {
+        if defined.contains(&id) || !replace_reference(constraint, from, to) {
             continue;
         }
         let keyword = keyword_of(constraint.name());
@@ -38,7 +38,7 @@ pub(super) fn redirect(
 }
 
 /// Replaces `from` in one constraint. Returns whether it occurred.
-fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
+fn replace_reference(constraint: &mut Element, from: &str, to: &[String]) -> bool {
     let mut touched = false;
     // An attribute holds only one id. If `to` has the members of a deleted group, use the first:
     // the others were colocated with it and ordered after it.

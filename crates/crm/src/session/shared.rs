@@ -51,7 +51,7 @@ fn copy_references(from: &Element, to: &mut Element) {
 
 fn resolve(element: &mut Element, cib: &mut Element) {
     if let Some(reference) = element.get("id-ref").map(str::to_owned)
-        && let Some(id) = part_of(cib, &reference, element.name())
+        && let Some(id) = shared_child_id(cib, &reference, element.name())
     {
         element.set("id-ref", id);
     }
@@ -62,7 +62,7 @@ fn resolve(element: &mut Element, cib: &mut Element) {
 
 /// The id of the child named `kind` of the object with the id `reference`. Returns `None` if the
 /// child is missing, or if `reference` is already the id of an element named `kind`.
-fn part_of(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
+fn shared_child_id(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
     let configuration = cib.child("configuration")?;
     let has_id = |part: &Element| part.name() == kind && part.id() == Some(reference);
     if configuration.descendants().any(has_id) {

@@ -15,7 +15,7 @@ use crate::text;
 pub fn render(
     session: &Session,
     wanted: &[String],
-    world: &dyn AgentResolver,
+    agents: &dyn AgentResolver,
 ) -> Result<String, EditError> {
     let configuration = session.configuration().ok_or(EditError::NoConfiguration)?;
     let referenced = referenced(configuration);
@@ -28,14 +28,14 @@ pub fn render(
     };
     let one = |element: &Element| {
         let names = [element.id(), element.get("uname").filter(|_| element.name() == "node")];
-        let is_one = names.into_iter().flatten().any(is_wanted);
-        is_one.then(|| with_comments(element, object(element, &referenced, world)))
+        let is_selected = names.into_iter().flatten().any(is_wanted);
+        is_selected.then(|| with_comments(element, object(element, &referenced, agents)))
     };
     lines.extend(in_order(configuration).into_iter().filter_map(one));
     if let Some(topology) = configuration.child("fencing-topology").filter(|t| !t.is_leaf())
         && is_wanted("fencing_topology")
     {
-        lines.push(fencing(session, topology, world));
+        lines.push(fencing(session, topology, agents));
     }
     let constraints = configuration.child("constraints");
     let tickets = sorted(constraints.into_iter().flat_map(|all| all.children_named("rsc_ticket")));
@@ -44,14 +44,14 @@ pub fn render(
         let sets = configuration.child(kind.section()).into_iter().flat_map(Element::children);
         for set in sets.filter(|set| set.name() == kind.set_name() && !set.is_leaf()) {
             if set.id().is_some_and(is_wanted) || wanted.iter().any(|w| w == kind.keyword()) {
-                lines.push(with_comments(set, defaults(set, kind, &referenced, world)));
+                lines.push(with_comments(set, defaults(set, kind, &referenced, agents)));
             }
         }
     }
     for section in ["acls", "alerts"] {
         let objects = configuration.child(section).into_iter().flat_map(Element::children);
         for element in objects.filter(|element| element.id().is_some_and(is_wanted)) {
-            lines.push(with_comments(element, object(element, &referenced, world)));
+            lines.push(with_comments(element, object(element, &referenced, agents)));
         }
     }
     let mut text = lines.join("\n");
@@ -62,12 +62,12 @@ pub fn render(
 }
 
 /// Renders the fencing topology, as XML if the crm syntax would lose information.
-fn fencing(session: &Session, topology: &Element, world: &dyn AgentResolver) -> String {
+fn fencing(session: &Session, topology: &Element, agents: &dyn AgentResolver) -> String {
     let text = levels(topology, &session.node_names());
     let text = prepend_comments(&text::comments_in(topology), &text);
-    let again = text::definitions(&text, world).ok().and_then(|mut all| all.pop());
-    match again.map(|definition| session.topology_of(definition)) {
-        Some(Some(again)) if is_equivalent(topology, &again) => text,
+    let reparsed = text::definitions(&text, agents).ok().and_then(|mut all| all.pop());
+    match reparsed.map(|definition| session.topology_of(definition)) {
+        Some(Some(reparsed)) if is_equivalent(topology, &reparsed) => text,
         _ => as_xml(topology),
     }
 }

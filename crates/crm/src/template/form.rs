@@ -99,11 +99,11 @@ fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     let mut text = String::new();
     // For each open `%if`, whether the current branch is active.
     let mut conditions: Vec<bool> = Vec::new();
-    let mut is_open = false;
+    let mut in_definition = false;
     for line in body.lines() {
         let bare = line.trim();
         if let Some(condition) = bare.strip_prefix("%if ") {
-            conditions.push(holds(condition.trim(), prefixes, values));
+            conditions.push(condition_holds(condition.trim(), prefixes, values));
         } else if bare == "%else" {
             if let Some(last) = conditions.last_mut() {
                 *last = !*last;
@@ -111,20 +111,20 @@ fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
         } else if bare == "%fi" {
             conditions.pop();
         } else if bare.is_empty() || bare.starts_with('#') || conditions.contains(&false) {
-            is_open &= !bare.is_empty();
+            in_definition &= !bare.is_empty();
         } else {
             let optional = bare.strip_prefix("opt ");
             let Some(done) = substitute(optional.unwrap_or(bare), prefixes, values) else {
                 continue;
             };
             // An indented line continues the previous definition.
-            if line.starts_with(char::is_whitespace) && is_open {
+            if line.starts_with(char::is_whitespace) && in_definition {
                 text.push_str(" \\\n\t");
             } else if !text.is_empty() {
                 text.push('\n');
             }
             text.push_str(&done);
-            is_open = true;
+            in_definition = true;
         }
     }
     if !text.is_empty() {
@@ -134,7 +134,7 @@ fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
 }
 
 /// Whether a value is set (`%web:ip`) or a template is included (`%web`).
-fn holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
+fn condition_holds(condition: &str, prefixes: &[&str], values: &Values<'_>) -> bool {
     let name = condition.trim_start_matches('%');
     match name.split_once(':') {
         Some((prefix, key)) => values.contains_key(&(prefix, key)),

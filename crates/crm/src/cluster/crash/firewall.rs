@@ -46,7 +46,7 @@ fn rules(ring_ports: &[RingPort], option: &str) -> Vec<String> {
 
 /// A shell script that inserts the rules, prints `blocked`, and deletes them when its stdin closes.
 /// The rules are therefore removed even if this process is killed.
-fn guard(ring_ports: &[RingPort]) -> String {
+fn block_script(ring_ports: &[RingPort]) -> String {
     format!(
         "trap '' INT HUP TERM; {}; {} && echo blocked && read -r _; open",
         format_args!("open() {{ {}; }}", rules(ring_ports, "-D").join("; ")),
@@ -68,7 +68,7 @@ impl Firewall {
         }
         let config = totem::read(&mut map, &corosync::daemon::Machine, &mut Vec::new())?;
         let ring_ports = ring_ports(&config);
-        Ok(guard(&ring_ports))
+        Ok(block_script(&ring_ports))
     }
 
     /// Starts the script from [`Firewall::plan`] and waits until it has inserted the rules.
@@ -114,7 +114,7 @@ mod tests {
         // Only the fake iptables is on the PATH, so the host's firewall is never changed.
         let line = |ports: &[u16]| {
             let ring_ports: Vec<RingPort> = ports.iter().map(|port| ring_port(*port)).collect();
-            format!("PATH={}; {}", dir.display(), guard(&ring_ports))
+            format!("PATH={}; {}", dir.display(), block_script(&ring_ports))
         };
         // The fake iptables logs its arguments, and fails for port 1 (`$7` is the port).
         let text = format!("#!/bin/sh\necho \"$*\" >>{}\n[ \"$7\" != 1 ]\n", log.display());

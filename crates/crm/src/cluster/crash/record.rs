@@ -17,7 +17,7 @@ pub(super) struct Record {
 
 impl Record {
     /// `started` is a timestamp in crmsh's format.
-    pub(super) fn new(fault: &Fault, loops: bool, cluster: &Cluster, started: &str) -> Record {
+    pub(super) fn new(fault: &Fault, kill_loop: bool, cluster: &Cluster, started: &str) -> Record {
         let fencing = [
             ("Fence action", Json::from(cluster.action.as_str())),
             // crmsh writes this number as a string.
@@ -26,12 +26,12 @@ impl Record {
         let fields = match fault {
             Fault::Kill(_) => {
                 vec![
-                    ("Looping Kill", loops.into()),
-                    ("Expected State", expected(fault, loops).into()),
+                    ("Looping Kill", kill_loop.into()),
+                    ("Expected State", expected(fault, kill_loop).into()),
                 ]
             }
             Fault::Fence(_) => fencing.into(),
-            Fault::Split => [("Expected Result", expected(fault, loops).into())]
+            Fault::Split => [("Expected Result", expected(fault, kill_loop).into())]
                 .into_iter()
                 .chain(fencing)
                 .collect(),
