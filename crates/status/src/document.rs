@@ -48,7 +48,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
     let has_elements = element.nodes().iter().any(|node| matches!(node, Node::Element(_)));
     if !has_elements && !element.nodes().is_empty() && CDATA.contains(&element.name()) {
         out.push_str(&"  ".repeat(depth));
-        out.push_str(start_of(element).trim_end_matches("/>"));
+        out.push_str(empty_tag(element).trim_end_matches("/>"));
         out.push_str("><![CDATA[");
         // CDATA has no character references, so `]]>` is split across two sections.
         let text = element.text().replace("]]>", "]]]]><![CDATA[>");
@@ -58,7 +58,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
         out.push_str(">\n");
     } else if has_elements {
         out.push_str(&"  ".repeat(depth));
-        out.push_str(start_of(element).trim_end_matches("/>"));
+        out.push_str(empty_tag(element).trim_end_matches("/>"));
         out.push_str(">\n");
         for node in element.nodes() {
             if let Node::Element(child) = node {
@@ -75,7 +75,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
 }
 
 /// An element without its content, as a self-closing tag.
-fn start_of(element: &Element) -> String {
+fn empty_tag(element: &Element) -> String {
     let mut bare = Element::new(element.name());
     for (name, value) in element.attrs() {
         bare.set(name, value);

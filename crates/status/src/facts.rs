@@ -223,14 +223,16 @@ impl View {
             .attrs
             .iter()
             .filter(|(name, _)| !hidden(name))
-            .map(|(name, value)| (name.to_string(), value.to_string(), self.expected(node, name)))
+            .map(|(name, value)| {
+                (name.to_string(), value.to_string(), self.expected_connectivity(node, name))
+            })
             .collect();
         list.sort();
         list
     }
 
     /// The value of a connectivity attribute when the node's ping resource reaches all hosts.
-    fn expected(&self, node: NodeIx, attribute: &str) -> Option<i64> {
+    fn expected_connectivity(&self, node: NodeIx, attribute: &str) -> Option<i64> {
         for rsc in &self.sched.nodes[node].running {
             let (_, _, agent) = self.sched.agent(*rsc);
             if !matches!(agent, "ping" | "pingd") {

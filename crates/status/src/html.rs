@@ -25,8 +25,8 @@ const STYLE: &str = "<style>.bold { font-weight: bold }\n.online { color: green 
 .rsc-multiple { color: orange }\n.rsc-ok { color: green }\n.warning { color: red; font-weight: bold }</style>\n";
 
 /// The CSS class of a line.
-fn class(about: &LineSubject) -> Option<&'static str> {
-    let (LineSubject::Node(_, condition) | LineSubject::Resource(condition)) = about else {
+fn class(subject: &LineSubject) -> Option<&'static str> {
+    let (LineSubject::Node(_, condition) | LineSubject::Resource(condition)) = subject else {
         return None;
     };
     Some(match condition {

@@ -84,7 +84,7 @@ impl View {
                 .collect();
             push_list(&mut blocks, "Failed Resource Actions", items);
         }
-        self.fencing_first(show, &mut blocks);
+        self.failed_fencing(show, &mut blocks);
         if show.sections.has(Sections::TICKETS) {
             push_list(&mut blocks, "Tickets", self.ticket_items());
         }
@@ -253,9 +253,9 @@ impl View {
                 text.push_str(&format!(", feature set {set}"));
             }
             let name = self.sched.nodes[node].name.to_string();
-            let about = LineSubject::Node(name, self.sched.node_condition(node));
+            let subject = LineSubject::Node(name, self.sched.node_condition(node));
             if !show.by_node {
-                lines.push(Line { level: 1, text, subject: about });
+                lines.push(Line { level: 1, text, subject });
                 continue;
             }
             let below = self.running_items(node, show, 3);
@@ -266,7 +266,7 @@ impl View {
             if show.brief && below.is_empty() {
                 continue;
             }
-            lines.push(Line { level: 1, text: format!("{text}:"), subject: about });
+            lines.push(Line { level: 1, text: format!("{text}:"), subject });
             lines.push(item(2, "Resources:"));
             lines.extend(below);
         }
@@ -392,13 +392,13 @@ impl View {
             .collect()
     }
 
-    fn fencing_first(&self, show: &Show, blocks: &mut Vec<Block>) {
+    fn failed_fencing(&self, show: &Show, blocks: &mut Vec<Block>) {
         let Some(live) = &self.live else { return };
         let Ok(events) = &live.fencing else {
             return;
         };
         if show.fence_level >= 1 && show.sections.has(Sections::FENCE_FAILED) {
-            let failed = wanted(events, show, |state| state == FenceState::Failed);
+            let failed = select_events(events, show, |state| state == FenceState::Failed);
             push_list(blocks, "Failed Fencing Actions", fence_items(&failed, show));
         }
     }
@@ -419,11 +419,12 @@ impl View {
             }
             Ok(events) => {
                 if show.fence_level >= 2 && show.sections.has(Sections::FENCE_SUCCEEDED) {
-                    let worked = wanted(events, show, |state| state == FenceState::Success);
-                    push_list(blocks, "Fencing History", fence_items(&worked, show));
+                    let succeeded =
+                        select_events(events, show, |state| state == FenceState::Success);
+                    push_list(blocks, "Fencing History", fence_items(&succeeded, show));
                 }
                 if show.sections.has(Sections::FENCE_PENDING) {
-                    let pending = wanted(events, show, |state| state == FenceState::Pending);
+                    let pending = select_events(events, show, |state| state == FenceState::Pending);
                     push_list(blocks, "Pending Fencing Actions", fence_items(&pending, show));
                 }
             }
@@ -437,7 +438,7 @@ fn push_list(blocks: &mut Vec<Block>, title: &str, items: Vec<Line>) {
     }
 }
 
-fn wanted<'a>(
+fn select_events<'a>(
     events: &'a [FenceEvent],
     show: &Show,
     state: impl Fn(FenceState) -> bool,
@@ -451,9 +452,9 @@ fn wanted<'a>(
         // Keep only the newest of equivalent events. The history is sorted newest first.
         let mut seen = Vec::new();
         kept.retain(|event| {
-            let flavour = (&event.action, &event.target, &event.client, &event.origin, event.state);
-            let new = event.state == FenceState::Pending || !seen.contains(&flavour);
-            seen.push(flavour);
+            let key = (&event.action, &event.target, &event.client, &event.origin, event.state);
+            let new = event.state == FenceState::Pending || !seen.contains(&key);
+            seen.push(key);
             new
         });
     }

@@ -60,7 +60,7 @@ impl View {
         }
     }
 
-    fn children_into(&self, parent: RscIx, show: &Show, element: &mut Element) {
+    fn add_children(&self, parent: RscIx, show: &Show, element: &mut Element) {
         let whole = self.names_resource(show, parent) || self.has_selected_ancestor(show, parent);
         for child in self.sched.rscs[parent].children.iter().copied() {
             let named = whole
@@ -74,14 +74,14 @@ impl View {
     fn group_xml(&self, rsc: RscIx, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
         let mut below = Element::new("group");
-        self.children_into(rsc, show, &mut below);
+        self.add_children(rsc, show, &mut below);
         let mut element = Element::new("group")
             .with("id", r.id.as_str())
             .with("number_resources", below.children().count().to_string())
             .with("maintenance", flag(r.maintenance))
             .with("managed", flag(r.managed))
             .with("disabled", flag(self.sched.is_disabled(rsc)));
-        self.describe(r, show, &mut element);
+        self.add_description(r, show, &mut element);
         for child in below.shared_children() {
             element.push(child.clone());
         }
@@ -102,8 +102,8 @@ impl View {
         if let Some(role) = r.meta.get("target-role") {
             element.set("target_role", role.as_str());
         }
-        self.describe(r, show, &mut element);
-        self.children_into(rsc, show, &mut element);
+        self.add_description(r, show, &mut element);
+        self.add_children(rsc, show, &mut element);
         element
     }
 
@@ -117,7 +117,7 @@ impl View {
             .with("maintenance", flag(r.maintenance))
             .with("managed", flag(r.managed))
             .with("failed", flag(r.failed));
-        self.describe(r, show, &mut element);
+        self.add_description(r, show, &mut element);
         let whole = self.names_resource(show, rsc);
         for replica in &r.bundle.replicas {
             if self.is_elsewhere(show, replica.container) {
@@ -138,7 +138,7 @@ impl View {
         (!element.is_leaf()).then_some(element)
     }
 
-    fn describe(&self, resource: &Resource, show: &Show, element: &mut Element) {
+    fn add_description(&self, resource: &Resource, show: &Show, element: &mut Element) {
         if show.description
             && let Some(text) = resource.xml.get("description")
         {
@@ -186,7 +186,7 @@ impl View {
         if let Some(node) = r.lock_node {
             element.set("locked_to", self.sched.nodes[node].name.as_str());
         }
-        self.describe(r, show, &mut element);
+        self.add_description(r, show, &mut element);
         if on.is_none() {
             for node in nodes {
                 let n = &self.sched.nodes[*node];

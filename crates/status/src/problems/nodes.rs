@@ -91,10 +91,10 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         }
     }
     for link in observed.links.iter().filter(|link| !link.up) {
-        let left = observed.links.iter().filter(|other| other.peer == link.peer && other.up);
+        let links_up = observed.links.iter().filter(|other| other.peer == link.peer && other.up);
         // A node whose links are all down is reported as lost or offline instead.
-        if let left @ 1.. = left.count() {
-            found.push(Finding::LinkDown { link, left });
+        if let links_up @ 1.. = links_up.count() {
+            found.push(Finding::LinkDown { link, links_up });
         }
     }
     for loss in observed.not_survived.iter().filter(|loss| !loss.resources.is_empty()) {

@@ -70,7 +70,7 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
         busy.find_map(|r| r.pending_node.or(r.active.first().copied()))
             .map(|node| sched.nodes[node].name.as_str())
     };
-    let next = |task: &str| pending(task).or_else(|| target(plan, &planned, task));
+    let next = |task: &str| pending(task).or_else(|| planned_node(plan, &planned, task));
     let failure = service.failures.last();
     let finding = if service.is_fence_device(sched) {
         if next("start").is_some() {
@@ -81,7 +81,7 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
         // An agent sets its promotion score when it starts, so a later plan may promote.
         let is_starting = |rsc: &RscIx| {
             let r = &plan.cluster().rscs[*rsc];
-            (r.active.is_empty() || r.failed) && target(plan, &[*rsc], "start").is_some()
+            (r.active.is_empty() || r.failed) && planned_node(plan, &[*rsc], "start").is_some()
         };
         match (next("promote"), pending("start").is_some() || planned.iter().any(is_starting)) {
             (None, false) => Finding::NotPromoted { resource, has_failed: failure.is_some() },
@@ -100,7 +100,7 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
 }
 
 /// The node on which the plan runs `task` for one of the instances.
-fn target<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&'a str> {
+fn planned_node<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&'a str> {
     let actions = instances.iter().flat_map(|rsc| plan.actions.of(*rsc));
     actions
         .map(|action| &plan.actions[*action])
@@ -134,10 +134,10 @@ fn with_failure(view: &View, finding: &Finding<'_>, failure: Option<&Failure>) -
 
 /// The problems that do not depend on the plan.
 pub(super) fn others(view: &View, services: &[Service]) -> Vec<Problem> {
-    services.iter().filter_map(|service| other(view, service)).collect()
+    services.iter().filter_map(|service| plan_independent_problem(view, service)).collect()
 }
 
-fn other(view: &View, service: &Service) -> Option<Problem> {
+fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
     let sched = &view.sched;
     let resource = service.id.as_str();
     let failure = service.failures.last();
@@ -156,8 +156,8 @@ fn other(view: &View, service: &Service) -> Option<Problem> {
     if !is_in_wider_maintenance && service.instances.iter().all(|rsc| !sched.rscs[*rsc].managed) {
         let maintenance = sched.rscs[service.first()].maintenance;
         // The setting is inherited, and must be changed where it was made.
-        let is_intentional = |rsc: &RscIx| !sched.rscs[*rsc].managed;
-        let holder = lineage(sched, service.first()).take_while(is_intentional).last()?;
+        let is_unmanaged = |rsc: &RscIx| !sched.rscs[*rsc].managed;
+        let holder = lineage(sched, service.first()).take_while(is_unmanaged).last()?;
         let resource = sched.rscs[holder].xml.id()?;
         return Some(Finding::Unmanaged { resource, maintenance }.problem());
     }

@@ -22,7 +22,7 @@ pub(super) enum Fencing {
 }
 
 /// The data of a problem, without its texts. `away` lists the resources that are unavailable, and
-/// `left` counts the links to the same peer that still work.
+/// `links_up` counts the links to the same peer that still work.
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
     NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
@@ -39,7 +39,7 @@ pub(super) enum Finding<'a> {
     NodeOffline { node: &'a str },
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
-    LinkDown { link: &'a Link, left: usize },
+    LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
     StartsNowhere { resource: &'a str, failure: &'a Failure },
@@ -72,7 +72,7 @@ impl Finding<'_> {
                     .command("crm cluster start", None)
             }
             Finding::NoQuorum { node, votes } => {
-                let count = votes.map(|votes| format!(": {}", count(votes))).unwrap_or_default();
+                let count = votes.map(|votes| format!(": {}", votes_text(votes))).unwrap_or_default();
                 row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
                     format!("{} has no quorum{count}.", node.unwrap_or("The partition")))
                     .now("This partition starts no resource and fences no node.")
@@ -85,7 +85,7 @@ impl Finding<'_> {
             }
             Finding::QuorumAtRisk(votes) => {
                 row(Watch, Kind::QuorumAtRisk, cluster(),
-                    format!("One more failure ends quorum: {}.", count(votes)))
+                    format!("One more failure ends quorum: {}.", votes_text(votes)))
                     .help("Bring back the missing nodes or the quorum device.")
                     .command("corosync-quorumtool", None)
             }
@@ -175,8 +175,8 @@ impl Finding<'_> {
                     .help("End maintenance mode when the work is done.")
                     .command("crm node ready", Some(node))
             }
-            Finding::LinkDown { link: Link { peer, number, .. }, left } => {
-                let risk = if left == 1 { " Only one link is left." } else { "" };
+            Finding::LinkDown { link: Link { peer, number, .. }, links_up } => {
+                let risk = if links_up == 1 { " Only one link is left." } else { "" };
                 row(Watch, Kind::LinkDown, Subject::Link { peer: peer.clone(), number: *number },
                     format!("Link {number} to {peer} is down.{risk}"))
                     .help("Check the cable, switch and firewall of that link.")
@@ -190,7 +190,7 @@ impl Finding<'_> {
             }
             Finding::Starting { resource, node, failure } => {
                 let text = match failure {
-                    Some(failure) => format!("{resource} is recovering: {}.", failed(failure)),
+                    Some(failure) => format!("{resource} is recovering: {}.", failure_clause(failure)),
                     None => format!("{resource} does not run yet."),
                 };
                 row(Wait, Kind::ResourceStopped, of(resource), text)
@@ -199,7 +199,7 @@ impl Finding<'_> {
             }
             Finding::StartsNowhere { resource, failure } => {
                 row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot start on any node."))
-                    .now(format!("The cluster stopped retrying after {}.", failed(failure)))
+                    .now(format!("The cluster stopped retrying after {}.", failure_clause(failure)))
                     .help(CLEAN_UP)
                     .command("crm resource cleanup", Some(resource))
             }
@@ -226,7 +226,7 @@ impl Finding<'_> {
                 }
             }
             Finding::Blocked { resource, failure } => {
-                let cause = failure.map(|failure| format!(": {}", failed(failure))).unwrap_or_default();
+                let cause = failure.map(|failure| format!(": {}", failure_clause(failure))).unwrap_or_default();
                 row(Act, Kind::ResourceBlocked, of(resource), format!("{resource} is blocked{cause}."))
                     .now("The cluster neither stops nor starts it.")
                     .help("Stop it by hand and fix the cause, then clean up the failures.")
@@ -255,7 +255,7 @@ impl Finding<'_> {
                     .command("crm resource cleanup", Some(resource))
             }
             Finding::Failed { resource, failure } => {
-                row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failed(failure)))
+                row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failure_clause(failure)))
                     .help("Find the cause, then clean up: failures can keep a resource off a node.")
                     .command("crm resource cleanup", Some(resource))
             }
@@ -315,11 +315,11 @@ impl Problem {
     }
 }
 
-fn count(votes: Votes) -> String {
+fn votes_text(votes: Votes) -> String {
     format!("{} of {} votes, {} needed", votes.total, votes.expected, votes.needed)
 }
 
-fn failed(failure: &Failure) -> String {
+fn failure_clause(failure: &Failure) -> String {
     let is_probe = failure.task == "monitor" && failure.interval_ms == 0;
     format!("its {} failed on {}", if is_probe { "probe" } else { &failure.task }, failure.node)
 }
