@@ -74,8 +74,8 @@ fn element((key, attributes, content): &Row, needed: &mut Vec<&'static str>) -> 
         element.push(attribute(word));
     }
     if attributes.split_whitespace().any(|word| word == "*") {
-        let but: Vec<&str> = known.iter().map(|word| attribute_name(word)).collect();
-        element.push(pattern::many(pattern::any_attribute(&but)));
+        let excluded: Vec<&str> = known.iter().map(|word| attribute_name(word)).collect();
+        element.push(pattern::many(pattern::any_attribute(&excluded)));
     }
     for part in sequence(content, needed) {
         element.push(part);

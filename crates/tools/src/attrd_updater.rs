@@ -75,7 +75,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if command == "refresh" {
         open()
             .and_then(|mut attrd| attrd.refresh().map_err(result_code))
-            .map_err(|rc| could_not("update", "all attributes", None, rc))?;
+            .map_err(|rc| request_failure("update", "all attributes", None, rc))?;
         return Ok(CrmExit::Ok);
     }
     if command == "query" {
@@ -115,7 +115,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             }
             .map_err(result_code)
         })
-        .map_err(|rc| could_not("update", name.or(pattern).unwrap_or(""), value, rc))?;
+        .map_err(|rc| request_failure("update", name.or(pattern).unwrap_or(""), value, rc))?;
     Ok(CrmExit::Ok)
 }
 
@@ -153,7 +153,7 @@ fn open() -> Result<Attrd, ResultCode> {
     Attrd::connect_patiently("attrd_updater", STARTUP_TIMEOUT).map_err(result_code)
 }
 
-fn could_not(what: &str, name: &str, value: Option<&str>, rc: ResultCode) -> Fail {
+fn request_failure(what: &str, name: &str, value: Option<&str>, rc: ResultCode) -> Fail {
     let shown = value.map(|value| format!("={value}")).unwrap_or_default();
     Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }

@@ -51,7 +51,7 @@ fn run(rounds: usize) -> io::Result<()> {
 // --- calls ------------------------------------------------------------------------------------
 
 /// The shortest time of `run`, which is repeated for 500 ms, but at least 3 and at most 200 times.
-fn best<T>(mut run: impl FnMut() -> T) -> Duration {
+fn best_time<T>(mut run: impl FnMut() -> T) -> Duration {
     let (mut best, begin) = (Duration::MAX, Instant::now());
     let mut rounds = 0;
     while rounds < 3 || (begin.elapsed() < Duration::from_millis(500) && rounds < 200) {
@@ -74,23 +74,23 @@ fn calls() -> io::Result<()> {
     let rows: [Call; 9] = [
         ("parse", |cib| {
             let text = cib.to_text();
-            best(|| xml::parse(&text))
+            best_time(|| xml::parse(&text))
         }),
-        ("canonical text", |cib| best(|| cib.to_text())),
-        ("formatted text", |cib| best(|| cib.to_pretty())),
-        ("digest", |cib| best(|| cib::digest::v2(cib))),
-        ("validate", |cib| best(|| cib::schema::validate(cib))),
+        ("canonical text", |cib| best_time(|| cib.to_text())),
+        ("formatted text", |cib| best_time(|| cib.to_pretty())),
+        ("digest", |cib| best_time(|| cib::digest::v2(cib))),
+        ("validate", |cib| best_time(|| cib::schema::validate(cib))),
         ("diff of one attribute, shared trees", |cib| {
             let new = changed(cib);
-            best(|| cib::diff::diff(cib, &new))
+            best_time(|| cib::diff::diff(cib, &new))
         }),
         ("diff of one attribute, separate trees", |cib| {
             let new = xml::parse(&changed(cib).to_text());
-            best(|| new.as_ref().map(|new| cib::diff::diff(cib, new)))
+            best_time(|| new.as_ref().map(|new| cib::diff::diff(cib, new)))
         }),
         ("apply a patch of one attribute", |cib| {
             let patch = cib::diff::diff(cib, &changed(cib));
-            best(|| patch.as_ref().map(|patch| cib::patch::apply(cib, patch)))
+            best_time(|| patch.as_ref().map(|patch| cib::patch::apply(cib, patch)))
         }),
         ("change one attribute: find, change, diff, validate", change_one),
     ];
@@ -116,7 +116,7 @@ fn changed(cib: &Element) -> Element {
 fn change_one(cib: &Arc<Element>) -> Duration {
     let mut current = Arc::clone(cib);
     let mut number = 0;
-    best(|| {
+    best_time(|| {
         number += 1;
         let update =
             Element::new("primitive").with("id", "rsc5").with("description", number.to_string());
@@ -152,7 +152,7 @@ fn commands(folder: &Path, rounds: usize) -> io::Result<()> {
         let mut change = None;
         let mut read = None;
         for (label, arguments) in files.commands() {
-            let pair = both(&files, &arguments, rounds)?;
+            let pair = time_both(&files, &arguments, rounds)?;
             print_row(&label, name, &pair);
             match label.as_str() {
                 "cibadmin -M" => change = Some(pair),
@@ -170,7 +170,7 @@ fn commands(folder: &Path, rounds: usize) -> io::Result<()> {
     let files = Files::write(folder, &cib)?;
     for (label, arguments) in files.commands() {
         if matches!(label.as_str(), "crm_mon -1" | "crm_verify -x") {
-            let pair = both(&files, &arguments, rounds)?;
+            let pair = time_both(&files, &arguments, rounds)?;
             print_row(&label, "1,000 resources × 16 nodes", &pair);
         }
     }
@@ -236,7 +236,11 @@ impl Files {
 }
 
 /// Runs our command and Debian's alternately, and returns the best time of each.
-fn both(files: &Files, line: &[String], rounds: usize) -> io::Result<(Duration, Option<Duration>)> {
+fn time_both(
+    files: &Files,
+    line: &[String],
+    rounds: usize,
+) -> io::Result<(Duration, Option<Duration>)> {
     let own = std::env::current_exe()?;
     let debian = Path::new("/usr/sbin").join(&line[0]);
     // If Quorate is installed in /usr, Debian's command is not available.

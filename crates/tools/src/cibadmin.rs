@@ -153,7 +153,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut input =
         if needs_data || parsed.has("xml-text") || parsed.has("xml-file") || parsed.has("xml-pipe")
         {
-            data::read(parsed, &out_errors(command))?
+            data::read(parsed, &long_option(command))?
         } else {
             None
         };
@@ -212,7 +212,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     }
     if shows_access {
         let place = xpath.as_deref().or(scope.as_deref().filter(|scope| *scope != "all"));
-        return access_page(parsed, out, &mut source, place);
+        return show_access(parsed, out, &mut source, place);
     }
     let op = match command {
         "upgrade" => "cib_upgrade",
@@ -269,7 +269,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 /// Shows a user's access to the CIB, a section, or the first match of an XPath.
-fn access_page(
+fn show_access(
     parsed: &Parsed,
     out: &mut Out,
     source: &mut Source,
@@ -295,7 +295,7 @@ fn access_page(
     }
 }
 
-fn out_errors(command: &str) -> String {
+fn long_option(command: &str) -> String {
     format!("--{command}")
 }
 

@@ -119,11 +119,11 @@ fn run(system: &mut dyn System, store: &Store, words: &[&str]) -> CommandResult 
         words = rest;
     }
     let Some((name, parameters)) = words.split_first() else { return usage(CrmExit::Usage) };
-    let Some((name, takes)) = COMMANDS.iter().find(|(known, _)| known == name) else {
+    let Some((name, argument_count)) = COMMANDS.iter().find(|(known, _)| known == name) else {
         return usage(CrmExit::Usage);
     };
     // A wrong argument count has a different exit status than an unknown command.
-    if *takes != parameters.len() {
+    if *argument_count != parameters.len() {
         return usage(CrmExit::Error);
     }
     if peers::RemoteShell::choose(system).is_none() {

@@ -110,11 +110,11 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if selector.pattern.is_some() && selector.name.is_some() {
         return Err(Fail::usage("Error: --name and --pattern cannot be used at the same time"));
     }
-    let is_of_node = match lifetime.as_deref().or(parsed.value("type")) {
+    let is_node_attribute = match lifetime.as_deref().or(parsed.value("type")) {
         Some(kind) => matches!(kind, "reboot" | "forever" | "status" | "nodes"),
         None => parsed.has("node"),
     };
-    if selector.pattern.is_some() && command != "query" && !is_of_node {
+    if selector.pattern.is_some() && command != "query" && !is_node_attribute {
         return Err(Fail::usage(
             "Error: pattern can only be used with query, or with update or delete of a node's attributes",
         ));

@@ -63,7 +63,7 @@ fn load(parsed: &Parsed, file: &str, string: &str) -> Result<Option<Element>, Fa
         .map_err(|error| Fail::new(CrmExit::Dataerr, format!("Could not parse {name}: {error}")))
 }
 
-fn unparsed(which: &str) -> Fail {
+fn missing_input(which: &str) -> Fail {
     let text = format!("Could not parse the {which} XML fragment: none was given");
     Fail::new(CrmExit::Dataerr, text)
 }
@@ -73,7 +73,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(Fail::usage("-u/--no-version incompatible with -c/--cib"));
     }
     let Some(old) = load(parsed, "original", "original-string")? else {
-        return Err(unparsed("first"));
+        return Err(missing_input("first"));
     };
     if parsed.value("patch").is_some() {
         if parsed.has("no-version") {
@@ -85,7 +85,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return apply(&old, &patch, out);
     }
     let Some(new) = load(parsed, "new", "new-string")? else {
-        return Err(unparsed("second"));
+        return Err(missing_input("second"));
     };
     let patch = if parsed.has("no-version") {
         without_versions(&old, &new)

@@ -218,7 +218,7 @@ fn already_exists(path: &Path) -> Failure {
 }
 
 fn collector(parsed: &Parsed, plan: &Plan, node: String) -> Result<collect::Collector, Failure> {
-    let wrong = |message| (CrmExit::Usage, message);
+    let usage_failure = |message| (CrmExit::Usage, message);
     Ok(collect::Collector {
         node,
         root: base::paths::root().to_owned(),
@@ -227,8 +227,8 @@ fn collector(parsed: &Parsed, plan: &Plan, node: String) -> Result<collect::Coll
         to: plan.to,
         now: status::clock::now(),
         zone: TimeZone::system(),
-        masker: mask::Masker::new(parsed.values("mask")).map_err(wrong)?,
-        problems: collect::problems(parsed.values("log-pattern")).map_err(wrong)?,
+        masker: mask::Masker::new(parsed.values("mask")).map_err(usage_failure)?,
+        problems: collect::problems(parsed.values("log-pattern")).map_err(usage_failure)?,
         extra_logs: parsed.values("logfile").map(PathBuf::from).collect(),
         search: !parsed.has("no-search") && !parsed.has("sos-mode"),
         quick: parsed.has("quick"),

@@ -71,7 +71,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             Fail::new(CrmExit::Dataerr, format!("Couldn't parse input string: {text}"))
         })?,
     };
-    let mut worst = CrmExit::Ok;
+    let mut overall_exit = CrmExit::Ok;
     for id in parsed.values("rule") {
         let verdict = check(&document, id, at, now, zone);
         let rc = match verdict {
@@ -96,10 +96,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         });
         // The last non-zero status wins.
         if exit != CrmExit::Ok {
-            worst = exit;
+            overall_exit = exit;
         }
     }
-    Ok(worst)
+    Ok(overall_exit)
 }
 
 /// Evaluates a rule at the time `at`. `now` and `zone` (seconds east of UTC) complete dates that

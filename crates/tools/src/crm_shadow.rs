@@ -174,7 +174,7 @@ fn edit(file: &Path) -> Result<CrmExit, Fail> {
     Ok(if status.success() { CrmExit::Ok } else { CrmExit::Error })
 }
 
-fn exists_already(parsed: &Parsed, name: &str, file: &Path) -> Result<(), Fail> {
+fn refuse_overwrite(parsed: &Parsed, name: &str, file: &Path) -> Result<(), Fail> {
     if file.exists() && !parsed.has("force") {
         return Err(Fail::new(
             CrmExit::Cantcreat,
@@ -196,7 +196,7 @@ fn create(
     name: &str,
     file: &Path,
 ) -> Result<CrmExit, Fail> {
-    exists_already(parsed, name, file)?;
+    refuse_overwrite(parsed, name, file)?;
     let document = real_document(location)?;
     shadow::save(location, name, &document).map_err(fail)?;
     enter(parsed, out, name, CREATED);
@@ -210,7 +210,7 @@ fn create_empty(
     name: &str,
     file: &Path,
 ) -> Result<CrmExit, Fail> {
-    exists_already(parsed, name, file)?;
+    refuse_overwrite(parsed, name, file)?;
     let schema = parsed.value("validate-with");
     let Some(document) = source::empty_cib(schema) else {
         return Err(Fail::usage(format!("Invalid schema '{}'", schema.unwrap_or(""))));

@@ -192,10 +192,10 @@ fn change(
     for (name, value) in changes {
         match value {
             Some(value) => {
-                let regained =
+                let is_newly_granted =
                     name == "granted" && value == "true" && state.get("granted") != Some("true");
                 state.set(name, value.as_str());
-                if regained {
+                if is_newly_granted {
                     state.set("last-granted", status::clock::now().to_string());
                 }
             }

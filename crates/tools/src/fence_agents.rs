@@ -204,16 +204,16 @@ fn usage_error(what: &str) -> i32 {
 pub fn legacy(args: &[String]) -> i32 {
     let mut request = Args::default();
     let (mut stonith, mut quiet) = ("stonith".to_owned(), false);
-    let mut asked = false;
+    let mut has_request_options = false;
     let mut words = args.iter().skip(1);
     while let Some(word) = words.next() {
-        let (letter, glued) = match word.strip_prefix('-') {
+        let (letter, attached_value) = match word.strip_prefix('-') {
             Some(rest) if rest.is_char_boundary(1) && !rest.is_empty() => rest.split_at(1),
             _ => return usage_error(&format!("unrecognized arguments: {word}")),
         };
-        let mut value = || match glued.is_empty() {
+        let mut value = || match attached_value.is_empty() {
             true => words.next().cloned(),
-            false => Some(glued.to_owned()),
+            false => Some(attached_value.to_owned()),
         };
         match letter {
             "h" => {
@@ -235,12 +235,12 @@ pub fn legacy(args: &[String]) -> i32 {
                     "s" => stonith = value,
                     _ => request.action = Some(value),
                 }
-                asked |= letter != "s";
+                has_request_options |= letter != "s";
             }
             _ => return usage_error(&format!("unrecognized arguments: {word}")),
         }
     }
-    if !asked {
+    if !has_request_options {
         match read_lines(&read_stdin()) {
             Ok(read) => request = read,
             Err(line) => {

@@ -55,15 +55,15 @@ fn offset_text(offset: i32) -> String {
 }
 
 impl Style {
-    /// Formats a date: with its own UTC offset if `own` or `--local` is set, otherwise in UTC.
-    fn show(&self, date: DateTime, own: bool) -> String {
+    /// Formats a date: with its UTC offset if `keep_offset` or `--local` is set, else in UTC.
+    fn show(&self, date: DateTime, keep_offset: bool) -> String {
         if self.epoch {
             return date.epoch.to_string();
         }
         if self.seconds {
             return (date.epoch - days_from_civil(1, 1, 1) * 86_400).to_string();
         }
-        let offset = if self.local || own { date.offset } else { 0 };
+        let offset = if self.local || keep_offset { date.offset } else { 0 };
         let f = DateTime { epoch: date.epoch, offset }.fields();
         let day = if self.ordinal {
             format!("{}-{:03}", f.year, f.yearday)

@@ -45,7 +45,7 @@ pub struct Out {
     elements: Vec<Element>,
     html: Option<String>,
     /// The text to write instead of the `<pacemaker-result>` document.
-    whole: Option<String>,
+    replacement_document: Option<String>,
     /// Convert the document to JSON at the end. Tools see the format as XML.
     as_json: bool,
 }
@@ -180,7 +180,7 @@ impl Out {
             messages: Vec::new(),
             elements: Vec::new(),
             html: None,
-            whole: None,
+            replacement_document: None,
             as_json,
         })
     }
@@ -259,7 +259,7 @@ impl Out {
 
     /// In XML format, writes `document` instead of the `<pacemaker-result>` document.
     pub fn replace_document(&mut self, document: String) {
-        self.whole = Some(document);
+        self.replacement_document = Some(document);
     }
 
     fn raw(&mut self, text: &str) {
@@ -294,7 +294,7 @@ impl Out {
                 self.raw(&text);
             }
             Format::Xml => {
-                let document = self.whole.take().unwrap_or_else(|| {
+                let document = self.replacement_document.take().unwrap_or_else(|| {
                     document::result(&self.request, &self.elements, exit, &self.messages)
                 });
                 self.raw(&document);

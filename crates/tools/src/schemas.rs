@@ -59,10 +59,10 @@ fn usage(problem: &str) -> i32 {
 /// The relative path and content of each file.
 fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
     let grammar = newest.map_or_else(relaxng::files_for_all, relaxng::files).into_iter();
-    let answers = crate::api::files().into_iter();
+    let api_schemas = crate::api::files().into_iter();
     grammar
         .map(|file| (file.name, file.text))
-        .chain(answers.map(|file| (format!("api/{}", file.name), file.text)))
+        .chain(api_schemas.map(|file| (format!("api/{}", file.name), file.text)))
 }
 
 /// The files to install, with paths relative to `/usr/share`.

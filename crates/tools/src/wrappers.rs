@@ -117,7 +117,7 @@ fn node_or_local(parsed: &Parsed) -> Result<String, i32> {
 }
 
 /// Appends the options that are passed on to `crm_attribute` unchanged.
-fn common<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
+fn push_common_options<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
     for (option, short) in [("id", "-i"), ("set", "-s")] {
         if let Some(value) = parsed.value(option) {
             words.extend([short, value]);
@@ -141,7 +141,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
         Err(exit) => return exit,
     };
     let mut words = vec!["-N", node.as_str(), "-n", "standby"];
-    common(&parsed, &mut words);
+    push_common_options(&parsed, &mut words);
     if let Some(value) = parsed.value("update") {
         words.extend(["-v", value, "-l", parsed.value("lifetime").unwrap_or("forever")]);
         return attribute(location, &words);
@@ -152,9 +152,9 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
             return attribute(location, &words);
         }
         // Without --lifetime, delete both attributes, starting with the default (permanent) one.
-        let mut both = words.clone();
-        both.extend(["-D", "-l", "forever"]);
-        let exit = attribute(location, &both);
+        let mut permanent = words.clone();
+        permanent.extend(["-D", "-l", "forever"]);
+        let exit = attribute(location, &permanent);
         // Files and shadow CIBs keep the transient attribute, except in a `--plan` dry run.
         if exit != 0
             || location.file.is_some()
@@ -168,7 +168,11 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
     match parsed.value("lifetime") {
         Some(lifetime) => words.extend(["-G", "-d", "off", "-l", lifetime]),
         None => {
-            let lifetime = if is_set(location, &node, "standby") { "forever" } else { "reboot" };
+            let lifetime = if has_permanent_attribute(location, &node, "standby") {
+                "forever"
+            } else {
+                "reboot"
+            };
             words.extend(["-G", "-d", "off", "-l", lifetime]);
         }
     }
@@ -176,7 +180,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 /// Whether a permanent attribute of the node exists.
-fn is_set(location: &CibLocation, node: &str, name: &str) -> bool {
+fn has_permanent_attribute(location: &CibLocation, node: &str, name: &str) -> bool {
     let Ok(mut source) = location.open("crm_attribute", OpenMode::ReadOnly) else { return false };
     let Ok(Some(node)) = nodes::of_name(&mut source, node) else { return false };
     let section = admin::nvpairs::Section::Nodes { node, utilization: false };
@@ -207,7 +211,7 @@ pub fn master(location: &CibLocation, args: &[String]) -> i32 {
     if let Some(node) = parsed.value("node") {
         words.extend(["-N", node]);
     }
-    common(&parsed, &mut words);
+    push_common_options(&parsed, &mut words);
     match parsed.value("update") {
         Some(value) => words.extend(["-v", value]),
         None if parsed.has("delete") => words.push("-D"),

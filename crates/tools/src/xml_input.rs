@@ -38,7 +38,7 @@ fn reason(text: &str, what: &str) -> String {
     let quoted = |from: &str| -> Vec<String> {
         from.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
-    let opened = |name: &str| {
+    let opening_line = |name: &str| {
         let at = text.rfind(&format!("<{name}")).unwrap_or(0);
         text[..at].matches('\n').count() + 1
     };
@@ -48,13 +48,13 @@ fn reason(text: &str, what: &str) -> String {
         && let Some(tag) = names.first()
     {
         let name = bare(tag);
-        return format!("Premature end of data in tag {name} line {}", opened(&name));
+        return format!("Premature end of data in tag {name} line {}", opening_line(&name));
     }
     if let (true, Some(expected), Some(found)) =
         (what.contains("expected `</"), names.first(), names.get(1))
     {
         let (expected, found) = (bare(expected), bare(found));
-        let line = opened(&expected);
+        let line = opening_line(&expected);
         return format!("Opening and ending tag mismatch: {expected} line {line} and {found}");
     }
     if what.starts_with("unknown entity")

@@ -86,7 +86,7 @@ fn find(program: &str) -> Option<PathBuf> {
     std::env::split_paths(&path).map(|dir| dir.join(program)).find(|path| is_program(path))
 }
 
-fn other(words: &[&str]) -> Command {
+fn external_command(words: &[&str]) -> Command {
     let mut command = Command::new(words.first().copied().unwrap_or_default());
     command.args(words.iter().skip(1));
     command
@@ -145,7 +145,7 @@ impl System for RealSystem {
     }
 
     fn capture_output(&mut self, words: &[&str]) -> String {
-        let output = other(words).stdin(Stdio::null()).output();
+        let output = external_command(words).stdin(Stdio::null()).output();
         output
             .map_or_else(|_| String::new(), |output| String::from_utf8_lossy(&output.stdout).into())
     }
@@ -171,7 +171,7 @@ impl System for RealSystem {
         if self.verbose {
             crate::output::print_error(&format!("+ {}", words.join(" ")));
         }
-        run(other(words).stdin(Stdio::null()))
+        run(external_command(words).stdin(Stdio::null()))
     }
 
     fn print(&mut self, text: &str) {

@@ -39,7 +39,7 @@ fn pid_file(parsed: &Parsed) -> PathBuf {
 }
 
 /// The pid in a pid file, if it belongs to another running process.
-fn running(path: &Path) -> Option<i32> {
+fn running_pid(path: &Path) -> Option<i32> {
     let pid: i32 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
     let alive = rustix::process::test_kill_process(Pid::from_raw(pid)?).is_ok();
     (alive && u32::try_from(pid).ok() != Some(std::process::id())).then_some(pid)
@@ -48,7 +48,7 @@ fn running(path: &Path) -> Option<i32> {
 /// Starts the background process and returns without waiting.
 pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
     let path = pid_file(parsed);
-    if let Some(pid) = running(&path) {
+    if let Some(pid) = running_pid(&path) {
         return Err(Fail::new(
             CrmExit::Oserr,
             format!("already running [pid {pid} in {}]", path.display()),
@@ -154,7 +154,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
 }
 
 /// Converts a notification from the fencer.
-fn fencing(event: &Element) -> Option<AgentEvent> {
+fn fencing_event(event: &Element) -> Option<AgentEvent> {
     let notify = event.descendants().find(|element| element.name() == "st_notify_fence")?;
     let get = |name: &str| notify.get(name).unwrap_or("");
     let (action, target, origin) = (get("st_device_action"), get("st_target"), get("st_origin"));
@@ -307,7 +307,7 @@ pub(super) fn run(
             loop {
                 match client.try_event() {
                     Ok(Some(event)) => {
-                        if let (Some(agent), Some(what)) = (&mut agent, fencing(&event)) {
+                        if let (Some(agent), Some(what)) = (&mut agent, fencing_event(&event)) {
                             agent.notify(&what);
                         }
                     }
@@ -411,7 +411,7 @@ mod tests {
              </st_calldata></notify>",
         )
         .unwrap();
-        let what = fencing(&event).unwrap();
+        let what = fencing_event(&event).unwrap();
         assert_eq!((what.node.as_str(), what.task.as_str(), what.rc), ("n2", "st_notify_fence", 0));
     }
 }

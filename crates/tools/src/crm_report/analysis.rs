@@ -15,7 +15,7 @@ const DIFF_LINES_MAX: usize = 20;
 pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
     let read = |node: &str, file: &str| {
         let text = fs::read_to_string(dest.join(node).join(file)).ok()?;
-        Some(if file == "cib.xml" { ordered(text) } else { text })
+        Some(if file == "cib.xml" { with_sorted_attributes(text) } else { text })
     };
     let mut text = String::new();
     for file in COMPARED_FILES {
@@ -44,7 +44,7 @@ pub(super) fn write(dest: &Path, nodes: &[String]) -> io::Result<()> {
 }
 
 /// Sorts XML attributes, so that their order does not show up as a difference.
-fn ordered(text: String) -> String {
+fn with_sorted_attributes(text: String) -> String {
     fn sort(element: &mut xml::Element) {
         element.sort_attrs();
         element.children_mut().for_each(sort);
@@ -90,8 +90,8 @@ mod tests {
             "--- n1\n+++ n2\n@@ from line 1 @@\n-a\n"
         );
         let (a, b) = (r#"<a x="1" y="2"><b/></a>"#, "<a y='2' x='1'>\n<b/>\n</a>");
-        assert_eq!(ordered(a.to_owned()), ordered(b.to_owned()));
-        assert_eq!(ordered("<a".to_owned()), "<a");
+        assert_eq!(with_sorted_attributes(a.to_owned()), with_sorted_attributes(b.to_owned()));
+        assert_eq!(with_sorted_attributes("<a".to_owned()), "<a");
         let many = "z\n".repeat(50);
         assert!(difference(("n1", ""), ("n2", &many)).ends_with("+z\n+(30 more)\n"));
     }

@@ -94,7 +94,7 @@ impl Masker {
     }
 
     /// Masks a secret that is passed as a command line argument.
-    fn command<'a>(&self, segment: &'a str) -> Cow<'a, str> {
+    fn mask_command<'a>(&self, segment: &'a str) -> Cow<'a, str> {
         let [parameter, set] = &self.commands;
         let found = match set.captures(segment) {
             Some(found) => found.get(2),
@@ -126,8 +126,8 @@ impl Masker {
     /// Records the secrets in a text, so that they are also masked elsewhere.
     pub fn learn(&mut self, text: &str) {
         let mut found = BTreeSet::new();
-        drop(self.pass(text, &mut |value| {
-            let value = bare(value);
+        drop(self.mask_segments(text, &mut |value| {
+            let value = unquoted(value);
             if value.len() >= REMEMBERED_MIN && !value.starts_with("lrm://") && value != MASK {
                 found.insert(value.to_owned());
                 // Logs contain the unescaped value. `&amp;` must be replaced last.
@@ -140,7 +140,7 @@ impl Masker {
     }
 
     pub fn mask(&self, text: &str) -> String {
-        let mut text = self.pass(text, &mut |_| ());
+        let mut text = self.mask_segments(text, &mut |_| ());
         // Replace longer values first, since one may contain another.
         let mut known: Vec<&String> = self.known.iter().collect();
         known.sort_by_key(|value| std::cmp::Reverse(value.len()));
@@ -154,7 +154,7 @@ impl Masker {
 
     /// Masks name-value pairs, one segment at a time, and passes each masked value to `found`. A
     /// segment is an XML start tag (which may span lines), or text up to the next `<` or line end.
-    fn pass(&self, text: &str, found: &mut dyn FnMut(&str)) -> String {
+    fn mask_segments(&self, text: &str, found: &mut dyn FnMut(&str)) -> String {
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
         while !rest.is_empty() {
@@ -170,7 +170,7 @@ impl Masker {
             };
             let (segment, after) = rest.split_at(end);
             if self.may_hold_secret(segment) {
-                out.push_str(&self.segment(&self.command(segment), found));
+                out.push_str(&self.mask_pairs(&self.mask_command(segment), found));
             } else {
                 out.push_str(segment);
             }
@@ -180,11 +180,11 @@ impl Masker {
     }
 
     /// Masks the values of secret keys. If `name` or `id` names a secret, also masks `value`.
-    fn segment(&self, segment: &str, found: &mut dyn FnMut(&str)) -> String {
+    fn mask_pairs(&self, segment: &str, found: &mut dyn FnMut(&str)) -> String {
         let named = self
             .pairs
             .captures_iter(segment)
-            .any(|pair| matches!(&pair[1], "name" | "id") && self.is_secret(bare(&pair[3])));
+            .any(|pair| matches!(&pair[1], "name" | "id") && self.is_secret(unquoted(&pair[3])));
         let mut out = String::with_capacity(segment.len());
         let mut done = 0;
         for pair in self.pairs.captures_iter(segment) {
@@ -206,7 +206,7 @@ impl Masker {
     }
 }
 
-fn bare(value: &str) -> &str {
+fn unquoted(value: &str) -> &str {
     value.trim_matches(['"', '\''])
 }
 

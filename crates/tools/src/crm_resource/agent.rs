@@ -254,7 +254,7 @@ pub(super) fn by_resource(
 }
 
 fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, Fail> {
-    let places = AgentDirs::system();
+    let agent_dirs = AgentDirs::system();
     let action = match (run.action, run.agent.class) {
         ("validate", _) => "validate-all",
         ("force-check", _) => "monitor",
@@ -290,7 +290,7 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
         0 | 1 => &[],
         _ => &[("HA_debug", "1"), ("OCF_TRACE_RA", "1")],
     };
-    let ran = agents::run::call_with(&call, &places, env);
+    let ran = agents::run::call_with(&call, &agent_dirs, env);
     let outcome = &ran.outcome;
     let code = outcome.rc;
     let exit = CrmExit::from_code(code).unwrap_or(CrmExit::Error);

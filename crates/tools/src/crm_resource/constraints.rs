@@ -35,7 +35,7 @@ pub(super) fn show(job: &mut Job<'_>, recursive: bool) -> Result<CrmExit, Fail> 
     let rsc = job.resource()?;
     let rsc =
         if job.parsed.has("force") { rsc } else { job.cluster.view.sched.top_below_bundle(rsc) };
-    let rsc = top_group(job, rsc);
+    let rsc = top_unless_forced(job, rsc);
     let id = job.cluster.view.sched.rscs[rsc].xml.id().unwrap_or("").to_owned();
     let mut walk =
         Walk { lines: Vec::new(), xml: Element::new("constraints"), seen: Vec::new(), recursive };
@@ -62,7 +62,7 @@ pub(super) fn show(job: &mut Job<'_>, recursive: bool) -> Result<CrmExit, Fail> 
 }
 
 /// The outermost group or clone that contains `rsc`. With `--force`, or if there is none, `rsc`.
-fn top_group(job: &Job<'_>, rsc: RscIx) -> RscIx {
+fn top_unless_forced(job: &Job<'_>, rsc: RscIx) -> RscIx {
     if job.parsed.has("force") { rsc } else { job.cluster.view.sched.top_of(rsc, false) }
 }
 

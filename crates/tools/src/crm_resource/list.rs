@@ -11,13 +11,13 @@ use crate::output::{Fail, text_element};
 use status::clock::ctime;
 use status::{Sections, Show};
 
-fn everything() -> Show {
+fn all_resources() -> Show {
     Show { sections: Sections::RESOURCES, inactive: true, ..Show::default() }
 }
 
 /// `-L`: every resource with its state.
 pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
-    let mut show = everything();
+    let mut show = all_resources();
     show.only_resources = job.name().map(|name| vec![name.to_owned()]);
     let items = without_nodes(job, &show);
     let mut lines = vec![Line::plain(0, "Full List of Resources:")];
@@ -172,7 +172,7 @@ fn show_operation(
     let (class, provider, kind) = (agent_part("class"), agent_part("provider"), agent_part("type"));
     let head = match job.cluster.find(id) {
         Some(rsc) => {
-            let style = job.cluster.view.style(&everything());
+            let style = job.cluster.view.style(&all_resources());
             job.cluster.view.sched.primitive_text(rsc, id, None, 1, style)
         }
         None => format!("{id}\t(unknown):\t Unknown"),
@@ -242,7 +242,7 @@ pub(super) fn xml(job: &mut Job<'_>, expanded: bool) -> Result<CrmExit, Fail> {
         let resources = job.cluster.view.cib.at(&["configuration", "resources"]);
         resources.and_then(|all| all.find_id(&id)).cloned().unwrap_or_else(|| (*r.xml).clone())
     };
-    let show = everything();
+    let show = all_resources();
     let lines = job.cluster.view.resource_lines(shown, 0, &show);
     // For a group, show only the members.
     let members = job.cluster.view.sched.rscs[shown].variant == Variant::Group;

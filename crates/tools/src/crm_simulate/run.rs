@@ -27,7 +27,7 @@ pub(super) struct Run {
     live: bool,
     quiet: bool,
     /// Print only scores, without headings.
-    bare: bool,
+    scores_only: bool,
     destinations: Vec<Destination>,
     show: Show,
     injections: Injections,
@@ -75,7 +75,7 @@ impl Run {
             to_save: saves_result.then(|| Arc::new(start.to_save)),
             live: start.live,
             quiet,
-            bare: quiet && scores,
+            scores_only: quiet && scores,
             destinations: start.destinations,
             show: Show { sections, inactive: true, ..Show::default() },
             injections,
@@ -277,7 +277,7 @@ impl Run {
             (false, false) => return,
         };
         out.xml(|| xml_output::scores(lines, scores, utilization));
-        if self.bare {
+        if self.scores_only {
             for line in lines.iter().filter(|line| !matches!(line, ScoreLine::Info(_))) {
                 out.line(&line.to_string());
             }

@@ -136,7 +136,7 @@ impl Progress {
     }
 }
 
-fn words(names: &[EcoString]) -> Vec<String> {
+fn to_strings(names: &[EcoString]) -> Vec<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
@@ -198,19 +198,19 @@ const WORST_SHOWN: usize = 10;
 const LOSSES_SHOWN: usize = 5;
 
 fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
-    let failed = list(&words(&verdict.failed));
+    let failed = list(&to_strings(&verdict.failed));
     let mut facts = Vec::new();
     if !verdict.quorate && baseline.quorate {
         facts.push("quorum is lost".to_owned());
     }
     if !verdict.fenced.is_empty() {
-        facts.push(format!("{} fenced", list(&words(&verdict.fenced))));
+        facts.push(format!("{} fenced", list(&to_strings(&verdict.fenced))));
     }
     if verdict.moved > 0 {
         facts.push(format!("{} moved", verdict.moved));
     }
     if !verdict.degraded.is_empty() {
-        let names = list(&words(&verdict.degraded));
+        let names = list(&to_strings(&verdict.degraded));
         facts.push(format!("fewer instances of {names}"));
     }
     if !verdict.stable {
@@ -227,7 +227,7 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
     // Group the losses: (only demoted rather than stopped, reason, resources).
     let mut causes: Vec<(bool, &str, Vec<String>)> = Vec::new();
     for loss in &verdict.lost {
-        let was = list(&words(&loss.was));
+        let was = list(&to_strings(&loss.was));
         let name = format!("{} (was on {was})", loss.resource);
         match causes
             .iter_mut()
