@@ -304,7 +304,8 @@ impl Auth {
             Credential::Session(id) => {
                 let name = self.state().sessions.user(Instant::now(), *id).map(str::to_owned);
                 let name = name.ok_or(AuthError::SessionEnded)?;
-                let (account, role) = self.member(&name).await.ok_or(AuthError::SessionEnded)?;
+                let (account, role) =
+                    self.haclient_member(&name).await.ok_or(AuthError::SessionEnded)?;
                 return Ok(Caller { kind: CallerKind::User, name, role, account: Some(account) });
             }
             Credential::TokenCookie(token) => (token, Role::Read),
@@ -314,7 +315,8 @@ impl Auth {
         let mut caller =
             Caller { kind: CallerKind::Token, name, role: role.min(highest), account: None };
         if let Some(user) = user {
-            let (account, role) = self.member(&user).await.ok_or(AuthError::InvalidToken)?;
+            let (account, role) =
+                self.haclient_member(&user).await.ok_or(AuthError::InvalidToken)?;
             caller.role = caller.role.min(role);
             caller.account = Some(account);
         }
@@ -332,7 +334,7 @@ impl Auth {
     }
 
     /// A user's account and role; `None` unless the user is in `haclient`.
-    async fn member(&self, name: &str) -> Option<(Account, Role)> {
+    async fn haclient_member(&self, name: &str) -> Option<(Account, Role)> {
         let is_fresh = |user: &KnownUser| user.looked_up.elapsed() < GROUPS_TIMEOUT;
         if !self.state().users.get(name).is_some_and(is_fresh) {
             // The user database may be on the network.

@@ -90,7 +90,7 @@ fn no_readings(cib: Option<Arc<Element>>, as_of: Time) -> Readings {
 }
 
 /// The configuration on disk, and when it was written.
-fn stored(backend: &Backend) -> Option<(Arc<Element>, Time)> {
+fn stored_cib(backend: &Backend) -> Option<(Arc<Element>, Time)> {
     let path = backend.store.join("cib.xml");
     let mut cib = xml::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
     cib.child_or_new("status");
@@ -111,18 +111,18 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
             shared.waiting_since = Some(Instant::now());
             shared.cursor
         };
-        let is_due = Instant::now() >= next_poll;
-        if is_due {
+        let is_poll_due = Instant::now() >= next_poll;
+        if is_poll_due {
             next_poll = Instant::now() + POLL_INTERVAL;
         }
-        let mut is_changed = daemons.read(&mut readings, is_due, state);
+        let mut is_changed = daemons.read(&mut readings, is_poll_due, state);
         is_changed |= {
             let mut shared = lock(shared);
             shared.waiting_since = None;
             std::mem::take(&mut shared.has_stalled)
         };
         if readings.cib.is_none()
-            && let Some((cib, written)) = stored(state.backend())
+            && let Some((cib, written)) = stored_cib(state.backend())
         {
             (readings.cib, readings.as_of, is_changed) = (Some(cib), written, true);
         }

@@ -84,7 +84,7 @@ pub(super) async fn apply(
     next: Next,
 ) -> Response {
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
-    let known = request.headers().get(header::IF_NONE_MATCH).cloned();
+    let if_none_match = request.headers().get(header::IF_NONE_MATCH).cloned();
     let stale_since =
         Some(conventions.state.snapshot()).filter(|it| !it.live).map(|it| it.readings.as_of);
     let checked = conventions.check(&mut request);
@@ -97,7 +97,7 @@ pub(super) async fn apply(
         Err(error) => error.into_response(),
     };
     if is_read && response.status() == StatusCode::OK && !has_type(response.headers(), STREAM) {
-        response = with_etag(response, known).await;
+        response = with_etag(response, if_none_match).await;
     }
     if let Some(time) = stale_since.and_then(|it| HeaderValue::try_from(it.to_string()).ok()) {
         response.headers_mut().insert("quorate-as-of", time);
@@ -133,7 +133,7 @@ fn as_problem(response: Response) -> Response {
 }
 
 /// Adds an ETag. The response becomes 304 if the request's `If-None-Match` lists it.
-async fn with_etag(response: Response, known: Option<HeaderValue>) -> Response {
+async fn with_etag(response: Response, if_none_match: Option<HeaderValue>) -> Response {
     let (mut parts, body) = response.into_parts();
     let Ok(bytes) = to_bytes(body, usize::MAX).await else {
         return Error::new(ErrorKind::Internal, "The response is incomplete.").into_response();
@@ -145,8 +145,13 @@ async fn with_etag(response: Response, known: Option<HeaderValue>) -> Response {
         parts.headers.insert(header::ETAG, value);
     }
     parts.headers.append(header::VARY, HeaderValue::from_static("accept"));
-    let known = known.as_ref().and_then(|value| value.to_str().ok()).unwrap_or_default();
-    if known.split(',').map(str::trim).any(|it| it == "*" || it.trim_start_matches("W/") == tag) {
+    let if_none_match =
+        if_none_match.as_ref().and_then(|value| value.to_str().ok()).unwrap_or_default();
+    if if_none_match
+        .split(',')
+        .map(str::trim)
+        .any(|it| it == "*" || it.trim_start_matches("W/") == tag)
+    {
         parts.status = StatusCode::NOT_MODIFIED;
         parts.headers.remove(header::CONTENT_TYPE);
         parts.headers.remove(header::CONTENT_LENGTH);

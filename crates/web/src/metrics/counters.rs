@@ -17,17 +17,17 @@ use crate::model::ResourceKind;
 use crate::snapshot::Snapshot;
 
 /// A resource and a node.
-type Place = (String, String);
+type ResourceOnNode = (String, String);
 
 #[derive(Default)]
 pub struct Counters {
     /// The total downtime of each resource.
-    away: BTreeMap<String, Duration>,
+    downtime: BTreeMap<String, Duration>,
     /// The resources that are unavailable now, and the time up to which their downtime is counted.
     unavailable: Option<(HashSet<String>, Instant)>,
-    recoveries: BTreeMap<Place, u32>,
+    recoveries: BTreeMap<ResourceOnNode, u32>,
     /// The fail counts of the last snapshot; `None` if the cluster was down or had no quorum.
-    fail_counts: Option<BTreeMap<Place, i32>>,
+    fail_counts: Option<BTreeMap<ResourceOnNode, i32>>,
     /// By target and result.
     fencings: BTreeMap<(String, &'static str), u32>,
     /// The completed fencings in the last history: target, seconds and nanoseconds.
@@ -54,21 +54,21 @@ impl Counters {
         for resource in services {
             ids.insert(&resource.id);
             if !resource.fence_device {
-                self.away.entry(resource.id.clone()).or_default();
+                self.downtime.entry(resource.id.clone()).or_default();
             }
             for instance in &resource.instances {
                 self.recoveries.entry((resource.id.clone(), instance.node.clone())).or_default();
             }
         }
         self.count_recoveries(cib);
-        self.away.retain(|id, _| ids.contains(id));
+        self.downtime.retain(|id, _| ids.contains(id));
         self.recoveries.retain(|(id, _), _| ids.contains(id));
     }
 
     fn count_time(&mut self, now: Instant) {
         let Some((ids, counted_until)) = &mut self.unavailable else { return };
         for id in ids.iter() {
-            if let Some(total) = self.away.get_mut(id) {
+            if let Some(total) = self.downtime.get_mut(id) {
                 *total += now.saturating_duration_since(*counted_until);
             }
         }
@@ -122,7 +122,7 @@ impl Counters {
         self.count_time(now);
         let help = "How long a resource that should run ran nowhere, or had no promoted instance.";
         let mut family = out.counter("quorate_resource_away_seconds_total", help);
-        for (resource, total) in &self.away {
+        for (resource, total) in &self.downtime {
             family.add(&[("resource", resource)], total.as_millis() as f64 / 1000.0);
         }
         let help = "The failures of a resource on a node, each of which starts a recovery.";
@@ -139,8 +139,8 @@ impl Counters {
 
 /// Sums the attributes `fail-count-RESOURCE#OPERATION`. Reading them from the XML costs less than
 /// having the scheduler unpack each snapshot.
-fn fail_counts(cib: &Element) -> BTreeMap<Place, i32> {
-    let mut counts = BTreeMap::<Place, i32>::new();
+fn fail_counts(cib: &Element) -> BTreeMap<ResourceOnNode, i32> {
+    let mut counts = BTreeMap::<ResourceOnNode, i32>::new();
     for state in cib.child("status").into_iter().flat_map(Element::children) {
         let (Some(node), Some(sets)) = (state.get("uname"), state.child("transient_attributes"))
         else {

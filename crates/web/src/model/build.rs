@@ -79,11 +79,11 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         },
         dc: nodes.iter().find(|node| node.dc).map(|node| node.name.clone()),
         at_rest: cluster.is_some_and(|(_, plan)| is_at_rest(plan)),
-        nodes: counted(
+        nodes: count_by_word(
             NodeState::ALL.iter().map(|it| it.word()),
             nodes.iter().map(|it| it.state.word()),
         ),
-        resources: counted(
+        resources: count_by_word(
             ResourceState::ALL.iter().map(|it| it.word()),
             primitives.map(|it| it.state.word()),
         ),
@@ -107,7 +107,7 @@ fn is_at_rest(plan: &Plan) -> bool {
 }
 
 /// Counts how often each of `words` occurs in `found`, including those that do not occur.
-fn counted<'a>(
+fn count_by_word<'a>(
     words: impl Iterator<Item = &'a str>,
     found: impl Iterator<Item = &'a str> + Clone,
 ) -> BTreeMap<String, usize> {

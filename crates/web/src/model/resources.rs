@@ -112,11 +112,11 @@ impl Builder<'_> {
                 (name, value)
             };
             resource.parameters = self.view.parameters(first).into_iter().map(shown).collect();
-            self.describe(&mut resource, copies);
+            self.fill_state(&mut resource, copies);
         } else if members.is_empty() {
             // A bundle without a primitive has the state of its containers.
             let containers: Vec<RscIx> = r.bundle.replicas.iter().map(|it| it.container).collect();
-            self.describe(&mut resource, &containers);
+            self.fill_state(&mut resource, &containers);
         } else {
             summarize(&mut resource, &members);
         }
@@ -146,7 +146,7 @@ impl Builder<'_> {
     }
 
     /// Fills in the state of a resource from its primitive instances.
-    fn describe(&self, resource: &mut Resource, copies: &[RscIx]) {
+    fn fill_state(&self, resource: &mut Resource, copies: &[RscIx]) {
         let sched = &self.view.sched;
         let mut ids: Vec<&str> = copies.iter().map(|copy| configured_id(sched, *copy)).collect();
         ids.dedup();

@@ -31,7 +31,7 @@ impl Mark {
             (Some(it), Some(ResourceRole::Promoted)) if it.role != ResourceRole::Promoted => {
                 (Icon::Next, "promoted next")
             }
-            (Some(instance), _) => active(resource, instance, is_past),
+            (Some(instance), _) => instance_mark(resource, instance, is_past),
             (None, Some(ResourceRole::Promoted)) => (Icon::Next, "promoted next"),
             (None, Some(_)) => (Icon::Next, "starts next"),
             _ if resource.failures.iter().any(|it| it.node == node) => (Icon::Failed, "failed"),
@@ -63,7 +63,7 @@ impl Mark {
 }
 
 /// The icon and text for an active instance.
-fn active(resource: &Resource, instance: &Instance, is_past: bool) -> (Icon, &'static str) {
+fn instance_mark(resource: &Resource, instance: &Instance, is_past: bool) -> (Icon, &'static str) {
     let tense = |present, past| if is_past { past } else { present };
     match (instance.state, instance.role) {
         (ResourceState::Unknown, ResourceRole::Promoted) => (Icon::Unknown, "was promoted"),
@@ -159,7 +159,7 @@ fn prefix(id: &str) -> &str {
 
 /// The rows of a board that would exceed [`ROWS_MAX`]. Resources with problems are listed; healthy
 /// ones are counted by the [`prefix`] of their id. `tops` are the resources without a parent.
-fn folded<'a>(tops: &[&'a Resource], all: &ById<'a>) -> Vec<Row<'a>> {
+fn condensed_rows<'a>(tops: &[&'a Resource], all: &ById<'a>) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
     let (healthy, mut others): (Vec<&Resource>, Vec<_>) =
         tops.iter().partition(|it| is_healthy(it));
@@ -206,7 +206,7 @@ pub fn overview(context: Context<'_>) -> Markup {
     rows.extend(devices.first().map(|_| Row::Heading("Fencing")));
     devices.into_iter().for_each(|device| add_rows(device, false, &all, &mut rows));
     if rows.len() > ROWS_MAX {
-        rows = folded(&tops, &all);
+        rows = condensed_rows(&tops, &all);
     }
     table(context, &rows)
 }

@@ -56,7 +56,7 @@ fn results(context: Context<'_>, search: &Search, changes: &[Change]) -> Markup 
         |it: &&Change| it.number.to_string() == pattern || it.objects.iter().any(|id| is_match(id));
     let changes: Vec<&Change> = changes.iter().filter(is_changed).take(10).collect();
     if !search.only_problems && resources.is_empty() && nodes.is_empty() && changes.is_empty() {
-        return nothing(context, &search.pattern);
+        return no_results(context, &search.pattern);
     }
     let shown: Vec<&Resource> =
         resources.iter().copied().skip(search.skip).take(PAGE_SIZE).collect();
@@ -91,7 +91,7 @@ fn results(context: Context<'_>, search: &Search, changes: &[Change]) -> Markup 
     }
 }
 
-fn nothing(context: Context<'_>, pattern: &str) -> Markup {
+fn no_results(context: Context<'_>, pattern: &str) -> Markup {
     let resources = near(pattern, context.model.resource_ids());
     let nodes = near(pattern, context.model.node_names());
     let similar = resources.iter().map(|id| (url::resource(id), id.as_str()));

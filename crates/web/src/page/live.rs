@@ -29,7 +29,7 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The state of one browser's event stream.
-struct Follower {
+struct ViewStream {
     views: Views,
     caller: Caller,
     address: Address,
@@ -54,7 +54,7 @@ fn heartbeat() -> Event {
     Event::default().event("heartbeat").data(Time::now().ms().to_string())
 }
 
-impl Follower {
+impl ViewStream {
     async fn next(&mut self) -> Vec<Event> {
         let is_first = self.pace.is_none();
         if let Some(Pace { pause, limit }) = self.pace {
@@ -104,10 +104,10 @@ pub async fn get(
 ) -> Result<Response> {
     let address = Address::parse(fields.require("view")?, &fields)?;
     let (snapshots, live_events) = (views.state.subscribe(), views.state.live_events().subscribe());
-    let follower =
-        Follower { views, caller, address, port, snapshots, live_events, sent: None, pace: None };
-    let updates = stream::unfold(follower, |mut follower| async move {
-        Some((stream::iter(follower.next().await), follower))
+    let view_stream =
+        ViewStream { views, caller, address, port, snapshots, live_events, sent: None, pace: None };
+    let updates = stream::unfold(view_stream, |mut view_stream| async move {
+        Some((stream::iter(view_stream.next().await), view_stream))
     });
     let heartbeats = stream::unfold((), |()| async {
         sleep(HEARTBEAT_INTERVAL).await;

@@ -20,7 +20,7 @@ use crate::snapshot::Visible;
 use crate::state::{AppState, blocking};
 
 /// How long a view waits for the recent changes, which it can omit.
-const HINT_TIMEOUT: Duration = Duration::from_millis(50);
+const RECENT_TIMEOUT: Duration = Duration::from_millis(50);
 const LATEST_EVENTS: usize = 6;
 
 type Changes = Result<Arc<Vec<Change>>>;
@@ -66,7 +66,7 @@ impl Loader<'_> {
             Address::Result(plan) => return self.result(plan).await,
             Address::Node(name) => self.node(name).await?,
             Address::Find(search) => {
-                let (changes, is_provisional) = self.hints(true).await;
+                let (changes, is_provisional) = self.recent_if_ready(true).await;
                 return Ok(Loaded { view: find::view(context, search, &changes), is_provisional });
             }
             Address::Changes { before: None } => changes::list(context, &self.recent().await?),
@@ -112,7 +112,7 @@ impl Loader<'_> {
 
     async fn now(&self) -> Result<Loaded> {
         let has_failure = self.visible.model.resources.iter().any(|it| !it.failures.is_empty());
-        let (changes, is_provisional) = self.hints(has_failure).await;
+        let (changes, is_provisional) = self.recent_if_ready(has_failure).await;
         let journal = self.state.backend().journal.clone();
         // The overview is needed most when something is broken, so errors of the journal of events
         // are ignored. More events are read than shown, because some are filtered out.
@@ -139,7 +139,7 @@ impl Loader<'_> {
             _ => Err(unknown()),
         });
         let operations = configuration::operations(state, caller, id).await?;
-        let (changes, is_provisional) = self.hints(!found.failures.is_empty()).await;
+        let (changes, is_provisional) = self.recent_if_ready(!found.failures.is_empty()).await;
         let cib = self.visible.cib.as_deref();
         let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
         let extras =
@@ -200,12 +200,12 @@ impl Loader<'_> {
     }
 
     /// The latest changes, or an empty list if they are not needed or not read within
-    /// [`HINT_TIMEOUT`]. The flag is true after that timeout.
-    async fn hints(&self, are_needed: bool) -> (Arc<Vec<Change>>, bool) {
+    /// [`RECENT_TIMEOUT`]. The flag is true after that timeout.
+    async fn recent_if_ready(&self, are_needed: bool) -> (Arc<Vec<Change>>, bool) {
         if !are_needed {
             return (Arc::default(), false);
         }
-        match tokio::time::timeout(HINT_TIMEOUT, self.recent()).await {
+        match tokio::time::timeout(RECENT_TIMEOUT, self.recent()).await {
             Ok(changes) => (changes.unwrap_or_default(), false),
             Err(_) => (Arc::default(), true),
         }

@@ -28,7 +28,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
         Some((worst, others)) => {
             (headline::block(context, worst, extras.changes, extras.port), others)
         }
-        None => (calm(context, extras), &[][..]),
+        None => (healthy_headline(context, extras), &[][..]),
     };
     View::new(context, Tab::Now, &model.status.headline, |fragments| {
         html! {
@@ -46,7 +46,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
 }
 
 /// The headline of a cluster without problems.
-fn calm(context: Context<'_>, extras: &Extras<'_>) -> Markup {
+fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);
     let members = nodes.filter(|node| node.kind == NodeKind::Member).count();

@@ -211,7 +211,7 @@ pub fn events(context: Context<'_>, events: &[Event], start: Option<Time>) -> Ma
                             }
                         }
                         span.where { (event.node) }
-                        span.what.key[is_key(event)] { (event.text) (details(event)) }
+                        span.what.key[is_important(event)] { (event.text) (details(event)) }
                     }
                 }
             }
@@ -223,7 +223,7 @@ pub fn events(context: Context<'_>, events: &[Event], start: Option<Time>) -> Ma
 }
 
 /// Whether an event is important enough to be shown in bold.
-fn is_key(event: &Event) -> bool {
+fn is_important(event: &Event) -> bool {
     match &event.data {
         EventData::Node { .. } | EventData::Quorum { .. } | EventData::Decision { .. } => true,
         EventData::Action { result, .. } => *result != ActionResult::Ok,

@@ -43,7 +43,7 @@ fn refused(why: impl ToString) -> Error {
 impl Draft<'_> {
     /// `at` is the operation's JSON pointer in the request, for errors.
     pub fn apply(&mut self, op: &Op, at: &str) -> Result<()> {
-        self.check_members(op, at)?;
+        self.check_fields(op, at)?;
         self.perform(op).map_err(|error| match error.kind {
             ErrorKind::Invalid | ErrorKind::Refused if error.more.errors.is_empty() => error.at(at),
             // Resources and nodes were checked above, so the unknown name is an undo's change.
@@ -57,7 +57,7 @@ impl Draft<'_> {
     }
 
     /// Checks the names and times that an operation contains.
-    fn check_members(&self, op: &Op, at: &str) -> Result<()> {
+    fn check_fields(&self, op: &Op, at: &str) -> Result<()> {
         let (resource, node, until) = match op {
             Op::Start { resource }
             | Op::Stop { resource }
@@ -143,12 +143,14 @@ impl Draft<'_> {
                 self.edit(|cluster| moves::clear(cluster, &which, &mut |_| {}))
             }
             Op::Cleanup { resource, node } => self.cleanup(resource.clone(), node.clone()),
-            Op::Standby { node, reason } => self.enter(node, NodeMode::Standby, reason.as_deref()),
-            Op::Maintenance { node, reason } => {
-                self.enter(node, NodeMode::Maintenance, reason.as_deref())
+            Op::Standby { node, reason } => {
+                self.enter_mode(node, NodeMode::Standby, reason.as_deref())
             }
-            Op::Online { node } => self.leave(node, NodeMode::Standby),
-            Op::Ready { node } => self.leave(node, NodeMode::Maintenance),
+            Op::Maintenance { node, reason } => {
+                self.enter_mode(node, NodeMode::Maintenance, reason.as_deref())
+            }
+            Op::Online { node } => self.leave_mode(node, NodeMode::Standby),
+            Op::Ready { node } => self.leave_mode(node, NodeMode::Maintenance),
             Op::Fence { node, action, .. } => {
                 self.caller.require_fencing(self.real, node)?;
                 self.warnings.push(format!(
@@ -183,19 +185,19 @@ impl Draft<'_> {
                     (false, false, Format::Text) => Scope::Objects(objects),
                     _ => return invalid("`objects` cannot be used with `xml` or `replace`."),
                 };
-                storable(member, content)?;
+                require_storable(member, content)?;
                 let loaded = configure::load(&self.cib, content, format, scope, self.secrets);
-                self.take(loaded.map_err(|errors| configure::refused(member, errors))?);
+                self.accept_result(loaded.map_err(|errors| configure::refused(member, errors))?);
                 Ok(())
             }
             Op::Undo { change } => {
-                self.take(configure::undo(self.state, &self.cib, *change, self.secrets)?);
+                self.accept_result(configure::undo(self.state, &self.cib, *change, self.secrets)?);
                 Ok(())
             }
         }
     }
 
-    fn take(&mut self, (cib, warnings): (Element, Vec<String>)) {
+    fn accept_result(&mut self, (cib, warnings): (Element, Vec<String>)) {
         self.cib = cib;
         self.warnings.extend(warnings);
     }
@@ -271,14 +273,14 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn enter(&mut self, node: &str, mode: NodeMode, reason: Option<&str>) -> Result<()> {
-        storable("/reason", reason.unwrap_or_default())?;
+    fn enter_mode(&mut self, node: &str, mode: NodeMode, reason: Option<&str>) -> Result<()> {
+        require_storable("/reason", reason.unwrap_or_default())?;
         let name = mode.attribute();
         self.set_pair(Some(node), name, Some("on"))?;
         self.set_pair(Some(node), &format!("{name}-reason"), reason.filter(|it| !it.is_empty()))
     }
 
-    fn leave(&mut self, node: &str, mode: NodeMode) -> Result<()> {
+    fn leave_mode(&mut self, node: &str, mode: NodeMode) -> Result<()> {
         let name = mode.attribute();
         if simulate::has_transient(&self.cib, node, name) {
             // The attribute manager does not apply the caller's ACLs, so write access to the node
@@ -305,7 +307,7 @@ impl Draft<'_> {
             let detail = "`name` must have 1 to 256 letters, digits or characters of _-.:#/@+";
             return Err(Error::invalid("/name", detail));
         }
-        storable("/value", value.unwrap_or_default())?;
+        require_storable("/value", value.unwrap_or_default())?;
         let masked = || {
             Error::invalid(
                 "/value",
@@ -378,7 +380,7 @@ impl Draft<'_> {
     }
 }
 
-fn storable(member: &str, text: &str) -> Result<()> {
+fn require_storable(member: &str, text: &str) -> Result<()> {
     match base::text::count_illegal_xml_chars(text) {
         0 => Ok(()),
         _ => Err(Error::invalid(member, "The text has control characters that XML cannot store.")),

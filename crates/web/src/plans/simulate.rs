@@ -54,14 +54,14 @@ pub(super) fn forecast(
     let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
     let mut cib = secrets.mask_for_scheduler(after);
     // The steps for the effects, which precede the scheduler's steps.
-    let (mut first, mut events) = (Vec::new(), Events::default());
+    let (mut effect_steps, mut events) = (Vec::new(), Events::default());
     let mut named: BTreeSet<String> = objects.iter().cloned().collect();
     for effect in effects {
         match effect {
             Effect::Cleanup { resource, node } => {
                 let ids = resource.as_deref().map(|id| cleaned_primitives(&was, id));
                 let cleared = clear_failures(&mut cib, &was, ids.as_ref(), node.as_deref());
-                first.extend(
+                effect_steps.extend(
                     cleared
                         .iter()
                         .map(|(id, node)| format!("clear the failures of {id} on {node}")),
@@ -70,14 +70,14 @@ pub(super) fn forecast(
             }
             Effect::DeleteTransient { node, name } => {
                 remove_transient(&mut cib, Some(node), |found| found == *name);
-                first.push(format!("end the temporary {name} of {node}"));
+                effect_steps.push(format!("end the temporary {name} of {node}"));
             }
             Effect::Fence { node, .. } => {
-                first.push(format!("fence {node}"));
+                effect_steps.push(format!("fence {node}"));
                 events.node_fail.push(node.clone());
             }
             Effect::ConfirmOff { node } => {
-                first.push(format!("record that {node} is off"));
+                effect_steps.push(format!("record that {node} is off"));
                 events.node_down.push(node.clone());
             }
             Effect::Restart { .. } => {}
@@ -89,8 +89,8 @@ pub(super) fn forecast(
     drop(whatif::apply(&mut cib, &events, &was, input.now));
     let report = Report::new(Vec::new(), &was, &cib, input, &[]);
     let mut forecast = Forecast::of(&report, before);
-    forecast.steps.retain(|step| !first.contains(step));
-    forecast.steps.splice(0..0, first);
+    forecast.steps.retain(|step| !effect_steps.contains(step));
+    forecast.steps.splice(0..0, effect_steps);
     add_not_started(&mut forecast, &report, &named);
     for effect in effects {
         if let Effect::Restart { resource } = effect {

@@ -45,7 +45,7 @@ impl Explanation {
 }
 
 /// The CIB that the caller may see, and the scheduler's settings for it.
-fn analyzed(visible: &Visible) -> Result<(Arc<Element>, Input)> {
+fn current_input(visible: &Visible) -> Result<(Arc<Element>, Input)> {
     let mut cib = visible.secrets.mask_for_scheduler(&*cib_of(visible)?);
     cib.child_or_new("status");
     let input = build::input(&cib, visible.model.status.as_of.s());
@@ -65,7 +65,7 @@ pub async fn explain(
     let work = move |state: &AppState, _: &_| {
         let (cib, input) = match at {
             Some(name) => saved_input(state, &visible, &name)?,
-            None => analyzed(&visible)?,
+            None => current_input(&visible)?,
         };
         let input = Input { trace: true, ..input };
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
@@ -125,7 +125,7 @@ pub struct WhatIf {
 pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result<WhatIf> {
     let visible = state.visible(caller).await?;
     let work = move |_: &AppState, _: &_| {
-        let (original, input) = analyzed(&visible)?;
+        let (original, input) = current_input(&visible)?;
         let mut cib = original.clone();
         let before = scheduler::status(&cib, input);
         let model = &visible.model;
@@ -145,7 +145,7 @@ pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result
 pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Json> {
     let visible = state.visible(caller).await?;
     let work = move |_: &AppState, cancelled: &Cancelled| {
-        let (cib, input) = analyzed(&visible)?;
+        let (cib, input) = current_input(&visible)?;
         let baseline = Baseline::new(&cib, input, Quorum::Count);
         let simulator = baseline.simulator();
         let mut verdicts = Vec::new();

@@ -46,14 +46,14 @@ pub(super) struct Daemons {
 }
 
 impl Daemons {
-    /// Updates `readings`, and returns whether they changed. With `is_due`, also reconnects and
-    /// polls the values for which the daemons send no notifications.
-    pub fn read(&mut self, readings: &mut Readings, is_due: bool, state: &AppState) -> bool {
-        if is_due {
+    /// Updates `readings`, and returns whether they changed. With `is_poll_due`, also reconnects
+    /// and polls the values for which the daemons send no notifications.
+    pub fn read(&mut self, readings: &mut Readings, is_poll_due: bool, state: &AppState) -> bool {
+        if is_poll_due {
             self.connect();
         }
         let mut is_changed = self.read_cib(readings);
-        is_changed |= self.read_corosync(readings, is_due, state);
+        is_changed |= self.read_corosync(readings, is_poll_due, state);
         is_changed |= self.read_fencing(readings);
         is_changed |= self.read_notice(readings);
         let mut daemons = vec![
@@ -120,13 +120,18 @@ impl Daemons {
         !is_same
     }
 
-    fn read_corosync(&mut self, readings: &mut Readings, is_due: bool, state: &AppState) -> bool {
+    fn read_corosync(
+        &mut self,
+        readings: &mut Readings,
+        is_poll_due: bool,
+        state: &AppState,
+    ) -> bool {
         let name_in_cib = |id: u32| {
             let nodes = readings.cib.as_deref()?.at(&["configuration", "nodes"])?;
             Some(nodes.child_with_id("node", &id.to_string())?.get("uname")?.to_owned())
         };
         let report = match self.corosync.as_mut().map(|it| (it.drain(), it)) {
-            Some((Ok(false), _)) if !is_due => return false,
+            Some((Ok(false), _)) if !is_poll_due => return false,
             Some((Ok(_), corosync)) => match corosync.report(name_in_cib) {
                 // Corosync rejects requests while a membership forms.
                 Err(corosync_client::CsError::TRY_AGAIN) => return false,
