@@ -31,7 +31,7 @@ impl Scheduler {
     pub(crate) fn create_all_actions(&mut self) {
         self.check_deferred_params();
         if self.cluster.options.startup_probes {
-            self.with_reason(|| Origin::Probe, Scheduler::schedule_probes);
+            self.with_origin(|| Origin::Probe, Scheduler::schedule_probes);
         }
         if self.cluster.options.stop_removed {
             self.clear_failcounts_of_removed();

@@ -506,7 +506,7 @@ impl Cluster {
         RuleInput {
             now: self.now,
             local_offset: self.local_offset,
-            lenient: self.is_pacemaker_2(),
+            is_pacemaker_2: self.is_pacemaker_2(),
             ..RuleInput::default()
         }
     }

@@ -104,7 +104,7 @@ impl Scheduler {
                 "rsc_colocation" => self.unpack_colocation(xml),
                 "rsc_order" => {
                     let origin = || Origin::Constraint(xml.id().unwrap_or("").into());
-                    self.with_reason(origin, |sched| sched.unpack_order(xml));
+                    self.with_origin(origin, |sched| sched.unpack_order(xml));
                 }
                 "rsc_ticket" => self.unpack_ticket(xml),
                 _ => {}

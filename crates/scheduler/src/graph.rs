@@ -127,7 +127,7 @@ impl Scheduler {
                     let own = &mut self.actions[ix].flags;
                     *own = (*own & !flag::OPTIONAL) | (seen & flag::OPTIONAL & *own);
                 }
-                self.with_reason(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
+                self.with_origin(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
                 for child in self.cluster.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }

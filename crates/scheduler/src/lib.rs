@@ -206,7 +206,7 @@ impl Scheduler {
         for rsc in self.cluster.top.clone() {
             self.internal_constraints(rsc);
         }
-        self.with_reason(|| Origin::Config, Scheduler::handle_config_changes);
+        self.with_origin(|| Origin::Config, Scheduler::handle_config_changes);
         let eligible = Eligible::of(&self.cluster);
         self.assign_resources();
         eligible
@@ -216,8 +216,8 @@ impl Scheduler {
     fn plan(mut self, options: PlanOptions) -> Plan {
         let eligible = self.place();
         self.create_all_actions();
-        self.with_reason(|| Origin::Remote, Scheduler::order_remote_connections);
-        self.with_reason(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
+        self.with_origin(|| Origin::Remote, Scheduler::order_remote_connections);
+        self.with_origin(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
         self.apply_orderings();
         let changes =
             summary::items(&mut self.cluster, &mut self.actions, &self.assignments, &self.recovery);

@@ -43,7 +43,7 @@ impl Scheduler {
         for ix in &all {
             self.block_colocation_dependents(*ix);
         }
-        self.with_reason(|| Origin::Probe, |sched| sched.order_probes(&orderings));
+        self.with_origin(|| Origin::Probe, |sched| sched.order_probes(&orderings));
         self.orderings = orderings;
         for ix in &all {
             self.update_action(*ix);
@@ -61,7 +61,7 @@ impl Scheduler {
                     self.actions.find(rsc, &op_key(&self.cluster.rscs[rsc].id, task, 0), None)
                 });
                 thens.retain(|then| self.actions[*then].will_run());
-                self.with_reason(
+                self.with_origin(
                     || origin,
                     |sched| {
                         for first in firsts {
@@ -75,7 +75,7 @@ impl Scheduler {
             LateOrdering::StartAfterFencing { fence, start } => {
                 if !self.actions.runs_before(start, fence) {
                     let flags = rel::ORDERED | rel::FIRST_BLOCKS_THEN;
-                    self.with_reason(|| Origin::Fencing, |sched| sched.relate(fence, start, flags));
+                    self.with_origin(|| Origin::Fencing, |sched| sched.relate(fence, start, flags));
                     self.update_action(start);
                 }
             }

@@ -78,7 +78,7 @@ impl Scheduler {
             Vec::new()
         };
         for node in nodes {
-            self.add_score_unless(
+            self.add_score_or_default(
                 ix,
                 node,
                 0,

@@ -21,7 +21,7 @@ pub struct RuleInput<'a> {
     pub local_offset: i32,
     /// Ignore invalid parts of an expression, as Pacemaker 2 does. If false, an expression with an
     /// invalid part does not pass.
-    pub lenient: bool,
+    pub is_pacemaker_2: bool,
     /// Attributes of the node in question.
     pub node_attrs: Option<&'a Attrs>,
     /// Class, provider and type of the resource.
@@ -112,9 +112,9 @@ fn attribute_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
     let value = condition.get("value");
     let is = |word: &str| op.eq_ignore_ascii_case(word);
     if is("defined") || is("not_defined") {
-        return (input.lenient || value.is_none()) && actual.is_some() == is("defined");
+        return (input.is_pacemaker_2 || value.is_none()) && actual.is_some() == is("defined");
     }
-    if value.is_none() && !input.lenient {
+    if value.is_none() && !input.is_pacemaker_2 {
         return false;
     }
     let reference = match condition.get("value-source") {
@@ -200,7 +200,7 @@ fn date_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
                 || end.is_none()
                     && (condition.get("end").is_some()
                         || condition.child("duration").is_some_and(has_invalid_field));
-            if is_invalid && !input.lenient {
+            if is_invalid && !input.is_pacemaker_2 {
                 return false;
             }
             if end.is_none()
@@ -259,7 +259,9 @@ fn date_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
             ]
             .into_iter()
             .filter_map(|(name, value)| Some((spec.get(name)?, value)))
-            .all(|(range, value)| in_range(range, value) || input.lenient && !is_range(range))
+            .all(|(range, value)| {
+                in_range(range, value) || input.is_pacemaker_2 && !is_range(range)
+            })
         }),
         _ => false,
     }
@@ -334,7 +336,7 @@ pub fn options(found: &Element, clock: crate::Input) -> Values<'_> {
 /// The block with the id `always_first` is read first, then the others by descending score; with
 /// equal scores, in reverse document order. A name that is already in `into` keeps its value, so
 /// the block that is read first wins. With `overwrite`, the blocks also replace values that `into`
-/// had before; in Pacemaker 2 (`input.lenient`), the block that is read last then wins.
+/// had before; in Pacemaker 2 (`input.is_pacemaker_2`), the block that is read last then wins.
 pub fn unpack_blocks(
     parent: &Element,
     block_name: &str,
@@ -344,7 +346,7 @@ pub fn unpack_blocks(
     into: &mut Attrs,
 ) {
     let mut blocks = sorted_sets(parent, block_name, always_first);
-    if overwrite && !input.lenient {
+    if overwrite && !input.is_pacemaker_2 {
         blocks.reverse();
     }
     for block in blocks {

@@ -327,13 +327,13 @@ impl Scheduler {
 
     /// Adds to the score of a resource and its descendants on a node.
     pub(crate) fn add_score(&mut self, rsc: RscIx, node: NodeIx, score: i32, source: &Source) {
-        self.add_score_unless(rsc, node, score, false, source);
+        self.add_score_or_default(rsc, node, score, false, source);
     }
 
     /// Like [`add_score`](Self::add_score). `default` marks the initial score of a symmetric
     /// cluster, which is not added for resources with exclusive discovery or on nodes that are
     /// never probed.
-    pub(crate) fn add_score_unless(
+    pub(crate) fn add_score_or_default(
         &mut self,
         rsc: RscIx,
         node: NodeIx,
@@ -355,7 +355,7 @@ impl Scheduler {
             self.trace_addition(rsc, node, score, |_| source.clone());
         }
         for child in self.cluster.rscs[rsc].children.clone() {
-            self.add_score_unless(child, node, score, default, source);
+            self.add_score_or_default(child, node, score, default, source);
         }
     }
 

@@ -46,7 +46,7 @@ impl Scheduler {
                 && !self.cluster.is_remote_kind(node)
             {
                 let shutdown =
-                    self.with_reason(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
+                    self.with_origin(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
                 if self.cluster.nodes[node].is_dc {
                     dc_action = Some(shutdown);
                 } else {

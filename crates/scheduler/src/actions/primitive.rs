@@ -219,9 +219,9 @@ impl Scheduler {
         }
         self.restart_steps(rsc, current, assigned, need_stop, need_promote);
         self.role_steps(rsc, assigned);
-        self.with_reason(|| Origin::Recurring, |sched| sched.create_recurring(rsc));
+        self.with_origin(|| Origin::Recurring, |sched| sched.create_recurring(rsc));
         if migrate && let (Some(current), Some(assigned)) = (current, assigned) {
-            self.with_reason(
+            self.with_origin(
                 || Origin::Migration,
                 |sched| sched.create_migration(rsc, current, assigned),
             );

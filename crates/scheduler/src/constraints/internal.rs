@@ -18,11 +18,11 @@ impl Scheduler {
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
         match self.cluster.rscs[rsc].variant {
             Variant::Primitive => {
-                self.with_reason(|| Origin::Own(rsc), |s| s.primitive_internal(rsc))
+                self.with_origin(|| Origin::Own(rsc), |s| s.primitive_internal(rsc))
             }
-            Variant::Group => self.with_reason(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
-            Variant::Clone => self.with_reason(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
-            Variant::Bundle => self.with_reason(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
+            Variant::Group => self.with_origin(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
+            Variant::Clone => self.with_origin(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
+            Variant::Bundle => self.with_origin(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
         }
     }
 

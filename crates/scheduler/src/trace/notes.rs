@@ -214,7 +214,7 @@ impl Scheduler {
     // --- orderings ----------------------------------------------------------------------------
 
     /// Runs `work` and attributes all orderings that it creates to `origin`.
-    pub(crate) fn with_reason<R>(
+    pub(crate) fn with_origin<R>(
         &mut self,
         origin: impl FnOnce() -> Origin,
         work: impl FnOnce(&mut Scheduler) -> R,
