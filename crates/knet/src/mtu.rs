@@ -3,7 +3,7 @@
 //! Source: `spec/knet.md` §5.1.
 
 use crate::link::Carrier;
-use crate::wire::BEAT_SIZE;
+use crate::wire::PING_SIZE;
 use std::net::IpAddr;
 
 /// Bytes that encryption adds.
@@ -20,7 +20,7 @@ const BLOCK: usize = 16;
 
 impl Envelope {
     /// The data MTU: the most message bytes that fit into `payload` bytes of UDP or SCTP payload,
-    /// after encryption and the largest knet header (`BEAT_SIZE`).
+    /// after encryption and the largest knet header (`PING_SIZE`).
     pub fn max_data(self, payload: usize) -> usize {
         let inner = if self.cipher {
             let room = payload.saturating_sub(BLOCK + self.hash);
@@ -28,7 +28,7 @@ impl Envelope {
         } else {
             payload.saturating_sub(self.hash)
         };
-        inner.saturating_sub(BEAT_SIZE)
+        inner.saturating_sub(PING_SIZE)
     }
 
     /// The datagram size for `clear` bytes of plaintext.

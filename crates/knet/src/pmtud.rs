@@ -8,7 +8,7 @@
 //! Source: `spec/knet.md` §5.2.
 
 use crate::mtu::Envelope;
-use crate::wire::BEAT_SIZE;
+use crate::wire::PING_SIZE;
 use base::Time;
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl Discovery {
             wait,
             envelope,
             overhead,
-            good: envelope.out_len(BEAT_SIZE) + overhead,
+            good: envelope.out_len(PING_SIZE) + overhead,
             bad: 0,
             onwire: IP_PACKET_MAX,
             rounds: 0,
@@ -101,7 +101,7 @@ impl Discovery {
         if self.rounds > ROUNDS || data == 0 {
             return Step::Failed;
         }
-        let clear = data + BEAT_SIZE;
+        let clear = data + PING_SIZE;
         self.onwire = self.envelope.out_len(clear) + self.overhead;
         self.deadline = now + self.wait;
         self.attempt += 1;

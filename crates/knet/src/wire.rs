@@ -21,7 +21,7 @@ pub const VERSION: u8 = 1;
 /// Header size of a DATA packet.
 pub const DATA_HEADER: usize = 14;
 /// Size of PING and PONG. MTU calculations assume this header size, the largest, for all packets.
-pub const BEAT_SIZE: usize = 26;
+pub const PING_SIZE: usize = 26;
 /// Size of a PMTUD_REPLY, and of a probe before its filler.
 pub const PROBE_HEADER: usize = 9;
 /// The smallest valid packet: the common header and one byte.
