@@ -40,7 +40,7 @@ pub enum IpcService {
     /// The controller.
     Controller,
     /// `pacemakerd`.
-    Launcher,
+    Pacemakerd,
 }
 
 /// The users that may connect to a service.
@@ -111,7 +111,7 @@ pub const RULES: [Rule; 14] = {
         rule(IpcService::Attributes, "attrd",      ClusterGroup, All),
         rule(IpcService::Scheduler,  "pengine",    ClusterGroup, All),
         rule(IpcService::Controller, "crmd",       ClusterGroup, AllBut(&["lrm_fail"])),
-        rule(IpcService::Launcher,   "pacemakerd", ClusterGroup, AllBut(&["quit"])),
+        rule(IpcService::Pacemakerd, "pacemakerd", ClusterGroup, AllBut(&["quit"])),
     ]
 };
 
@@ -291,8 +291,8 @@ mod tests {
             (IpcService::Executor, "lrmd_rsc_exec", false),
             (IpcService::Executor, "lrmd_rsc_info", false),
             (IpcService::Executor, "", false),
-            (IpcService::Launcher, "ping", true),
-            (IpcService::Launcher, "quit", false),
+            (IpcService::Pacemakerd, "ping", true),
+            (IpcService::Pacemakerd, "quit", false),
             (IpcService::Controller, "lrm_fail", false),
             (IpcService::Controller, "lrm_delete", true),
             (IpcService::Attributes, "update", true),

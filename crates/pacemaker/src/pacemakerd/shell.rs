@@ -250,7 +250,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     allow_cluster_group(&mut cmap, user);
     drop(cmap);
     let service =
-        Service::bind(IpcService::Launcher).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
+        Service::bind(IpcService::Pacemakerd).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
     let prober = Prober::new().map_err(fail(CrmExit::Oserr, "Cannot start a thread"))?;
     let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;
     let watch = || {

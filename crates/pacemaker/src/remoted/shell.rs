@@ -126,7 +126,7 @@ fn run(options: Options) -> io::Result<()> {
             .iter()
             .map(|endpoint| Ok((*endpoint, bind(*endpoint)?)))
             .collect::<io::Result<_>>()?,
-        launcher: bind(IpcService::Launcher)?,
+        launcher: bind(IpcService::Pacemakerd)?,
         proxy: ProxySessions::default(),
         longest: DOCUMENT_SIZE,
         exit: false,

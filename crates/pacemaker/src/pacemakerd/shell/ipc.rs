@@ -37,7 +37,7 @@ impl Shell {
                 let is_allowed = self
                     .service
                     .client(client)
-                    .is_some_and(|client| IpcService::Launcher.allows(client.privileged, task));
+                    .is_some_and(|client| IpcService::Pacemakerd.allows(client.privileged, task));
                 // 4 is `CrmExit::InsufficientPriv`.
                 let status = if is_allowed { "0" } else { "4" };
                 let data = Element::new("shutdown").with("op-status", status);
