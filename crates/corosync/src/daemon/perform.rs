@@ -295,7 +295,7 @@ impl Daemon {
             self.srp.set_config(now, self.config.timing.ring_config(self.config.net_mtu));
             self.tune_links(now);
         }
-        if let Some(votes) = self.engine.tracking_barrier()
+        if let Some(votes) = self.engine.tracked_expected_votes()
             && votes != self.barrier
         {
             self.barrier = votes;

@@ -227,16 +227,16 @@ impl Engine {
 
     /// The highest expected votes so far, which the shell must store. `None` if
     /// `expected_votes_tracking` is off.
-    pub fn tracking_barrier(&self) -> Option<u32> {
-        self.votequorum.as_ref()?.tracking_barrier()
+    pub fn tracked_expected_votes(&self) -> Option<u32> {
+        self.votequorum.as_ref()?.tracked_expected_votes()
     }
 
-    /// Loads all services. `tracking_barrier` is the value of [`Engine::tracking_barrier`] that the
+    /// Loads all services. `tracked_expected_votes` is the value of [`Engine::tracked_expected_votes`] that the
     /// previous run stored.
     ///
     /// # Errors
     /// A service failed to load. The engine must not be used afterwards.
-    pub fn load(&mut self, now: Time, tracking_barrier: u32) -> Result<(), LoadError> {
+    pub fn load(&mut self, now: Time, tracked_expected_votes: u32) -> Result<(), LoadError> {
         for key in ["runtime.blackbox.dump_flight_data", "runtime.blackbox.dump_state"] {
             self.map.put(key, "no".into());
         }
@@ -256,7 +256,7 @@ impl Engine {
             }
             self.announce(now, id);
         }
-        self.load_quorum(now, tracking_barrier)?;
+        self.load_quorum(now, tracked_expected_votes)?;
         // Discard the initial changes: the services have just read the map, and there are no
         // trackers yet.
         self.map.take_changes();
@@ -264,7 +264,7 @@ impl Engine {
         Ok(())
     }
 
-    fn load_quorum(&mut self, now: Time, tracking_barrier: u32) -> Result<(), LoadError> {
+    fn load_quorum(&mut self, now: Time, tracked_expected_votes: u32) -> Result<(), LoadError> {
         if let Some(provider) = self.map.get_text("quorum.provider") {
             ctx!(self, now).notice("QUORUM", format!("Using quorum provider {provider}"));
             if provider == "corosync_ykd" {
@@ -275,7 +275,7 @@ impl Engine {
             }
             let loaded = if provider == "corosync_votequorum" {
                 self.quorum = Quorum::new(true);
-                Votequorum::load(ctx!(self, now), tracking_barrier)
+                Votequorum::load(ctx!(self, now), tracked_expected_votes)
             } else {
                 Err("Invalid quorum provider".into())
             };

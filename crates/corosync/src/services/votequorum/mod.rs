@@ -206,7 +206,7 @@ impl Votequorum {
     }
 
     /// The highest expected votes so far, to be stored. `None` if `expected_votes_tracking` is off.
-    pub fn tracking_barrier(&self) -> Option<u32> {
+    pub fn tracked_expected_votes(&self) -> Option<u32> {
         self.ev_tracking.then_some(self.ev_tracking_barrier)
     }
 
