@@ -192,7 +192,7 @@ pub fn read(
         Some(Value::I32(level)) => *level,
         _ => 0,
     };
-    let (pmtud_interval, mtu) = link_numbers(map);
+    let (pmtud_interval, mtu) = mtu_settings(map);
     Ok(KnetConfig {
         links,
         policy,
@@ -209,7 +209,7 @@ pub fn read(
 
 /// The path MTU discovery interval in seconds, and the fixed MTU (0 for none). Both can be changed
 /// through cmap.
-pub fn link_numbers(map: &Map) -> (u32, u32) {
+pub fn mtu_settings(map: &Map) -> (u32, u32) {
     let number = |key: &str| map.get_u32(key).unwrap_or(0);
     let interval = number("totem.knet_pmtud_interval");
     (if interval == 0 { 30 } else { interval }, number("totem.knet_mtu"))
@@ -282,7 +282,7 @@ pub fn check_nodes(nodes: &[Node], need_names: bool) -> Result<(), String> {
 }
 
 /// The reason, if any, why the new links cannot be applied at run time.
-pub fn refuse_change(old: &KnetConfig, new: &KnetConfig) -> Option<String> {
+pub fn reload_error(old: &KnetConfig, new: &KnetConfig) -> Option<String> {
     let moved = |link: &Link| {
         let same = new.links.iter().find(|other| other.number == link.number);
         same.is_some_and(|other| other.carrier != link.carrier)

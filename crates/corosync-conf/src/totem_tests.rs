@@ -359,10 +359,10 @@ fn an_sctp_link_needs_kernel_support() {
     let carriers: Vec<Carrier> = settings(1).links.iter().map(|link| link.carrier).collect();
     assert_eq!(carriers, [Carrier::Udp, Carrier::Sctp]);
     assert_eq!(
-        knet::refuse_change(&settings(1), &settings(0)).unwrap(),
+        knet::reload_error(&settings(1), &settings(0)).unwrap(),
         "New config has different knet transport for link 0. Internal value was NOT changed."
     );
-    assert_eq!(knet::refuse_change(&settings(1), &settings(1)), None);
+    assert_eq!(knet::reload_error(&settings(1), &settings(1)), None);
     let old = Machine { name: "without-sctp", ..HOST };
     let why = read_on(&old, &text(1)).1.unwrap_err();
     assert!(why.contains("link 1 uses SCTP") && why.contains("modprobe sctp"), "{why}");

@@ -19,7 +19,7 @@ use qb::mainloop::now;
 use super::event_loop::Daemon;
 use super::files;
 use crate::cmap::Value;
-use crate::config::knet::{KnetConfig, Link, link_numbers, refuse_change};
+use crate::config::knet::{KnetConfig, Link, mtu_settings, reload_error};
 use crate::config::nozzle;
 use crate::config::totem::TotemConfig;
 use crate::engine::{CryptoPhase, Input, LinkStatus, NodeStatus};
@@ -91,7 +91,7 @@ pub(super) fn open(config: &TotemConfig, settings: &KnetConfig) -> std::io::Resu
 /// Returns an error if the new knet settings cannot replace the running ones.
 pub(super) fn check_change(current: &TotemConfig, new: &TotemConfig) -> Result<(), String> {
     let (Some(old), Some(fresh)) = (&current.knet, &new.knet) else { return Ok(()) };
-    if let Some(reason) = refuse_change(old, fresh) {
+    if let Some(reason) = reload_error(old, fresh) {
         base::error!(sub: "TOTEM", "{reason}");
         return Err(
             "To reconfigure an interface it must be deleted and recreated. A working interface \
@@ -161,7 +161,7 @@ impl Daemon {
 
     /// Applies the settings that can be changed through cmap.
     pub(super) fn tune_links(&mut self, now: Time) {
-        let (interval, mtu) = link_numbers(self.engine.map());
+        let (interval, mtu) = mtu_settings(self.engine.map());
         let block = self.config.timing.block_unlisted_ips;
         let Some(knet) = self.transport.knet_mut() else { return };
         let core = knet.core_mut();
