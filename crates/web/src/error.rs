@@ -48,7 +48,7 @@ kinds! {
     Size = (413, "size", "Request too large", "Split the request."),
     MediaType = (415, "format", "Unsupported format", "Send Content-Type: application/json."),
     Refused = (422, "refused", "The change was refused", "Correct the change and plan it again."),
-    Slower = (429, "slower", "Too many requests", "Retry after the time in Retry-After."),
+    TooManyRequests = (429, "slower", "Too many requests", "Retry after the time in Retry-After."),
     HeaderSize = (431, "size", "Headers too large",
         "Send fewer headers, or delete this host's cookies."),
     Internal = (500, "internal", "Internal error", "Report this with the log of quorate web."),
@@ -172,8 +172,8 @@ impl Error {
     }
 
     /// A 429 error: the client must wait before it retries.
-    pub fn slower(detail: impl Into<String>, retry_after_s: u64) -> Error {
-        let mut error = Error::new(ErrorKind::Slower, detail);
+    pub fn too_many_requests(detail: impl Into<String>, retry_after_s: u64) -> Error {
+        let mut error = Error::new(ErrorKind::TooManyRequests, detail);
         error.more.retry_after_s = Some(retry_after_s);
         error
     }

@@ -43,7 +43,7 @@ impl AuthError {
         use AuthError::*;
         match self {
             NoCredential | SessionEnded | InvalidToken | WrongPassword => ErrorKind::Login,
-            TooManyLogins { .. } => ErrorKind::Slower,
+            TooManyLogins { .. } => ErrorKind::TooManyRequests,
             Needs(_) | MayNotFence(_) | CrossSite => ErrorKind::Role,
             Invalid(_) => ErrorKind::Invalid,
             TokenExists(_) => ErrorKind::Conflict,
