@@ -290,7 +290,7 @@ impl View {
             let role = constraint.get("role").unwrap_or("");
             let promoted_only =
                 role.eq_ignore_ascii_case("promoted") || role.eq_ignore_ascii_case("master");
-            for (node, score) in self.located(constraint) {
+            for (node, score) in self.location_scores(constraint) {
                 if score >= 0 {
                     continue;
                 }
@@ -310,7 +310,7 @@ impl View {
 
     /// The nodes and scores of a location constraint: the named node, or those that its rule
     /// currently matches.
-    pub fn located(&self, constraint: &Element) -> Vec<(NodeIx, i32)> {
+    pub fn location_scores(&self, constraint: &Element) -> Vec<(NodeIx, i32)> {
         let score_of = |element: &Element| {
             element.get("score").and_then(base::Score::parse).map_or(0, base::Score::value)
         };
@@ -392,7 +392,7 @@ mod tests {
         let bans = |end: &str| {
             let view = View::new(document(end), 1_700_000_000, None);
             let all = view.cib.at(&["configuration", "constraints"]).unwrap();
-            view.located(all.child("rsc_location").unwrap()).len()
+            view.location_scores(all.child("rsc_location").unwrap()).len()
         };
         assert_eq!(bans("2020-01-01 00:00:00Z"), 0);
         assert_eq!(bans("2030-01-01 00:00:00Z"), 1);

@@ -72,7 +72,7 @@ fn locations(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize) {
         if constraint.get("rsc") != Some(id) {
             continue;
         }
-        for (node, score) in job.cluster.view.located(&constraint) {
+        for (node, score) in job.cluster.view.location_scores(&constraint) {
             if std::mem::take(&mut first) {
                 walk.lines.push((level, "Locations:".to_owned()));
             }

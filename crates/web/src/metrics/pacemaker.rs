@@ -136,7 +136,7 @@ fn locations(out: &mut Exposition, view: &View) {
         let resource = constraint.get("rsc").or(constraint.get("rsc-pattern")).unwrap_or("");
         let role = constraint.get("role").or_else(|| constraint.child("rule")?.get("role"));
         let role = role.unwrap_or("").to_lowercase();
-        for (node, value) in view.located(constraint) {
+        for (node, value) in view.location_scores(constraint) {
             let labels = [
                 ("constraint", constraint.id().unwrap_or("")),
                 ("node", &view.sched.nodes[node].name),
