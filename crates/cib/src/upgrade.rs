@@ -48,7 +48,7 @@ pub struct Upgraded {
 /// # Errors
 /// [`ResultCode::SCHEMA_VALIDATION`] if it is valid in no schema.
 pub fn upgrade(cib: &Element, max: Option<&str>) -> Result<Element, ResultCode> {
-    let max = max.and_then(schema::version_of).unwrap_or(schema::LATEST);
+    let max = max.and_then(schema::version_of).unwrap_or(schema::DEFAULT);
     upgrade_to(cib, max).map(|upgraded| upgraded.document)
 }
 

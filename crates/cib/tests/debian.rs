@@ -177,7 +177,7 @@ fn results_match_debian() {
     let mut wrong: Vec<String> = Vec::new();
     for (name, mut a) in documents(cases, &mut rng) {
         let known = a.get("validate-with").and_then(schema::version_of);
-        if known.is_none_or(|version| version > schema::LATEST) {
+        if known.is_none_or(|version| version > schema::DEFAULT) {
             a.set("validate-with", "pacemaker-3.9");
         }
         let is_old = seen % 5 == 4;
@@ -376,7 +376,7 @@ fn upgrades_match_debian() {
         }
         debian.write("work.xml", &document);
         let output = debian.run("cibadmin", &["--upgrade", "--force", "-VV"]);
-        let ours = upgrade::upgrade_to(&document, schema::LATEST);
+        let ours = upgrade::upgrade_to(&document, schema::DEFAULT);
         if output.status.success() != ours.is_ok() {
             wrong.push(format!("{round} {}: {ours:?}\n{output:?}\n{document}", input.display()));
             continue;

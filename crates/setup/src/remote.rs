@@ -156,7 +156,7 @@ mod tests {
         let connection = connection("far", [10, 0, 0, 4].into());
         let mut cib = cib("");
         cib.at_mut(&["configuration", "resources"]).unwrap().push(connection);
-        assert!(cib::schema::is_valid_as(&cib, cib::schema::LATEST));
+        assert!(cib::schema::is_valid_as(&cib, cib::schema::DEFAULT));
     }
 
     #[test]

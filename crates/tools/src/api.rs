@@ -75,7 +75,7 @@ fn element((key, attributes, content): &Row, needed: &mut Vec<&'static str>) -> 
     }
     if attributes.split_whitespace().any(|word| word == "*") {
         let excluded: Vec<&str> = known.iter().map(|word| attribute_name(word)).collect();
-        element.push(pattern::many(pattern::any_attribute(&excluded)));
+        element.push(pattern::zero_or_more(pattern::any_attribute(&excluded)));
     }
     for part in sequence(content, needed) {
         element.push(part);
@@ -121,8 +121,8 @@ fn sequence(content: &'static str, needed: &mut Vec<&'static str>) -> Vec<Elemen
 fn repeated(word: &'static str, needed: &mut Vec<&'static str>) -> Element {
     let repeat: Option<fn(Element) -> Element> = match word.as_bytes().last() {
         Some(b'?') => Some(pattern::optional),
-        Some(b'*') => Some(pattern::many),
-        Some(b'+') => Some(pattern::some),
+        Some(b'*') => Some(pattern::zero_or_more),
+        Some(b'+') => Some(pattern::one_or_more),
         _ => None,
     };
     let bare = word.trim_end_matches(['?', '*', '+']);
@@ -150,7 +150,7 @@ fn single(key: &'static str, needed: &mut Vec<&'static str>) -> Element {
         needed.push(key);
     }
     let reference = pattern::reference(key);
-    if key == ANY { pattern::many(reference) } else { reference }
+    if key == ANY { pattern::zero_or_more(reference) } else { reference }
 }
 
 #[cfg(test)]

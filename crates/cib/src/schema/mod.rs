@@ -33,12 +33,12 @@ const UP: Version = Version::MAX;
 /// The names of the schemas that Pacemaker 2.1.5 supports, oldest first. A document may also name a
 /// later one; see [`version_of`].
 pub fn known() -> impl DoubleEndedIterator<Item = &'static str> {
-    let is_known = |name: &str| version_of(name).is_some_and(|version| version <= LATEST);
+    let is_known = |name: &str| version_of(name).is_some_and(|version| version <= DEFAULT);
     let names = table::SCHEMA_NAMES.iter().copied();
     names.filter(move |name| *name != NEXT && is_known(name))
 }
 
-/// Upstream's name for the development schema. Treated as an alias of [`LATEST`].
+/// Upstream's name for the development schema. Treated as an alias of [`DEFAULT`].
 const NEXT: &str = "pacemaker-next";
 
 /// All versions, oldest first.
@@ -49,7 +49,7 @@ pub const VERSIONS: [Version; 26] = [
 
 /// The newest version that Pacemaker 2.1.5 supports. Daemons and new documents use it so that peers
 /// and third-party tools can read them.
-pub const LATEST: Version = 309;
+pub const DEFAULT: Version = 309;
 
 /// The newest supported version. Files may be upgraded to it.
 pub const NEWEST: Version = 400;
@@ -57,7 +57,7 @@ pub const NEWEST: Version = 400;
 /// The newest version that all nodes support, given the oldest node's feature set.
 pub fn newest_for(oldest: FeatureSet) -> Version {
     if oldest < FeatureSet::new(3, 19, 5) {
-        LATEST
+        DEFAULT
     } else if oldest < FeatureSet::new(3, 20, 0) {
         310
     } else {
@@ -68,7 +68,7 @@ pub fn newest_for(oldest: FeatureSet) -> Version {
 /// Parses a schema name; `None` for `none` and unknown names.
 pub fn version_of(name: &str) -> Option<Version> {
     if name == NEXT {
-        return Some(LATEST);
+        return Some(DEFAULT);
     }
     let (major, minor) = name.strip_prefix("pacemaker-")?.split_once('.')?;
     let number = |digits: &str| {

@@ -91,7 +91,7 @@ fn versions_differ() {
     assert!(with("none", "<whatever/>").is_ok());
     assert!(first(with("pacemaker-9.9", "")).contains("unknown schema"));
     let known: Vec<&str> = known().collect();
-    let versions = VERSIONS.into_iter().filter(|version| *version <= LATEST);
+    let versions = VERSIONS.into_iter().filter(|version| *version <= DEFAULT);
     assert_eq!(known, versions.map(name_of).collect::<Vec<_>>());
     assert_eq!(name_of(210), "pacemaker-2.10");
     assert!(index_of("pacemaker-2.10") > index_of("pacemaker-2.9"));

@@ -227,7 +227,7 @@ pub(super) fn text(
     if document.get("validate-with").is_none_or(|name| cib::schema::version_of(name).is_none()) {
         document.set("validate-with", "pacemaker-1.0");
     }
-    let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::LATEST).map_err(|_| {
+    let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::DEFAULT).map_err(|_| {
         let found = cib::schema::validate(&document).err().unwrap_or_default();
         let first = found.first().map(ToString::to_string).unwrap_or_default();
         refuse(format!("the CIB is not valid under any schema version: {first}"))

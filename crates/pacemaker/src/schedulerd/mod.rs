@@ -198,7 +198,7 @@ fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
     let from = if version.is_some() { name } else { "unknown" };
     match cib::upgrade::upgrade_to(cib, scheduler::upgrade::SCHEMA) {
         Err(_) => {
-            let to = schema::name_of(schema::LATEST);
+            let to = schema::name_of(schema::DEFAULT);
             refused(format!("does not validate with any schema from {from} to {to}"))
         }
         Ok(done) => {

@@ -10,7 +10,8 @@ use xml::Element;
 use super::super::conditions::forbidden_names;
 use super::Scope;
 use super::pattern::{
-    all, attribute, choice, group, interleave, many, optional, some, text_except, value,
+    all, attribute, choice, group, interleave, one_or_more, optional, text_except, value,
+    zero_or_more,
 };
 
 /// The kinds of parent (see [`kind`]) that affect an element's allowed content; `""` means any
@@ -70,7 +71,8 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
             parts
         }
         "operations" => {
-            let mut ops_or_reference = s.child("op").into_iter().map(many).collect::<Vec<_>>();
+            let mut ops_or_reference =
+                s.child("op").into_iter().map(zero_or_more).collect::<Vec<_>>();
             let mut parts = s.may("id");
             ops_or_reference.extend(s.must("id-ref"));
             parts.extend(choice(ops_or_reference));
@@ -131,7 +133,7 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
             let mut own = s.attributes_except(&["id", "id-ref", "score", "kind"]);
             own.extend(s.must("id"));
             own.extend(s.one_of(&["score", "kind"]).into_iter().map(optional));
-            own.extend(s.child("resource_ref").into_iter().map(some));
+            own.extend(s.child("resource_ref").into_iter().map(one_or_more));
             choice([s.must("id-ref"), vec![group(own)]].concat())
         }
         "fencing-level" => {
@@ -156,13 +158,13 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
         }
         "acl_user" => {
             let entries = ["read", "write", "deny"].iter().flat_map(|name| s.child(name)).collect();
-            let entries = choice(entries).into_iter().map(many);
-            let roles = s.child("role_ref").into_iter().map(many);
+            let entries = choice(entries).into_iter().map(zero_or_more);
+            let roles = s.child("role_ref").into_iter().map(zero_or_more);
             [s.attributes_except(&[]), choice(roles.chain(entries).collect())].concat()
         }
         "alert" if v < 210 => {
             let sets = interleave(s.children_except(&["recipient"]));
-            let recipients = s.child("recipient").into_iter().map(many).collect();
+            let recipients = s.child("recipient").into_iter().map(zero_or_more).collect();
             [s.attributes_except(&[]), sets, recipients].concat()
         }
         _ => [s.attributes_except(&[]), interleave(s.children_except(&[]))].concat(),
@@ -177,7 +179,7 @@ fn nvset(s: &Scope) -> Vec<Element> {
         (name, parent) => format!("{parent}.{name}"),
     };
     let variant = variants("nvpair").iter().find(|v| **v == parent).copied().unwrap_or("");
-    let pairs = many(super::reference(&super::definition("nvpair", variant)));
+    let pairs = zero_or_more(super::reference(&super::definition("nvpair", variant)));
     let rules = s.child("rule").into_iter().map(optional);
     let content = interleave(std::iter::once(pairs).chain(rules).collect());
     let own = [s.must("id"), s.may("score"), content].concat();
@@ -219,7 +221,7 @@ fn rule(s: &Scope) -> Vec<Element> {
         if s.version < 309 { score } else { score.into_iter().map(optional).collect() };
     let conditions = ["date_expression", "expression", "op_expression", "rsc_expression", "rule"];
     let conditions = conditions.iter().flat_map(|name| s.child(name)).collect();
-    let conditions = choice(conditions).into_iter().map(some).collect();
+    let conditions = choice(conditions).into_iter().map(one_or_more).collect();
     let own = [s.must("id"), s.may("boolean-op"), s.may("role"), score, conditions].concat();
     choice([s.must("id-ref"), vec![group(own)]].concat())
 }
@@ -261,11 +263,11 @@ fn agent(s: &Scope) -> Vec<Element> {
 fn location(s: &Scope) -> Vec<Element> {
     let target = choice([s.must("rsc"), s.must("rsc-pattern")].concat());
     let single = group([target, s.may("role")].concat());
-    let sets: Vec<Element> = s.child("resource_set").into_iter().map(some).collect();
+    let sets: Vec<Element> = s.child("resource_set").into_iter().map(one_or_more).collect();
     let targets = choice([vec![single], sets].concat());
     let plain = group([s.must("score"), s.must("node")].concat());
     let rules: Vec<Element> = s.child("rule");
-    let rules = if s.version < 400 { rules.into_iter().map(some).collect() } else { rules };
+    let rules = if s.version < 400 { rules.into_iter().map(one_or_more).collect() } else { rules };
     let preference = choice([vec![plain], rules].concat());
     let lifetime = s.child("lifetime").into_iter().map(optional).collect();
     let own = ["rsc", "rsc-pattern", "role", "score", "node"];
@@ -277,7 +279,7 @@ fn location(s: &Scope) -> Vec<Element> {
 fn pair_or_sets(s: &Scope, pair: &[&str], details: &[&str], exclusive: &[&str]) -> Vec<Element> {
     let mut by_name: Vec<Element> = pair.iter().flat_map(|name| s.must(name)).collect();
     by_name.extend(details.iter().flat_map(|name| s.may(name)));
-    let sets: Vec<Element> = s.child("resource_set").into_iter().map(some).collect();
+    let sets: Vec<Element> = s.child("resource_set").into_iter().map(one_or_more).collect();
     let members = choice([vec![group(by_name)], sets].concat());
     let lifetime = s.child("lifetime").into_iter().map(optional).collect();
     let mut parts = s.attributes_except(&[pair, details, exclusive].concat());

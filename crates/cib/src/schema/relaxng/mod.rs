@@ -11,10 +11,10 @@ pub mod pattern;
 
 use xml::Element;
 
-use super::{Attr, Child, LATEST, NEWEST, Occurs, Rule, Type, VERSIONS, Version, name_of, table};
+use super::{Attr, Child, DEFAULT, NEWEST, Occurs, Rule, Type, VERSIONS, Version, name_of, table};
 use pattern::{
-    all, any_element, anything, attribute, choice, empty_grammar, many, named, optional, reference,
-    some,
+    all, any_element, anything, attribute, choice, empty_grammar, named, one_or_more, optional,
+    reference, zero_or_more,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,13 +48,13 @@ pub fn files(newest: Version) -> Vec<File> {
 /// A file set that works with all Pacemaker releases: [`files`] for 2.1.5, plus the later schemas.
 ///
 /// Pacemaker's libraries since 2.1.8 need a file for the document's version. Those of 2.1.5 stop
-/// loading schemas at 3.10, which has no upgrade stylesheet. `pacemaker.rng` stays at [`LATEST`],
+/// loading schemas at 3.10, which has no upgrade stylesheet. `pacemaker.rng` stays at [`DEFAULT`],
 /// which they support.
 pub fn files_for_all() -> Vec<File> {
-    let mut files = files(LATEST);
+    let mut files = files(DEFAULT);
     files.retain(|file| file.name != VERSIONS_FILE);
     files.push(versions_file(NEWEST));
-    files.extend(VERSIONS.into_iter().filter(|version| *version > LATEST).map(file));
+    files.extend(VERSIONS.into_iter().filter(|version| *version > DEFAULT).map(file));
     files
 }
 
@@ -199,8 +199,8 @@ fn occurs(pattern: Element, occurs: Occurs) -> Element {
     match occurs {
         Occurs::One => pattern,
         Occurs::Maybe => optional(pattern),
-        Occurs::Any => many(pattern),
-        Occurs::Many => some(pattern),
+        Occurs::Any => zero_or_more(pattern),
+        Occurs::Many => one_or_more(pattern),
     }
 }
 

@@ -49,12 +49,12 @@ pub fn optional(pattern: Element) -> Element {
 }
 
 /// A pattern any number of times.
-pub fn many(pattern: Element) -> Element {
+pub fn zero_or_more(pattern: Element) -> Element {
     Element::new("zeroOrMore").with_child(pattern)
 }
 
 /// A pattern at least once.
-pub fn some(pattern: Element) -> Element {
+pub fn one_or_more(pattern: Element) -> Element {
     Element::new("oneOrMore").with_child(pattern)
 }
 
@@ -127,5 +127,5 @@ pub fn any_attribute(but: &[&str]) -> Element {
 }
 
 fn open_content(any: &str) -> Element {
-    many(all("choice", vec![any_attribute(&[]), Element::new("text"), reference(any)]))
+    zero_or_more(all("choice", vec![any_attribute(&[]), Element::new("text"), reference(any)]))
 }
