@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`Rule::ActiveTwice`] | a primitive runs on at most one node |
 //! | [`Rule::StartedUnfenced`] | a lost node's resources are recovered only after it is fenced |
-//! | [`Rule::ShotTwice`] | a node is fenced at most once per fault |
+//! | [`Rule::FencedTwice`] | a node is fenced at most once per fault |
 //! | [`Rule::RunsWithoutQuorum`] | a node without quorum stops its resources |
 //! | [`Rule::ChangeLost`] | an acknowledged change persists while a majority holds it |
 //! | [`Rule::RestartedForNothing`] | unrelated changes cause no resource actions |
@@ -30,7 +30,7 @@ pub enum Rule {
     /// A lost node's resource is started before the node is known to be off.
     StartedUnfenced,
     /// A node is fenced again without a new fault.
-    ShotTwice,
+    FencedTwice,
     /// A node without quorum keeps running resources.
     RunsWithoutQuorum,
     /// An acknowledged change of the configuration is gone.
@@ -290,7 +290,7 @@ impl Invariants {
                 host + 1,
                 last.at.as_millis() as f64 / 1000.0,
             );
-            self.report_violation(Rule::ShotTwice, now, &host.to_string(), what);
+            self.report_violation(Rule::FencedTwice, now, &host.to_string(), what);
         }
         // If the host rejoined around the agent's start, the result does not show whether the power
         // was cut before or after the join. The host could be alive, and must be fenced again.
