@@ -253,11 +253,14 @@ pub fn cpu_time() -> Age {
 
 /// Reads the monotonic clock and the wall clock.
 pub fn now() -> base::Now {
-    base::Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch()).unwrap_or(i64::MAX) }
+    base::Now {
+        mono: qb::mainloop::now(),
+        epoch: i64::try_from(unix_seconds()).unwrap_or(i64::MAX),
+    }
 }
 
 /// Seconds since 1970.
-pub fn epoch() -> u64 {
+pub fn unix_seconds() -> u64 {
     std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
         .map_or(0, |since| since.as_secs())

@@ -364,7 +364,7 @@ impl Controller {
             return;
         }
         self.election.set_feature_set(self.feature_set.current());
-        let epoch = self.cx().epoch();
+        let epoch = self.cx().unix_seconds();
         let outcome = self.election.vote(self.now.mono, epoch, self.cpu_time, self.group.peers());
         self.apply_election_outcome(outcome);
     }
@@ -372,7 +372,7 @@ impl Controller {
     fn count_vote(&mut self, message: &Element) {
         let can_win = self.fsm.state() != State::Starting;
         self.election.set_feature_set(self.feature_set.current());
-        let epoch = self.cx().epoch();
+        let epoch = self.cx().unix_seconds();
         let outcome = self.election.count(
             self.now.mono,
             epoch,

@@ -134,7 +134,7 @@ impl Context<'_> {
     }
 
     /// Seconds since 1970, unsigned as in the cluster protocol.
-    pub(super) fn epoch(&self) -> u64 {
+    pub(super) fn unix_seconds(&self) -> u64 {
         u64::try_from(self.now.epoch).unwrap_or(0)
     }
 
@@ -161,7 +161,7 @@ impl Context<'_> {
         sys_from: &str,
         data: Option<Element>,
     ) -> Element {
-        let reference = self.references.next(task, sys_from, self.epoch());
+        let reference = self.references.next(task, sys_from, self.unix_seconds());
         let version = self.feature_set.current();
         let what = Request { task, host_to, sys_to, sys_from, version };
         let mut request = envelope::request("controld", &what, &reference, data);

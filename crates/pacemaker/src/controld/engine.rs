@@ -373,7 +373,7 @@ impl EngineHandler<'_> {
     pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
         let mut period = self.cx.options.recheck_interval;
         if let Some(recheck_by) = self.engine.graph.recheck_by {
-            let left = recheck_by.saturating_sub(self.cx.epoch());
+            let left = recheck_by.saturating_sub(self.cx.unix_seconds());
             let until =
                 if left == 0 { Duration::from_millis(500) } else { Duration::from_secs(left) };
             period = if period.is_zero() { until } else { period.min(until) };

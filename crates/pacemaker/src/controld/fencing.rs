@@ -180,7 +180,7 @@ impl Fencing {
     }
 
     /// Resets the count of failed attempts for one node, or with `None` for all nodes.
-    pub fn clear_failures(&mut self, name: Option<&str>) {
+    pub fn reset_failed_attempts(&mut self, name: Option<&str>) {
         match name {
             Some(name) => {
                 self.failures.remove(name);

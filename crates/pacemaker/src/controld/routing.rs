@@ -287,6 +287,6 @@ impl Controller {
             return;
         }
         self.group.forget(id, name.as_deref());
-        self.fencing.clear_failures(name.as_deref());
+        self.fencing.reset_failed_attempts(name.as_deref());
     }
 }

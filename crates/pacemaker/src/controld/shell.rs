@@ -36,7 +36,7 @@ use super::output::{CibRequest, Output, Service};
 use super::transition::throttle::Sample;
 use crate::alerts;
 use crate::cluster::group::{self, Event as GroupEvent, Group};
-use crate::cluster::wire::{NodeList, Wire, cpu_time, epoch};
+use crate::cluster::wire::{NodeList, Wire, cpu_time, unix_seconds};
 use crate::journal::thread::RecorderThread;
 use crate::journal::{drafts, observer::Observer};
 use crate::service::{self, Event, Service as Endpoint};
@@ -213,7 +213,7 @@ fn run() -> io::Result<i32> {
 }
 
 fn now() -> Now {
-    Now { mono: qb::mainloop::now(), epoch: epoch().cast_signed() }
+    Now { mono: qb::mainloop::now(), epoch: unix_seconds().cast_signed() }
 }
 
 /// This host's load average. The CIB manager's CPU use is not measured.

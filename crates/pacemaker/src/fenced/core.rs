@@ -65,7 +65,7 @@ pub enum Input<'a> {
     /// An agent's metadata was read, or could not be.
     MetadataRead {
         agent: String,
-        abilities: Option<Capabilities>,
+        capabilities: Option<Capabilities>,
     },
     /// The devices and topology levels were read from the CIB.
     Configured(Config),
@@ -144,7 +144,7 @@ pub struct Core {
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
     /// What each agent supports, according to its metadata.
-    pub(super) abilities: BTreeMap<String, Capabilities>,
+    pub(super) capabilities: BTreeMap<String, Capabilities>,
     /// The agents whose metadata is being read.
     pub(super) reading_metadata: BTreeSet<String>,
     /// Per agent: when to retry a failed metadata read, and the next retry delay.
@@ -182,7 +182,7 @@ impl Core {
             pid: 0,
             clients: BTreeMap::new(),
             devices: BTreeMap::new(),
-            abilities: BTreeMap::new(),
+            capabilities: BTreeMap::new(),
             reading_metadata: BTreeSet::new(),
             metadata_retries: BTreeMap::new(),
             registering: Vec::new(),
@@ -255,7 +255,9 @@ impl Core {
             Input::Ended { job, ended, stdout, stderr } => {
                 self.on_ended(now, job, &ended, &stdout, &stderr);
             }
-            Input::MetadataRead { agent, abilities } => self.on_metadata(now, &agent, abilities),
+            Input::MetadataRead { agent, capabilities } => {
+                self.on_metadata(now, &agent, capabilities)
+            }
             Input::Configured(mut config) => {
                 // The watchdog resource only lists nodes; its agent is never run.
                 config

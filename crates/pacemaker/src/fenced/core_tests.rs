@@ -123,8 +123,8 @@ impl Net {
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
                     Output::ReadMetadata { agent } => {
-                        let abilities = (agent != "fence_broken").then_some(ALL);
-                        let input = Input::MetadataRead { agent, abilities };
+                        let capabilities = (agent != "fence_broken").then_some(ALL);
+                        let input = Input::MetadataRead { agent, capabilities };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
                     Output::Panic(_) | Output::Log(..) => {}

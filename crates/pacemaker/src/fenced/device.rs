@@ -47,7 +47,7 @@ pub struct Device {
     /// The device must unfence a node before the node runs resources (`provides=unfencing`).
     pub provides_unfencing: bool,
     /// What the agent can do; `None` until its metadata was read.
-    pub abilities: Option<Capabilities>,
+    pub capabilities: Option<Capabilities>,
     /// A client registered it, as the executor does when the resource starts.
     pub by_api: bool,
     /// It comes from the configuration. A device is removed when neither flag is set.
@@ -67,7 +67,7 @@ impl Device {
             agent: agent.to_owned(),
             params,
             provides_unfencing: false,
-            abilities: None,
+            capabilities: None,
             by_api: false,
             by_cib: false,
             verified: false,
@@ -110,12 +110,12 @@ impl Device {
             Some(_) => return HostCheck::Unknown,
             None => {}
         }
-        let abilities = self.abilities.unwrap_or_default();
+        let capabilities = self.capabilities.unwrap_or_default();
         if self.param("pcmk_host_list").is_some() || self.param("pcmk_host_map").is_some() {
             HostCheck::Static
-        } else if abilities.list {
+        } else if capabilities.list {
             HostCheck::Dynamic
-        } else if abilities.status {
+        } else if capabilities.status {
             HostCheck::Status
         } else {
             HostCheck::Always
@@ -124,8 +124,8 @@ impl Device {
 
     /// Whether the device supports `action` on `target`, or on any target if `None`.
     pub fn can(&self, now: Time, target: Option<&str>, action: &str) -> Capability {
-        let Some(abilities) = self.abilities else { return Capability::No };
-        if action == "on" && !abilities.on {
+        let Some(capabilities) = self.capabilities else { return Capability::No };
+        if action == "on" && !capabilities.on {
             return Capability::No;
         }
         let Some(target) = target else { return Capability::Yes };
@@ -200,9 +200,9 @@ impl Device {
 mod tests {
     use super::*;
 
-    fn device(params: &[(&str, &str)], abilities: Capabilities) -> Device {
+    fn device(params: &[(&str, &str)], capabilities: Capabilities) -> Device {
         let params = params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        Device { abilities: Some(abilities), ..Device::new("d", "fence_x", params) }
+        Device { capabilities: Some(capabilities), ..Device::new("d", "fence_x", params) }
     }
 
     #[test]
@@ -216,7 +216,7 @@ mod tests {
         };
         let none = Capabilities::default();
         let now = Time::from_millis(1000);
-        for (params, abilities, target, action, want) in [
+        for (params, capabilities, target, action, want) in [
             (&[("pcmk_host_list", "a b")][..], all, "A", "off", Capability::Yes),
             (&[("pcmk_host_list", "a b")][..], all, "c", "off", Capability::No),
             (&[("pcmk_host_map", "a:1;b:2")][..], all, "b", "reboot", Capability::Yes),
@@ -228,7 +228,7 @@ mod tests {
             (&[][..], none, "a", "on", Capability::No),
         ] {
             assert_eq!(
-                device(params, abilities).can(now, Some(target), action),
+                device(params, capabilities).can(now, Some(target), action),
                 want,
                 "{params:?}"
             );

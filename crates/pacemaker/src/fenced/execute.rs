@@ -156,7 +156,7 @@ impl Core {
         delay_s: i64,
     ) {
         let Some(device) = self.devices.get(id) else { return };
-        let reboots = device.abilities.is_none_or(|abilities| abilities.reboot);
+        let reboots = device.capabilities.is_none_or(|capabilities| capabilities.reboot);
         let action = if action == "reboot" && !reboots { "off" } else { action };
         let otherwise = match timeout_s {
             0 => DEFAULT_TIMEOUT,
@@ -262,7 +262,7 @@ impl Core {
                 nodeid,
                 alias,
                 params: device.params.clone(),
-                capabilities: device.abilities.unwrap_or_default(),
+                capabilities: device.capabilities.unwrap_or_default(),
             };
             let left = job.timeout.saturating_sub(now.mono.since(begun));
             let left = left.min(job.until.since(now.mono));

@@ -56,20 +56,20 @@ pub enum TargetRelation {
 }
 
 /// Whether this node may execute `action` with the device.
-pub fn is_allowed(abilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
-    if action == "on" && abilities.on_target {
+pub fn is_allowed(capabilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
+    if action == "on" && capabilities.on_target {
         return relation != TargetRelation::Other;
     }
     relation != TargetRelation::SelfForbidden
 }
 
 /// Whether this node may execute `action` or one of its phases.
-pub fn is_any_allowed(abilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
+pub fn is_any_allowed(capabilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
     match action {
         "reboot" => {
-            ["reboot", "off", "on"].iter().any(|part| is_allowed(abilities, part, relation))
+            ["reboot", "off", "on"].iter().any(|part| is_allowed(capabilities, part, relation))
         }
-        action => is_allowed(abilities, action, relation),
+        action => is_allowed(capabilities, action, relation),
     }
 }
 
@@ -82,7 +82,8 @@ fn phase_relation(relation: TargetRelation, half: &str) -> TargetRelation {
 }
 
 pub fn is_required_for_unfencing(device: &Device) -> bool {
-    device.provides_unfencing || device.abilities.is_some_and(|abilities| abilities.automatic)
+    device.provides_unfencing
+        || device.capabilities.is_some_and(|capabilities| capabilities.automatic)
 }
 
 /// A device's delays before fencing.
@@ -117,13 +118,13 @@ impl Delays {
 /// Builds a device's entry in a query reply. `action` holds the queried action, its target, and
 /// this node's relation to the target. Without it, the entry omits the action properties.
 pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -> Element {
-    let abilities = device.abilities.unwrap_or_default();
+    let capabilities = device.capabilities.unwrap_or_default();
     let mut element = Element::new("st_device_id")
         .with("id", device.id.as_str())
         .with("namespace", "stonith-ng")
         .with("agent", device.agent.as_str())
         .with("st_monitor_verified", if device.verified { "1" } else { "0" })
-        .with("st_device_support_flags", abilities.support_flags().to_string());
+        .with("st_device_support_flags", capabilities.support_flags().to_string());
     let Some((action, target, relation)) = action else { return element };
     let properties = |element: &mut Element, action: &str, relation: TargetRelation| {
         if action == "on" && is_required_for_unfencing(device) {
@@ -137,7 +138,7 @@ pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -
             element.set("st_delay_max", delays.max.as_secs().to_string());
             element.set("st_delay_base", delays.base.as_secs().to_string());
         }
-        if !is_allowed(abilities, action, relation) {
+        if !is_allowed(capabilities, action, relation) {
             element.set("st_action_disallowed", "true");
         }
     };
@@ -217,17 +218,17 @@ mod tests {
         on_target: false,
     };
 
-    fn device(abilities: Capabilities, params: &[(&str, &str)]) -> Device {
+    fn device(capabilities: Capabilities, params: &[(&str, &str)]) -> Device {
         let params = params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         let mut device = Device::new("d", "fence_x", params);
-        device.abilities = Some(abilities);
+        device.capabilities = Some(capabilities);
         device
     }
 
     #[test]
     fn permission_depends_on_action_and_target() {
         let reserving = Capabilities { on_target: true, automatic: true, ..PLAIN };
-        for (abilities, action, other, allowed, forbidden) in [
+        for (capabilities, action, other, allowed, forbidden) in [
             (PLAIN, "on", true, true, false),
             (PLAIN, "off", true, true, false),
             (PLAIN, "reboot", true, true, false),
@@ -236,7 +237,7 @@ mod tests {
             // The reboot of such a device may need its `on`, which only the target can do.
             (reserving, "reboot", true, true, true),
         ] {
-            let can = |relation| is_any_allowed(abilities, action, relation);
+            let can = |relation| is_any_allowed(capabilities, action, relation);
             assert_eq!(
                 (
                     can(TargetRelation::Other),
@@ -244,7 +245,7 @@ mod tests {
                     can(TargetRelation::SelfForbidden)
                 ),
                 (other, allowed, forbidden),
-                "{action} {abilities:?}"
+                "{action} {capabilities:?}"
             );
         }
     }

@@ -25,7 +25,7 @@ impl Core {
         device.by_api = true;
         let (id, agent) = (device.id.clone(), device.agent.clone());
         self.insert_device(device);
-        if self.abilities.contains_key(&agent) {
+        if self.capabilities.contains_key(&agent) {
             self.device_changed("st_device_register", &id, &wire::done());
             self.answer(to, request, &wire::done(), None);
         } else {
@@ -35,7 +35,7 @@ impl Core {
 
     /// Adds or replaces a device. A replacement inherits `by_api` and `by_cib`.
     fn insert_device(&mut self, mut device: Device) {
-        device.abilities = self.abilities.get(&device.agent).copied();
+        device.capabilities = self.capabilities.get(&device.agent).copied();
         if let Some(known) = self.devices.get(&device.id) {
             if !device.by_cib {
                 // Client registrations carry no priority.
@@ -45,7 +45,7 @@ impl Core {
             device.by_cib |= known.by_cib;
             device.verified |= known.verified && known.params == device.params;
         }
-        if device.abilities.is_none() {
+        if device.capabilities.is_none() {
             let agent = device.agent.clone();
             self.read_metadata(&agent);
         }
@@ -85,15 +85,15 @@ impl Core {
         &mut self,
         now: base::Now,
         agent: &str,
-        abilities: Option<Capabilities>,
+        capabilities: Option<Capabilities>,
     ) {
         self.reading_metadata.remove(agent);
-        match abilities {
-            Some(abilities) => {
+        match capabilities {
+            Some(capabilities) => {
                 self.metadata_retries.remove(agent);
-                self.abilities.insert(agent.to_owned(), abilities);
+                self.capabilities.insert(agent.to_owned(), capabilities);
                 for device in self.devices.values_mut().filter(|device| device.agent == agent) {
-                    device.abilities = Some(abilities);
+                    device.capabilities = Some(capabilities);
                 }
             }
             None => {

@@ -345,7 +345,9 @@ impl Shell {
 
     fn read_metadata(&mut self, agent: String) {
         let Some(program) = self.agent_dirs.fence_program(&agent) else {
-            return self.core.handle_input(now(), Input::MetadataRead { agent, abilities: None });
+            return self
+                .core
+                .handle_input(now(), Input::MetadataRead { agent, capabilities: None });
         };
         self.last_metadata_run += 1;
         self.run(
@@ -407,7 +409,7 @@ impl Shell {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);
                 let meta = if good { Metadata::parse(&stdout).ok() } else { None };
-                Input::MetadataRead { agent, abilities: meta.as_ref().map(Capabilities::of) }
+                Input::MetadataRead { agent, capabilities: meta.as_ref().map(Capabilities::of) }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },
         };

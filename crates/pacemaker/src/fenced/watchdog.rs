@@ -143,7 +143,7 @@ impl Core {
         } else if !self.devices.contains_key(DEVICE) {
             let params = [("pcmk_host_list".to_owned(), self.own.clone())].into();
             let mut device = Device::new(DEVICE, AGENT, params);
-            device.abilities = Some(ABILITIES);
+            device.capabilities = Some(ABILITIES);
             device.by_cib = true;
             self.devices.insert(DEVICE.to_owned(), device);
             self.log(Priority::Notice, "Watchdog fencing is enabled for this node");

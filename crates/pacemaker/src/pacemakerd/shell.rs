@@ -277,7 +277,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         sbd,
         sbd_client: None,
         exit: None,
-        last_good_epoch: epoch(),
+        last_good_epoch: unix_seconds(),
     };
     shell.connect_cfg();
     let adopted = shell.adopt();
@@ -292,7 +292,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     Ok(exit)
 }
 
-fn epoch() -> u64 {
+fn unix_seconds() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs()
 }
 
@@ -357,7 +357,7 @@ impl Shell {
         let before = self.core.last_good();
         self.core.handle_input(qb::mainloop::now(), input);
         if self.core.last_good() != before {
-            self.last_good_epoch = epoch();
+            self.last_good_epoch = unix_seconds();
         }
         self.drain();
     }

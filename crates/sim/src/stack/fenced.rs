@@ -326,7 +326,7 @@ impl Host {
     }
 
     pub(super) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
-        let abilities = Some(power::ABILITIES);
-        self.fenced_input(env, Input::MetadataRead { agent, abilities });
+        let capabilities = Some(power::ABILITIES);
+        self.fenced_input(env, Input::MetadataRead { agent, capabilities });
     }
 }

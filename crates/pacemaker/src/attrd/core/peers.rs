@@ -5,7 +5,7 @@
 use super::*;
 
 /// Seconds since 1970.
-fn epoch(now: Now) -> u64 {
+fn unix_seconds(now: Now) -> u64 {
     u64::try_from(now.epoch).unwrap_or(0)
 }
 
@@ -83,7 +83,7 @@ impl Attrd {
     pub(super) fn on_ballot(&mut self, now: Now, from: &str, message: &Element) {
         let before = self.election.phase();
         let outcome =
-            self.election.count(now.mono, epoch(now), self.age, &self.peers, message, true);
+            self.election.count(now.mono, unix_seconds(now), self.age, &self.peers, message, true);
         self.send_votes(outcome);
         match self.election.phase() {
             Phase::Start => {
@@ -113,7 +113,7 @@ impl Attrd {
         if self.shutting_down {
             return;
         }
-        let outcome = self.election.vote(now.mono, epoch(now), self.age, &self.peers);
+        let outcome = self.election.vote(now.mono, unix_seconds(now), self.age, &self.peers);
         self.send_votes(outcome);
     }
 

@@ -96,7 +96,7 @@ impl EngineHandler<'_> {
     fn notice_of(&self, repeated: &RepeatedAction) -> Notice {
         let left = repeated.until.since(self.cx.now.mono).as_secs();
         Notice {
-            until: i64::try_from(self.cx.epoch().saturating_add(left)).unwrap_or(i64::MAX),
+            until: i64::try_from(self.cx.unix_seconds().saturating_add(left)).unwrap_or(i64::MAX),
             wait: repeated.wait.as_secs(),
             times: repeated.times,
             fails: repeated.fails,

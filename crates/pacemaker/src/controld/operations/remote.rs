@@ -131,7 +131,8 @@ impl OperationsHandler<'_> {
         // This update marks the node as remote in the attribute managers.
         self.set_attribute(node, "probe_complete", None);
         self.announce_remote_state(node, true);
-        let here = MembershipAttr::Ring.value(self.cx.feature_set.current(), Some(self.cx.epoch()));
+        let here =
+            MembershipAttr::Ring.value(self.cx.feature_set.current(), Some(self.cx.unix_seconds()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }

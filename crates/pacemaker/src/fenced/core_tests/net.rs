@@ -138,8 +138,8 @@ impl Net {
                     self.run(node, job, &call.input(), timeout)
                 }
                 Output::ReadMetadata { agent } => {
-                    let abilities = Some(abilities(&agent));
-                    self.input(node, Input::MetadataRead { agent, abilities });
+                    let capabilities = Some(capabilities(&agent));
+                    self.input(node, Input::MetadataRead { agent, capabilities });
                 }
                 Output::Panic(_) => self.kill(node),
                 Output::Log(..) => {}
@@ -397,7 +397,7 @@ impl Net {
     }
 }
 
-fn abilities(agent: &str) -> Capabilities {
+fn capabilities(agent: &str) -> Capabilities {
     let reserves = agent == "fence_reserve";
     Capabilities {
         list: false,

@@ -87,13 +87,14 @@ impl Core {
         let Some(device) = self.devices.get(id) else {
             return self.search_answered(now, number, id, false);
         };
-        if device.abilities.is_none() && self.reading_metadata.contains(&device.agent) {
+        if device.capabilities.is_none() && self.reading_metadata.contains(&device.agent) {
             // `resume_searches` repeats the check when the metadata has been read.
             return;
         }
         let target = search.target.clone();
-        let abilities = device.abilities.unwrap_or_default();
-        if target.is_some() && !query::is_any_allowed(abilities, &search.action, search.relation) {
+        let capabilities = device.capabilities.unwrap_or_default();
+        if target.is_some() && !query::is_any_allowed(capabilities, &search.action, search.relation)
+        {
             // Omit devices that may not act from this node.
             return self.search_answered(now, number, id, false);
         }
