@@ -11,7 +11,7 @@ pub struct Now {
     /// Monotonic time, for deadlines.
     pub mono: Time,
     /// Seconds since 1970, for records.
-    pub epoch: i64,
+    pub unix_seconds: i64,
 }
 
 /// A point on a monotonic clock, in nanoseconds since that clock's own zero (for daemons

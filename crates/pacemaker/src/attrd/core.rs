@@ -175,7 +175,8 @@ impl Attrd {
             Input::PeerChanged(change) => self.on_peer_changed(now, change),
             Input::CpuTime(age) => self.age = age,
             Input::Alerts(alerts) => {
-                self.alerts = alerts.map(|xml| Alerts::read(xml, now.epoch)).unwrap_or_default();
+                self.alerts =
+                    alerts.map(|xml| Alerts::read(xml, now.unix_seconds)).unwrap_or_default();
             }
             Input::Written { tag, rc } => self.on_written(now, tag, rc),
             Input::Erased(node) => self.on_erased(node),

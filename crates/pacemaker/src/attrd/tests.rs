@@ -32,7 +32,7 @@ struct Cluster {
 impl Node {
     fn input(&mut self, mono: Time, input: Input<'_>) {
         for input in [Input::Peers(&self.peers), Input::CpuTime((self.age, 0)), input] {
-            self.attrd.handle_input(Now { mono, epoch: 1000 }, input);
+            self.attrd.handle_input(Now { mono, unix_seconds: 1000 }, input);
         }
     }
 }
@@ -204,7 +204,7 @@ fn dampening_waits_for_more() {
     assert_eq!(deadline, cluster.now + Duration::from_secs(5));
     cluster.now = deadline;
     let node = &mut cluster.nodes[0];
-    node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+    node.attrd.handle_timeout(Now { mono: cluster.now, unix_seconds: 1000 });
     cluster.run();
     assert!(cluster.writes[0].2.to_text().contains("value=\"2\""));
 }
@@ -361,7 +361,7 @@ fn random_messages_are_survived() {
             cluster.now = cluster.now + Duration::from_secs(below(200) as u64);
             for at in 0..cluster.nodes.len() {
                 let node = &mut cluster.nodes[at];
-                node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+                node.attrd.handle_timeout(Now { mono: cluster.now, unix_seconds: 1000 });
             }
             cluster.finish_writes();
         }
@@ -465,7 +465,7 @@ fn a_client_may_wait_until_all_nodes_know() {
     assert_eq!(cluster.ask(1, &ask("cluster")), None);
     cluster.now = cluster.now + Duration::from_secs(15);
     let node = &mut cluster.nodes[1];
-    node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+    node.attrd.handle_timeout(Now { mono: cluster.now, unix_seconds: 1000 });
     cluster.run();
     assert_eq!(status(cluster.responses.pop()), Some(124));
     assert_eq!(cluster.ask(1, &ask("cluster")), None);
@@ -527,7 +527,7 @@ fn the_writer_erases_lost_nodes_with_newer_feature_sets() {
         assert_eq!(cluster.erased, [], "it may only have been killed");
         cluster.now = cluster.now + Duration::from_secs(3);
         let node = &mut cluster.nodes[0];
-        node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });
+        node.attrd.handle_timeout(Now { mono: cluster.now, unix_seconds: 1000 });
         cluster.run();
         assert_eq!(cluster.erased.len(), erased, "{set}");
     }

@@ -255,7 +255,7 @@ pub fn cpu_time() -> Age {
 pub fn now() -> base::Now {
     base::Now {
         mono: qb::mainloop::now(),
-        epoch: i64::try_from(unix_seconds()).unwrap_or(i64::MAX),
+        unix_seconds: i64::try_from(unix_seconds()).unwrap_or(i64::MAX),
     }
 }
 

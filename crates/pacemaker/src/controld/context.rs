@@ -135,7 +135,7 @@ impl Context<'_> {
 
     /// Seconds since 1970, unsigned as in the cluster protocol.
     pub(super) fn unix_seconds(&self) -> u64 {
-        u64::try_from(self.now.epoch).unwrap_or(0)
+        u64::try_from(self.now.unix_seconds).unwrap_or(0)
     }
 
     pub(super) fn after(&self, span: Duration) -> Option<Time> {

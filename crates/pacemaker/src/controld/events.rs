@@ -181,7 +181,7 @@ impl Controller {
             self.fsm.raise_error(FsmInput::Error, "config_query_callback");
             return;
         }
-        let now = self.now.epoch;
+        let now = self.now.unix_seconds;
         self.alerts = output.map(|found| Alerts::read(found, now)).unwrap_or_default();
         let context = scheduler::Input { now, ..scheduler::Input::default() };
         let options = output.map(|found| scheduler::rules::options(found, context));

@@ -404,7 +404,7 @@ impl FencingHandler<'_> {
                 return self.fail_fencing(action, Completion::Restart, "Fencing target rejoined");
             }
             if kind == "on" {
-                let now = self.cx.now.epoch.to_string();
+                let now = self.cx.now.unix_seconds.to_string();
                 self.operations().set_attribute(&target, "#node-unfenced", Some(&now));
                 for (name, meta) in [
                     ("#digests-all", "CRM_meta_digests_all"),

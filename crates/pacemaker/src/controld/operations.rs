@@ -345,7 +345,7 @@ impl OperationsHandler<'_> {
                 agent: info.agent,
             }),
             executor::Output::Refreshed => {
-                let now = now.epoch.to_string();
+                let now = now.unix_seconds.to_string();
                 self.cx.out.set_option("last-lrm-refresh", &now);
             }
         }

@@ -193,7 +193,7 @@ impl Controller {
         let Some(id) = self.group.peers().by_name(from).map(|peer| peer.id) else { return };
         self.out.log(Priority::Info, format!("Creating shutdown request for {from}"));
         self.nodes.expect_down(id);
-        let now = self.now.epoch.to_string();
+        let now = self.now.unix_seconds.to_string();
         self.operations().set_attribute(from, "shutdown", Some(&now));
     }
 

@@ -213,7 +213,7 @@ fn run() -> io::Result<i32> {
 }
 
 fn now() -> Now {
-    Now { mono: qb::mainloop::now(), epoch: unix_seconds().cast_signed() }
+    Now { mono: qb::mainloop::now(), unix_seconds: unix_seconds().cast_signed() }
 }
 
 /// This host's load average. The CIB manager's CPU use is not measured.

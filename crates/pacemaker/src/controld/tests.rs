@@ -109,7 +109,7 @@ impl Cluster {
     }
 
     fn now(&self) -> Now {
-        Now { mono: self.now, epoch: 1000 + self.now.as_millis().cast_signed() / 1000 }
+        Now { mono: self.now, unix_seconds: 1000 + self.now.as_millis().cast_signed() / 1000 }
     }
 
     fn start(&mut self) {

@@ -122,7 +122,7 @@ impl Cmd {
         self.not_before = None;
         self.queue_time = now.mono.since(self.queued_at);
         self.started_at = Some(now.mono);
-        self.run_epoch = now.epoch;
+        self.run_epoch = now.unix_seconds;
         self.deadline = Some(now.mono + self.timeout());
         self.job = Some(job);
         self.cancelled = false;
@@ -132,7 +132,7 @@ impl Cmd {
     pub fn end(&mut self, now: Now, outcome: Outcome, output: String) {
         self.exec_time = self.started_at.map_or(Duration::ZERO, |start| now.mono.since(start));
         if self.last_rc != Some(outcome.rc) {
-            self.change_epoch = now.epoch;
+            self.change_epoch = now.unix_seconds;
         }
         self.last_rc = Some(outcome.rc);
         self.outcome = outcome;

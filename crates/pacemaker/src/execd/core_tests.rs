@@ -11,7 +11,7 @@ use super::command::JobId;
 use super::core::{Core, Input, Output};
 
 fn at(ms: u64) -> Now {
-    Now { mono: Time::from_millis(ms), epoch: 1_700_000_000 + (ms / 1000) as i64 }
+    Now { mono: Time::from_millis(ms), unix_seconds: 1_700_000_000 + (ms / 1000) as i64 }
 }
 
 struct Harness {

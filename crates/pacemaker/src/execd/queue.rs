@@ -168,7 +168,7 @@ impl Core {
 
     pub(super) fn report_cancelled(&mut self, now: Now, cmd: &mut Cmd, deleted: bool) {
         if cmd.run_epoch == 0 {
-            cmd.run_epoch = now.epoch;
+            cmd.run_epoch = now.unix_seconds;
         }
         let rc = cmd.reported.map_or(ocf::OK, |(rc, _)| rc);
         cmd.outcome = Outcome::new(rc, ExecStatus::Cancelled);

@@ -396,7 +396,7 @@ fn priority_of(action: &str) -> Priority {
 /// The current monotonic and wall-clock time.
 fn now() -> Now {
     let epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs();
-    Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch).unwrap_or(i64::MAX) }
+    Now { mono: qb::mainloop::now(), unix_seconds: i64::try_from(epoch).unwrap_or(i64::MAX) }
 }
 
 /// Exits if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).

@@ -19,7 +19,7 @@ use xml::Element;
 use super::core::{Core, Input, Output};
 
 fn at(seconds: u64) -> Now {
-    Now { mono: Time::from_millis(seconds * 1000), epoch: 1_700_000_000 + seconds as i64 }
+    Now { mono: Time::from_millis(seconds * 1000), unix_seconds: 1_700_000_000 + seconds as i64 }
 }
 
 const ALL: Capabilities = Capabilities {

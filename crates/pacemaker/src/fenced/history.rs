@@ -106,7 +106,7 @@ impl Core {
                         // An unknown operation with this node as originator belongs to an earlier
                         // process.
                         theirs.state = State::Failed;
-                        theirs.completed = now.epoch;
+                        theirs.completed = now.unix_seconds;
                         theirs.outcome = wire::invalid(
                             110,
                             "Initiated by earlier fencer process and presumed failed",

@@ -114,7 +114,11 @@ impl Core {
             return self.announce(&id, wire::done());
         }
         if parsed.tolerance_s > 0
-            && self.was_fenced_since(target, action, now.epoch - i64::from(parsed.tolerance_s))
+            && self.was_fenced_since(
+                target,
+                action,
+                now.unix_seconds - i64::from(parsed.tolerance_s),
+            )
         {
             let text = format!(
                 "Target {target} was fenced ({action}) less than {}s ago",
@@ -198,7 +202,7 @@ impl Core {
             let is_orphan = matches!(other.role, Role::Follower { orphaned: Some(_), .. });
             if is_orphan || !self.peers.contains_key(&other.originator) {
                 // Its originator is lost and will never report a result.
-                other.end(wire::lost_originator(), now.epoch);
+                other.end(wire::lost_originator(), now.unix_seconds);
                 has_failed_orphan = true;
             } else {
                 found = Some(other.id.clone());

@@ -227,7 +227,7 @@ mod tests {
     use super::*;
     use base::{Now, Time};
 
-    const NOW: Now = Now { mono: Time::from_millis(1000), epoch: 1000 };
+    const NOW: Now = Now { mono: Time::from_millis(1000), unix_seconds: 1000 };
 
     /// The device as read from the CIB.
     fn configured(priority: i64, params: &[(&str, &str)]) -> Config {

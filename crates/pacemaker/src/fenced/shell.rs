@@ -479,14 +479,14 @@ impl Shell {
             Ok(root) => {
                 let now = now();
                 let clock = scheduler::Input {
-                    now: now.epoch,
-                    local_offset: crate::schedulerd::shell::local_offset(now.epoch),
+                    now: now.unix_seconds,
+                    local_offset: crate::schedulerd::shell::local_offset(now.unix_seconds),
                     ..scheduler::Input::default()
                 };
                 self.read_watchdog(&root, clock);
                 let config = config::read(&root, self.group.own_name(), clock);
                 self.stale_at = config.changes_at.map(|at| {
-                    let seconds = u64::try_from(at - now.epoch).unwrap_or(0).max(1);
+                    let seconds = u64::try_from(at - now.unix_seconds).unwrap_or(0).max(1);
                     now.mono + Duration::from_secs(seconds)
                 });
                 self.input(Input::Configured(config));

@@ -51,7 +51,7 @@ impl ControldSide {
 }
 
 fn now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, epoch: env.epoch().cast_signed() }
+    Now { mono: env.now, unix_seconds: env.epoch().cast_signed() }
 }
 
 impl Host {

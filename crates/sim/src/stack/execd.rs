@@ -176,5 +176,5 @@ impl Host {
 }
 
 fn exec_now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, epoch: i64::try_from(env.epoch()).unwrap_or(i64::MAX) }
+    Now { mono: env.now, unix_seconds: i64::try_from(env.epoch()).unwrap_or(i64::MAX) }
 }

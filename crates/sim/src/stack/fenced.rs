@@ -275,7 +275,8 @@ impl Host {
         if let Some(status) = cib.child_mut("status") {
             status.clear_children();
         }
-        let clock = scheduler::Input { now: env.clocks().epoch, ..scheduler::Input::default() };
+        let clock =
+            scheduler::Input { now: env.clocks().unix_seconds, ..scheduler::Input::default() };
         let config = config::read(&Arc::new(cib), &self.name, clock);
         self.fenced_input(env, Input::Configured(config));
     }

@@ -111,7 +111,7 @@ pub(super) struct Env<'a> {
 
 impl Env<'_> {
     pub(super) fn clocks(&self) -> Now {
-        Now { mono: self.now, epoch: i64::try_from(self.epoch()).unwrap_or(i64::MAX) }
+        Now { mono: self.now, unix_seconds: i64::try_from(self.epoch()).unwrap_or(i64::MAX) }
     }
 
     pub(super) fn epoch(&self) -> u64 {

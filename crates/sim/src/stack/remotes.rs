@@ -64,7 +64,7 @@ pub(super) struct Remotes {
 }
 
 fn clocks(now: Time) -> Now {
-    Now { mono: now, epoch: i64::try_from(epoch_at(now)).unwrap_or(i64::MAX) }
+    Now { mono: now, unix_seconds: i64::try_from(epoch_at(now)).unwrap_or(i64::MAX) }
 }
 
 impl Remote {

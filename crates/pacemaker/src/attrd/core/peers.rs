@@ -6,7 +6,7 @@ use super::*;
 
 /// Seconds since 1970.
 fn unix_seconds(now: Now) -> u64 {
-    u64::try_from(now.epoch).unwrap_or(0)
+    u64::try_from(now.unix_seconds).unwrap_or(0)
 }
 
 impl Attrd {

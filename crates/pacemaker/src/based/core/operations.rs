@@ -105,7 +105,7 @@ impl Based {
         document: &Arc<Element>,
         want_digest: bool,
     ) -> Outcome {
-        let date = (self.format_date)(now.epoch);
+        let date = (self.format_date)(now.unix_seconds);
         // A sync between managers is not attributed to the user who requested it.
         let is_copy = op == Op::Replace && message.get("cib_update") == Some("true");
         let user = if is_copy { "" } else { message.get("cib_user").unwrap_or("") };

@@ -196,8 +196,8 @@ impl EngineHandler<'_> {
             rc: 1,
             status: status::TIMEOUT,
             key: Some(self.action_key(action)),
-            run_time: self.cx.now.epoch,
-            rc_change: self.cx.now.epoch,
+            run_time: self.cx.now.unix_seconds,
+            rc_change: self.cx.now.unix_seconds,
             params: [("crm_feature_set".to_owned(), self.cx.feature_set.current().to_string())]
                 .into(),
             ..OpRecord::default()

@@ -215,7 +215,7 @@ impl EngineHandler<'_> {
         let host = self.name_of_uuid(node);
         let text = format!(
             "Updating failcount for {rsc} on {host} after failed {task}: rc={rc} (update={value}, time={})",
-            self.cx.now.epoch
+            self.cx.now.unix_seconds
         );
         self.cx.log(if ignore { Priority::Info } else { Priority::Notice }, text);
         let mut list = Element::new("create_attrd_op")
@@ -233,7 +233,7 @@ impl EngineHandler<'_> {
         if !ignore {
             list.push(op(format!("fail-count-{rsc}#{task}_{interval}"), value));
         }
-        let now = self.cx.now.epoch.to_string();
+        let now = self.cx.now.unix_seconds.to_string();
         list.push(op(format!("last-failure-{rsc}#{task}_{interval}"), &now));
         self.cx.out.push(Output::Attrd(list));
     }

@@ -98,7 +98,7 @@ impl Executor {
             task: "cancel".to_owned(),
             call_id: self.fake_call_id(rsc),
             key: requester.key.clone(),
-            run_time: self.now.epoch,
+            run_time: self.now.unix_seconds,
             ..OpRecord::default()
         };
         self.output(Output::Acknowledge(requester.clone(), op));
@@ -201,7 +201,7 @@ impl Executor {
             task: "delete".to_owned(),
             call_id: NO_CALL,
             key: requester.key.clone(),
-            run_time: self.now.epoch,
+            run_time: self.now.unix_seconds,
             ..OpRecord::default()
         }
     }
@@ -246,8 +246,8 @@ impl Executor {
         state.info = info.clone();
         op.call_id = self.fake_call_id(&info.id);
         op.rc = 1;
-        op.run_time = self.now.epoch;
-        op.rc_change = self.now.epoch;
+        op.run_time = self.now.unix_seconds;
+        op.rc_change = self.now.unix_seconds;
         op.exit_reason = "Simulated failure".to_owned();
         op.key = None;
         self.process_result(op.clone(), None);
@@ -271,7 +271,7 @@ impl Executor {
         op.rc = 4;
         op.status = status::ERROR;
         op.call_id = self.fake_call_id(&info.id);
-        op.run_time = self.now.epoch;
+        op.run_time = self.now.unix_seconds;
         op.exit_reason = "Permission denied for unprivileged user".to_owned();
         self.output(Output::Acknowledge(requester.clone(), op));
     }

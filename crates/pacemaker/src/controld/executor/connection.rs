@@ -341,7 +341,13 @@ impl Connection {
     /// Reports the result of an operation.
     fn end(&mut self, op: OpRecord, status: i32, rc: i32, reason: &str) {
         let reported_at = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.reported_at);
-        self.output(Output::Result(result(op, self.now.epoch, reported_at, (status, rc), reason)));
+        self.output(Output::Result(result(
+            op,
+            self.now.unix_seconds,
+            reported_at,
+            (status, rc),
+            reason,
+        )));
     }
 
     // --- connecting ---------------------------------------------------------------------------
@@ -475,13 +481,13 @@ impl Connection {
         let mut changed = true;
         if let Some(monitor) = self.monitors.get_mut(&current.op.op_key()) {
             changed = monitor.reported_at.is_none();
-            monitor.reported_at.get_or_insert(now.epoch);
+            monitor.reported_at.get_or_insert(now.unix_seconds);
             monitor.next = Some(now.mono + interval);
         }
         if changed {
             self.output(Output::Result(OpRecord {
-                run_time: now.epoch,
-                rc_change: now.epoch,
+                run_time: now.unix_seconds,
+                rc_change: now.unix_seconds,
                 ..current.op
             }));
         }
@@ -553,7 +559,7 @@ impl Connection {
         let monitors = std::mem::take(&mut self.monitors);
         self.last_monitor = monitors.values().next().map(|monitor| monitor.op.clone());
         let reported_at = |key: &str| monitors.get(key).and_then(|monitor| monitor.reported_at);
-        let epoch = self.now.epoch;
+        let epoch = self.now.unix_seconds;
         let mut is_reported = false;
         let mut poked = String::new();
         match self.current.take() {
@@ -628,7 +634,13 @@ impl Connection {
         self.loss_reported_at = now.mono;
         let monitor = self.last_monitor.clone().unwrap_or_else(|| self.synthetic_op("monitor"));
         let reason = "No connection to the remote executor";
-        self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), reason)));
+        self.output(Output::Result(result(
+            monitor,
+            now.unix_seconds,
+            None,
+            (status::ERROR, 1),
+            reason,
+        )));
     }
 
     pub fn set_maintenance(&mut self, on: bool) {

@@ -396,8 +396,8 @@ impl Executor {
         op.status = op_status;
         op.rc = 1;
         op.call_id = self.fake_call_id(&op.rsc);
-        op.run_time = self.now.epoch;
-        op.rc_change = self.now.epoch;
+        op.run_time = self.now.unix_seconds;
+        op.rc_change = self.now.unix_seconds;
         op.exit_reason = reason.to_owned();
         self.log(Priority::Notice, format!("Not executing {} of {}: {reason}", op.task, op.rsc));
         self.output(Output::Acknowledge(requester.clone(), op));
@@ -490,7 +490,7 @@ impl Executor {
 
     /// Records a running operation in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
-        if let Some(op) = pending_record(op, self.now.epoch) {
+        if let Some(op) = pending_record(op, self.now.unix_seconds) {
             self.write_history(&op, None);
         }
     }

@@ -46,8 +46,8 @@ impl Executor {
                 op.status = status::NOT_CONNECTED;
                 op.rc = 1;
                 op.call_id = self.fake_call_id(&op.rsc);
-                op.run_time = self.now.epoch;
-                op.rc_change = self.now.epoch;
+                op.run_time = self.now.unix_seconds;
+                op.rc_change = self.now.unix_seconds;
                 op.exit_reason = format!("Executor could not accept the operation: error {rc}");
                 self.process_result(op, None);
             }
@@ -381,7 +381,7 @@ impl Executor {
                     self.node_ref.name
                 ),
             );
-            (failure.run_time, failure.rc_change) = (now.epoch, now.epoch);
+            (failure.run_time, failure.rc_change) = (now.unix_seconds, now.unix_seconds);
             self.write_history(&failure, None);
             self.remember(failure);
         }
@@ -417,7 +417,7 @@ impl Executor {
     pub fn full_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
         // Include running operations so that the DC waits for them.
-        let epoch = self.now.epoch;
+        let epoch = self.now.unix_seconds;
         let pending = self.pending.all().map(|pending| &pending.op);
         let running: Vec<OpRecord> = pending
             .chain(self.waiting.iter().map(|(op, _)| op))
@@ -516,8 +516,8 @@ impl Executor {
             let op = OpRecord {
                 rc: 1,
                 status: status::NOT_CONNECTED,
-                run_time: now.epoch,
-                rc_change: now.epoch,
+                run_time: now.unix_seconds,
+                rc_change: now.unix_seconds,
                 exit_reason: "Action was pending when executor connection was dropped".to_owned(),
                 ..pending.op.clone()
             };

@@ -117,7 +117,7 @@ impl Dc {
     }
 
     fn events(&mut self, seconds: u64) -> Vec<NodeEvent> {
-        let now = Now { mono: at(seconds), epoch: 0 };
+        let now = Now { mono: at(seconds), unix_seconds: 0 };
         let local = Circumstances {
             is_dc: true,
             down_action: self.down_action,

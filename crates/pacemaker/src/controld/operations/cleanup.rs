@@ -92,7 +92,7 @@ impl OperationsHandler<'_> {
             call_id: 999_999_999,
             rc,
             key: requester.key.clone(),
-            run_time: self.cx.now.epoch,
+            run_time: self.cx.now.unix_seconds,
             ..OpRecord::default()
         };
         let uuid = data

@@ -213,7 +213,7 @@ impl OperationsHandler<'_> {
     pub(super) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
             self.cx.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
-            let now = self.cx.now.epoch.to_string();
+            let now = self.cx.now.unix_seconds.to_string();
             self.set_attribute(node, "shutdown", Some(&now));
             ToRemote::ShutdownAck
         } else {
@@ -347,7 +347,7 @@ impl OperationsHandler<'_> {
 
     /// Records that a remote node was fenced and deletes its history and attributes.
     pub fn remote_node_fenced(&mut self, name: &str) {
-        let now = self.cx.now.epoch.to_string();
+        let now = self.cx.now.unix_seconds.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
         self.write_remote_state(name, state.with(FENCING, "0"));
         let xpath = format!("//node_state[@uname='{name}']/*");

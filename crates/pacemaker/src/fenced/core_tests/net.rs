@@ -86,12 +86,12 @@ impl Net {
 
     fn now(&self) -> Now {
         let epoch = 1_700_000_000 + i64::try_from(self.now_ms / 1000).unwrap();
-        Now { mono: Time::from_millis(self.now_ms), epoch }
+        Now { mono: Time::from_millis(self.now_ms), unix_seconds: epoch }
     }
 
     /// Sends `node` a history update in which its operations have succeeded.
     pub(super) fn sync_success(&mut self, node: &str) {
-        let epoch = self.now().epoch;
+        let epoch = self.now().unix_seconds;
         let mut list = Element::new("st_history").with("st_differential", "true");
         for op in self.nodes[node].operations.values() {
             let mut theirs = op.clone();

@@ -168,7 +168,7 @@ impl Core {
         if op.state == State::Failed && is_good(outcome) {
             // This node had presumed a failure. Its clients have already reacted to that, so only
             // the record changes.
-            op.end(outcome.clone(), now.epoch);
+            op.end(outcome.clone(), now.unix_seconds);
             op.delegate = delegate.map(str::to_owned);
             return self.notify("st_notify_history", &wire::done(), None);
         }
@@ -179,7 +179,7 @@ impl Core {
         // The peer has its own record of a relayed request, unless the relay failed.
         let is_shadow =
             op.is_shadow() || (matches!(op.role, Role::Relayed { .. }) && is_good(outcome));
-        op.end(outcome.clone(), now.epoch);
+        op.end(outcome.clone(), now.unix_seconds);
         if let Some(delegate) = delegate {
             op.delegate = Some(delegate.to_owned());
         }

@@ -14,7 +14,7 @@ fn fixture() -> Fixture {
 
 impl Fixture {
     fn now(&self) -> Now {
-        Now { mono: self.now, epoch: self.now.as_millis().cast_signed() / 1000 }
+        Now { mono: self.now, unix_seconds: self.now.as_millis().cast_signed() / 1000 }
     }
 
     /// Requests an operation with a 60 s timeout. `monitor/10` recurs every 10 s.
