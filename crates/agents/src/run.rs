@@ -134,7 +134,7 @@ pub enum FetchError {
     Failed { agent: AgentName, why: String },
     /// The output exceeded the size limit.
     #[error(
-        "metadata of {0} is too long: an agent may print {max}, Debian's print a few KB",
+        "metadata of {0} is too long: the limit is {max}; check the agent",
         max = megabytes(AGENT_OUTPUT_MAX)
     )]
     TooLong(AgentName),

@@ -484,7 +484,7 @@ fn save(shell: &mut Shell, args: &[String]) -> Outcome {
             return Ok(());
         }
         let exists = std::path::Path::new(file).exists();
-        if exists && !force && !console::confirm(&format!("Overwrite {file}?"), true) {
+        if exists && !force && !console::confirm(&format!("Overwrite {file}"), true) {
             return Ok(());
         }
         std::fs::write(file, text).map_err(|error| format!("cannot write {file}: {error}"))

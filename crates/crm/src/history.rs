@@ -396,7 +396,7 @@ fn no_incident_text(data: &HistoryData) -> Vec<String> {
             "Nothing has failed since {}, the time of the oldest transition examined.",
             clock::iso_local(first.begun / 1000)
         )],
-        ([], "", None) => vec!["No transition is kept: the cluster was idle.".to_owned()],
+        ([], "", None) => vec!["No transitions were found in this period.".to_owned()],
         ([], unresponsive, _) => vec![format!(
             "No failure is known here, but {unresponsive} did not answer, so the history may be \
              incomplete."

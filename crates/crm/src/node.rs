@@ -180,7 +180,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
         Some(Presence::Online) => ["crm_resource", "--cleanup", "--node", node],
         Some(Presence::InRing) => {
             console::error(&format!(
-                "node {node} is in the ring without Pacemaker: shut it down first"
+                "node {node} runs Corosync but not Pacemaker: stop Corosync there first"
             ));
             return Outcome::Failed;
         }

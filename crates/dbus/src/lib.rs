@@ -410,7 +410,7 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         Err(error) => return Err(error),
     }
-    let invalid_message = || io::Error::new(io::ErrorKind::InvalidData, "no D-Bus message");
+    let invalid_message = || io::Error::new(io::ErrorKind::InvalidData, "invalid D-Bus message");
     let length = Message::length(&head).ok_or_else(invalid_message)?;
     let mut bytes = head.to_vec();
     bytes.resize(length, 0);

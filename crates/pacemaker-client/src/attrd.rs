@@ -113,7 +113,9 @@ impl Attrd {
         match envelope::ack_status(&answer) {
             // 112 is `CRM_EX_INDETERMINATE`: the request was accepted.
             Some(0 | 112) | None => Ok(()),
-            Some(status) => Err(ClientError::Protocol(format!("refused: {status}"))),
+            Some(status) => {
+                Err(ClientError::Protocol(format!("request refused with status {status}")))
+            }
         }
     }
 

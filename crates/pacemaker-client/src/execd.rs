@@ -118,7 +118,11 @@ impl Execd {
         rc_of(&reply)?;
         let token = match (reply.get("lrmd_op"), reply.get("lrmd_clientid")) {
             (Some("register"), Some(token)) => token.to_owned(),
-            _ => return Err(ClientError::Protocol("no registration".into())),
+            _ => {
+                return Err(ClientError::Protocol(
+                    "the daemon did not confirm the registration".into(),
+                ));
+            }
         };
         Ok(Execd { client, token })
     }

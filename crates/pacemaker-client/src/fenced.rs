@@ -117,7 +117,11 @@ impl Fenced {
         let reply = client.call(&hello, Duration::from_secs(30))?;
         let token = match (reply.get("st_op"), reply.get("st_clientid")) {
             (Some("register"), Some(token)) if !token.is_empty() => token.to_owned(),
-            _ => return Err(ClientError::Protocol("no registration".into())),
+            _ => {
+                return Err(ClientError::Protocol(
+                    "the daemon did not confirm the registration".into(),
+                ));
+            }
         };
         Ok(Fenced { client, token, next_call: 2, timeouts: CallTimeouts::default() })
     }

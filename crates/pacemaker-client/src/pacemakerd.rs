@@ -60,7 +60,9 @@ impl Pacemakerd {
             // `CRM_EX_INDETERMINATE`: the request was accepted, and the reply follows as an event.
             Some(112) => {}
             Some(0) | None => return Ok(ack),
-            Some(status) => return Err(ClientError::Protocol(format!("refused: {status}"))),
+            Some(status) => {
+                return Err(ClientError::Protocol(format!("request refused with status {status}")));
+            }
         }
         loop {
             let left = deadline.saturating_duration_since(Instant::now());

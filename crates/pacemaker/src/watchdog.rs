@@ -62,8 +62,9 @@ pub enum TimeoutError {
     #[error("stonith-watchdog-timeout is configured but sbd is not running")]
     NoSbd,
     #[error(
-        "SBD_WATCHDOG_TIMEOUT is '{0}', which is not a time, so stonith-watchdog-timeout cannot be \
-         compared with it. Write seconds or a time with its unit (30s) into sbd's configuration file"
+        "SBD_WATCHDOG_TIMEOUT is '{0}', which is not a valid duration, so \
+         stonith-watchdog-timeout cannot be compared with it. Write seconds or a time with its unit \
+         (30s) into sbd's configuration file"
     )]
     Unreadable(String),
     /// The watchdog would fire too late.

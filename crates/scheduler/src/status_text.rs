@@ -726,9 +726,9 @@ impl Cluster {
         }
         if !self.quorate {
             let consequence = match self.options.no_quorum {
-                NoQuorum::Ignore => "carries on regardless (no-quorum-policy=ignore)",
+                NoQuorum::Ignore => "keeps managing resources (no-quorum-policy=ignore)",
                 NoQuorum::Freeze => {
-                    "keeps what runs and starts nothing else (no-quorum-policy=freeze)"
+                    "keeps active resources and starts no others (no-quorum-policy=freeze)"
                 }
                 NoQuorum::Stop => "stops everything (no-quorum-policy=stop)",
                 NoQuorum::Demote => {

@@ -371,7 +371,7 @@ fn why_not_running(plan: &Plan, rsc: RscIx) -> String {
     }
     match plan.assignments.placed(rsc) {
         _ if !plan.cluster.rscs[rsc].managed => {
-            format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.cluster, rsc))
+            format!("The cluster does not manage it: {}.", why_unmanaged(&plan.cluster, rsc))
         }
         None => why_unassigned(plan, rsc),
         Some(placed) => match blocked_start(plan, rsc, placed.node) {

@@ -55,7 +55,7 @@ const SHELL: [(&str, &[&str]); 3] = [
 /// An error message if the command does not support `--plan`.
 fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
-        return Some(format!("{name} has no {OPTION}: it does not change the configuration"));
+        return Some(format!("{name} does not support {OPTION}"));
     }
     if name != "crm" {
         return None;

@@ -153,7 +153,7 @@ impl AppState {
     ) -> Result<T> {
         let turn = tokio::time::timeout(QUEUE_TIMEOUT, self.0.workers.clone().acquire_owned());
         let Ok(Ok(permit)) = turn.await else {
-            return Err(Error::new(ErrorKind::Busy, "Too many computations are waiting."));
+            return Err(Error::new(ErrorKind::Busy, "The server is busy: no worker became free."));
         };
         let guard = CancelOnDrop(Cancelled::default());
         let (state, cancelled) = (self.clone(), guard.0.clone());

@@ -271,7 +271,7 @@ fn nvpair(element: &Element, version: Version, fail: Fail<'_>) {
         let extra =
             element.has("id") || element.has("value") || version >= 400 && element.has("name");
         if extra {
-            fail("with `id-ref` only a `name` may be given".into());
+            fail("`id-ref` excludes `id` and `value`, and since pacemaker-4.0 also `name`".into());
         }
         return;
     }
@@ -355,7 +355,7 @@ fn location(element: &Element, version: Version, fail: Fail<'_>) {
     let rules = element.children_named("rule").count();
     let plain = element.has("score") || element.has("node");
     if rules > 0 && plain {
-        fail("`rule` and `score` with `node` are mutually exclusive".into());
+        fail("`rule` cannot be combined with `score` or `node`".into());
     } else if rules == 0 {
         need(element, &["score", "node"], fail);
     } else if version >= 400 && rules > 1 {

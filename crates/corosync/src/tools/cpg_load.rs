@@ -355,7 +355,8 @@ impl Load {
             if Instant::now() > end {
                 let (present, ready, done) = (self.present, self.ready.len(), self.done);
                 return Err(format!(
-                    "no {what} after {seconds} s (members {present}, ready {ready}, done {done})"
+                    "timed out after {seconds} s waiting for the {what} (members {present}, ready \
+                     {ready}, done {done})"
                 ));
             }
             self.cpg.wait(Some(Duration::from_millis(100))).map_err(failed("wait"))?;

@@ -172,7 +172,7 @@ fn run(
     // that live until pam_end; `converse` only reads the answers.
     let started = unsafe { (f.start)(service.as_ptr(), answers.user.as_ptr(), &conv, &mut handle) };
     if started != PAM_SUCCESS || handle.is_null() {
-        return Err(PamError::Unavailable(format!("pam_start gives {started}")));
+        return Err(PamError::Unavailable(format!("pam_start failed with code {started}")));
     }
     let mut result = PAM_SUCCESS;
     if let Some(host) = &host {

@@ -429,7 +429,10 @@ impl Attrd {
                 .and_then(|id| self.peers.get(id))
                 .and_then(|peer| peer.name.clone());
             let Some(name) = by_id else {
-                self.log(base::log::Priority::Error, "Cannot remove a peer without name".into());
+                self.log(
+                    base::log::Priority::Error,
+                    "Cannot remove a node: its name is unknown".into(),
+                );
                 return;
             };
             request.set("attr_host", name);

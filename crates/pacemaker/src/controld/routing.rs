@@ -204,7 +204,10 @@ impl Controller {
             return;
         }
         if !self.flags.shutdown {
-            self.out.log(Priority::Error, format!("Shutting ourselves down because of {from}"));
+            self.out.log(
+                Priority::Error,
+                format!("Shutting down as ordered by {from}, without having requested it"),
+            );
             self.flags.stay_down = true;
         }
         self.fsm.queue_input_first(FsmInput::Stop, Cause::Message, "handle_shutdown_request");

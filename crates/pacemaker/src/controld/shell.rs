@@ -341,7 +341,7 @@ impl Shell {
 
     fn unwatch(&self, fd: BorrowedFd<'_>) {
         if let Err(error) = self.lp.remove(fd) {
-            base::debug!("Closing a connection: {error}");
+            base::debug!("Cannot remove a connection from the event loop: {error}");
         }
     }
 }

@@ -384,7 +384,7 @@ fn make_agents_directory() {
     if let Err(error) = made
         && error.kind() != io::ErrorKind::AlreadyExists
     {
-        base::warning!("Cannot make {}: {error}", base::paths::AGENTS_RUN);
+        base::warning!("Cannot create the agents' directory {}: {error}", base::paths::AGENTS_RUN);
     }
 }
 

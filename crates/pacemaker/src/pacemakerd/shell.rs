@@ -547,7 +547,9 @@ fn log(event: Event) {
                 daemon.name(),
                 agents::exit_status::signal_name(signal)
             ),
-            ExitStatus::Gone => base::error!("{} is gone", daemon.name()),
+            ExitStatus::Gone => {
+                base::error!("{} is gone; its exit status is unknown", daemon.name())
+            }
         },
         Event::Respawning(daemon) => {
             base::notice!("Respawning {} subdaemon after unexpected exit", daemon.name());

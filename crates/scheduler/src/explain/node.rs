@@ -108,7 +108,7 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
         .collect();
     if !scores.is_empty() && plan.cluster.options.health_strategy != "none" {
         summary.push(format!(
-            "Its health counts (node-health-strategy={}): {}.",
+            "Its health affects placement (node-health-strategy={}): {}.",
             plan.cluster.options.health_strategy,
             list(&scores)
         ));

@@ -163,8 +163,10 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
         }
     });
     if !r.managed {
-        summary
-            .push(format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.cluster, rsc)));
+        summary.push(format!(
+            "The cluster does not manage it: {}.",
+            why_unmanaged(&plan.cluster, rsc)
+        ));
         return summary;
     }
     let assigned = plan.assignments.node(rsc);

@@ -190,7 +190,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         Source::CannotConnect => {
             term.source = "cannot-connect";
             term.text =
-                format!("{}; a cluster node that runs Pacemaker can", cib::connections::REASON);
+                format!("{}; use a cluster node that runs Pacemaker", cib::connections::REASON);
         }
         Source::Unknown => term.text = "not recorded".into(),
     }

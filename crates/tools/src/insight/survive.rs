@@ -149,7 +149,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
         baseline.placement.0.len()
     ));
     if !baseline.stable {
-        lines.push("The cluster does not come to rest even without a failure.".into());
+        lines.push("The cluster does not become idle even without a failure.".into());
     }
     for (rsc, why) in &baseline.exempt {
         lines.push(format!("  {rsc} is exempt: {}", why.text()));
@@ -164,7 +164,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
     let bad: Vec<&Verdict> = verdicts.iter().filter(|v| !v.is_survived()).collect();
     lines.push(String::new());
     if verdicts.is_empty() {
-        lines.push("There is no failure to try: none would leave a node.".into());
+        lines.push("No failure can be simulated: no node would remain.".into());
     } else if bad.is_empty() {
         lines.push(format!(
             "All {} failures are survived: everything that should run runs.",
@@ -214,7 +214,7 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
         facts.push(format!("fewer instances of {names}"));
     }
     if !verdict.stable {
-        facts.push("does not come to rest".into());
+        facts.push("does not become idle".into());
     }
     let facts = if facts.is_empty() { String::new() } else { format!(" ({})", facts.join(", ")) };
     if verdict.is_survived() {

@@ -201,7 +201,7 @@ fn text(report: &Report, all: bool) -> String {
     }
     if !report.end.stable {
         lines.push(String::new());
-        lines.push("The cluster does not come to rest: a transition cannot be completed, or the transitions never end.".into());
+        lines.push("The cluster does not become idle: a transition cannot be completed, or the transitions never end.".into());
     }
     if all {
         lines.push(String::new());

@@ -77,7 +77,10 @@ pub(super) fn page<T: Serialize>(
             let parts = text.as_deref().and_then(|text| text.split_once(':'));
             let Some((Ok(position), last)) = parts.map(|(at, key)| (at.parse::<usize>(), key))
             else {
-                return Err(Error::invalid("after", "`after` is not a value from `next`."));
+                return Err(Error::invalid(
+                    "after",
+                    "Invalid `after`. Use the previous page's `next`.",
+                ));
             };
             // If that item was removed meanwhile, the next item has moved up to its position.
             items.iter().position(|it| key(it) == last).map_or(position, |found| found + 1)

@@ -173,7 +173,9 @@ impl Loader<'_> {
             (plans::get(self.state, self.caller, id), plans::result(self.state, self.caller, id));
         let (Ok(plan), Ok(Some(commit))) = (plan, commit) else {
             let error = Error::new(ErrorKind::Unknown, "The result of this plan is not available.");
-            return Err(error.with_help("Results are kept for 10 minutes. See the page Changes."));
+            return Err(error.with_help(
+                "A plan and its result are kept for 10 minutes. See the page Changes.",
+            ));
         };
         let end = commit.took_s.map(|took| commit.at.ms() + (took * 1000.0) as i64 + 1000);
         let events = self.events_between(commit.at, end).await?;

@@ -311,14 +311,14 @@ impl Draft<'_> {
         let masked = || {
             Error::invalid(
                 "/value",
-                format!("{HIDDEN} keeps a value, but {name} has none. Enter the real value."),
+                format!("{HIDDEN} keeps the current value, but {name} is not set. Enter a value."),
             )
         };
         match (resource, node, section) {
             (Some(_), Some(_), _) => {
                 Err(Error::invalid("/node", "Name a resource or a node, not both."))
             }
-            (None, _, Some(_)) => Err(Error::invalid("/section", "Only a resource has sections.")),
+            (None, _, Some(_)) => Err(Error::invalid("/section", "`section` requires `resource`.")),
             (None, ..) if value == Some(HIDDEN) => {
                 self.has_pair(node, name)?.then_some(()).ok_or_else(masked)
             }

@@ -40,7 +40,9 @@ impl Shell {
             .with("lrmd_protocol_version", pacemaker_client::execd::PROTOCOL);
         let reply = client.call(&hello, CALL_TIMEOUT)?;
         let Some(token) = reply.get("lrmd_clientid") else {
-            return Err(ClientError::Protocol("no registration".into()));
+            return Err(ClientError::Protocol(
+                "the daemon did not confirm the registration".into(),
+            ));
         };
         self.executor_client_id = token.to_owned();
         self.watch(client.fd(), EXECUTOR);
