@@ -5,6 +5,8 @@ use super::lex::{Token, lex};
 
 /// Limits nesting to protect the stack. Real expressions have about three levels.
 const NESTING_MAX: usize = 64;
+/// Protects the stack as well, because each operator of a chain (`a|b|c`) adds a level to the tree.
+const OPERATORS_MAX: usize = 1000;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Expr {
@@ -138,7 +140,7 @@ functions! {
 }
 
 pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
-    let mut parser = Parser { tokens: lex(text)?, at: 0, depth: 0, end: text.len() };
+    let mut parser = Parser { tokens: lex(text)?, at: 0, depth: 0, operators: 0, end: text.len() };
     let expr = parser.or_expr()?;
     match parser.tokens.get(parser.at) {
         None => Ok(expr),
@@ -152,6 +154,8 @@ struct Parser {
     tokens: Vec<(Token, usize)>,
     at: usize,
     depth: usize,
+    /// The number of binary operators so far.
+    operators: usize,
     end: usize,
 }
 
@@ -179,6 +183,18 @@ impl Parser {
         if self.eat(token) { Ok(()) } else { self.error(format!("expected {what}")) }
     }
 
+    /// Counts a binary operator, and parses its right operand with `parse`.
+    fn right_operand(
+        &mut self,
+        parse: fn(&mut Parser) -> Result<Expr, XPathError>,
+    ) -> Result<Box<Expr>, XPathError> {
+        self.operators += 1;
+        if self.operators > OPERATORS_MAX {
+            return self.error(format!("the expression has more than {OPERATORS_MAX} operators"));
+        }
+        parse(self).map(Box::new)
+    }
+
     fn or_expr(&mut self) -> Result<Expr, XPathError> {
         self.depth += 1;
         if self.depth > NESTING_MAX {
@@ -186,7 +202,7 @@ impl Parser {
         }
         let mut left = self.and_expr()?;
         while self.eat(&Token::Or) {
-            left = Expr::Or(Box::new(left), Box::new(self.and_expr()?));
+            left = Expr::Or(Box::new(left), self.right_operand(Parser::and_expr)?);
         }
         self.depth -= 1;
         Ok(left)
@@ -195,7 +211,7 @@ impl Parser {
     fn and_expr(&mut self) -> Result<Expr, XPathError> {
         let mut left = self.equality()?;
         while self.eat(&Token::And) {
-            left = Expr::And(Box::new(left), Box::new(self.equality()?));
+            left = Expr::And(Box::new(left), self.right_operand(Parser::equality)?);
         }
         Ok(left)
     }
@@ -209,7 +225,8 @@ impl Parser {
                 _ => return Ok(left),
             };
             self.at += 1;
-            left = Expr::Compare(comparison, Box::new(left), Box::new(self.relational()?));
+            left =
+                Expr::Compare(comparison, Box::new(left), self.right_operand(Parser::relational)?);
         }
     }
 
@@ -224,7 +241,7 @@ impl Parser {
                 _ => return Ok(left),
             };
             self.at += 1;
-            left = Expr::Compare(comparison, Box::new(left), Box::new(self.additive()?));
+            left = Expr::Compare(comparison, Box::new(left), self.right_operand(Parser::additive)?);
         }
     }
 
@@ -237,7 +254,11 @@ impl Parser {
                 _ => return Ok(left),
             };
             self.at += 1;
-            left = Expr::Arithmetic(operator, Box::new(left), Box::new(self.multiplicative()?));
+            left = Expr::Arithmetic(
+                operator,
+                Box::new(left),
+                self.right_operand(Parser::multiplicative)?,
+            );
         }
     }
 
@@ -251,7 +272,7 @@ impl Parser {
                 _ => return Ok(left),
             };
             self.at += 1;
-            left = Expr::Arithmetic(operator, Box::new(left), Box::new(self.unary()?));
+            left = Expr::Arithmetic(operator, Box::new(left), self.right_operand(Parser::unary)?);
         }
     }
 
@@ -272,7 +293,7 @@ impl Parser {
     fn union(&mut self) -> Result<Expr, XPathError> {
         let mut left = self.path()?;
         while self.eat(&Token::Pipe) {
-            left = Expr::Union(Box::new(left), Box::new(self.path()?));
+            left = Expr::Union(Box::new(left), self.right_operand(Parser::path)?);
         }
         Ok(left)
     }

@@ -284,3 +284,18 @@ fn fast_path_agrees_with_full_evaluation() {
     }
     assert_eq!(walked, 3 * steps.len() * steps.len());
 }
+
+#[test]
+fn long_operator_chains_are_rejected() {
+    let check = || {
+        let doc = crate::parse("<a/>").unwrap();
+        for link in ["/a|", "1+", "1*", "1=", "1<", "0 or ", "1 and "] {
+            let longest = XPath::parse(&(link.repeat(1000) + "/a")).unwrap();
+            assert!(longest.evaluate(&doc).is_ok() && longest.targets(&doc).is_ok(), "{link}");
+            let error = XPath::parse(&(link.repeat(1001) + "/a")).unwrap_err();
+            assert!(error.what.contains("more than 1000 operators"), "{link}: {error}");
+        }
+    };
+    // The stack of a main thread. An unoptimized build needs more than a test's thread has.
+    std::thread::Builder::new().stack_size(8 << 20).spawn(check).unwrap().join().unwrap();
+}
