@@ -144,9 +144,9 @@ fn address_message(
     if let (IpAddr::V4(v4), true) = (address.address, address.prefix < 31) {
         let hosts = u32::MAX.checked_shr(address.prefix.into()).unwrap_or(0);
         message.attribute(IFA_BROADCAST, &(u32::from(v4) | hosts).to_be_bytes());
-        if let Some(label) = label {
-            message.text(IFA_LABEL, label);
-        }
+    }
+    if let (AF_INET, Some(label)) = (family, label) {
+        message.text(IFA_LABEL, label);
     }
     message
 }
@@ -196,6 +196,17 @@ mod tests {
             let bytes: Vec<u8> = (0..length).map(|_| rng.random_range(0..32)).collect();
             let _ = link(RTM_NEWLINK, &bytes);
             let _ = address(RTM_NEWADDR, &bytes);
+        }
+    }
+
+    #[test]
+    fn an_ipv4_address_gets_its_label_with_any_prefix() {
+        for prefix in [24, 31, 32] {
+            let address = Address { interface: 1, address: [10, 0, 0, 1].into(), prefix };
+            let message = |label| {
+                format!("{:?}", address_message(RTM_NEWADDR, Operation::Create, &address, label))
+            };
+            assert_ne!(message(Some("eth0:web")), message(None), "/{prefix}");
         }
     }
 }
