@@ -110,6 +110,7 @@ pub(super) fn operation(
         empty_set.retain_children(|child| child.name() == "rule");
         empty_set.rename("meta_attributes");
         empty_set.set("id", format!("_2TO3_{}", set.id().unwrap_or("")));
+        let mut set_with_rule = empty_set.clone();
         for pair in taken {
             let is_requires = pair.get("name") == Some("requires");
             if is_requires && uses_requires {
@@ -117,12 +118,15 @@ pub(super) fn operation(
             } else if is_requires {
                 // It has no effect on other operations.
             } else if empty_set.child("rule").is_some() {
-                sets_with_rule.push(empty_set.clone().with_child(pair));
+                set_with_rule.push(pair);
             } else {
                 // The last value of a name wins.
                 pairs_without_rule.retain(|other: &Element| other.get("name") != pair.get("name"));
                 pairs_without_rule.push(pair);
             }
+        }
+        if set_with_rule.child("nvpair").is_some() {
+            sets_with_rule.push(set_with_rule);
         }
     }
     op.retain_children(|set| {

@@ -67,3 +67,19 @@ fn invalid_documents_are_rejected() {
     let old = cib("pacemaker-2.0", "<bogus/>");
     assert_eq!(upgrade(&old, None), Err(ResultCode::SCHEMA_VALIDATION));
 }
+
+#[test]
+fn options_of_an_operation_under_one_rule_stay_in_one_set() {
+    let old = cib(
+        "pacemaker-2.10",
+        "<crm_config/><nodes/><resources><primitive id='r' class='ocf' provider='p' type='T'>\
+         <operations><op id='m' name='monitor' interval='10'><instance_attributes id='s'>\
+         <rule id='u' score='1'><expression id='e' attribute='a' operation='defined'/></rule>\
+         <nvpair id='a' name='timeout' value='9'/><nvpair id='b' name='on-fail' value='stop'/>\
+         </instance_attributes></op></operations></primitive></resources><constraints/>",
+    );
+    let new = upgrade(&old, None).unwrap();
+    assert_eq!(new.get("validate-with"), Some("pacemaker-3.9"));
+    assert_eq!(new.xpath("//op/meta_attributes").unwrap().len(), 1);
+    assert_eq!(new.xpath("//op/meta_attributes[rule]/nvpair").unwrap().len(), 2);
+}
