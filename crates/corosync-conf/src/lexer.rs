@@ -89,8 +89,8 @@ fn classify(text: &[u8]) -> Result<Line, LineError> {
 /// Drops ` # …` and ` // …`, and returns whether there was such a comment.
 fn without_trailing_comment(text: &[u8]) -> (&[u8], bool) {
     for at in 1..text.len() {
-        // 0xa0 is the last byte of a no-break space.
-        if !matches!(text[at - 1], b' ' | b'\t' | 0xa0) {
+        // 0xc2 0xa0 is a no-break space.
+        if !matches!(text[..at], [.., b' ' | b'\t'] | [.., 0xc2, 0xa0]) {
             continue;
         }
         if text[at] == b'#' || text[at..].starts_with(b"//") {
@@ -160,6 +160,9 @@ mod tests {
             assert_eq!(lex(text.as_bytes()), Ok((wanted, true)), "{text:?}");
         }
         assert_eq!(lex(b"url: http://x"), Ok((pair("url", "http://x"), false)));
+        // The last byte of `à` is also that of a no-break space.
+        assert_eq!(lex("name: voilà#1".as_bytes()), Ok((pair("name", "voilà#1"), false)));
+        assert_eq!(lex("name: a\u{a0}#1".as_bytes()), Ok((pair("name", "a"), true)));
         assert_eq!(lex(b"tags: a#b"), Ok((pair("tags", "a#b"), false)));
     }
 
