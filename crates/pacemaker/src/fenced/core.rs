@@ -272,6 +272,8 @@ impl Core {
     }
 
     pub fn handle_timeout(&mut self, now: Now) {
+        let is_in_use = |agent: &String| self.devices.values().any(|device| device.agent == *agent);
+        self.metadata_retries.retain(|agent, _| is_in_use(agent));
         let due: Vec<String> = self
             .metadata_retries
             .iter()

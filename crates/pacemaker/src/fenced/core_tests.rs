@@ -401,3 +401,20 @@ fn random_messages_are_survived() {
     }
     assert!(!net.nodes["n1"].is_busy());
 }
+
+#[test]
+fn metadata_is_not_retried_for_a_removed_device() {
+    let mut net = Net::new(1);
+    let request = |op: &str| {
+        format!(
+            "<stonith_command st_op='{op}' st_callopt='4096'><st_calldata>\
+             <st_device_id id='d' agent='fence_broken'/></st_calldata></stonith_command>"
+        )
+    };
+    net.ask(at(1), "n1", &request("st_device_register"));
+    net.time(at(11));
+    assert!(net.nodes["n1"].next_deadline().is_some());
+    net.ask(at(12), "n1", &request("st_device_remove"));
+    net.time(at(31));
+    assert_eq!(net.nodes["n1"].next_deadline(), None);
+}

@@ -66,6 +66,11 @@ impl Job {
     }
 }
 
+/// The action that a peer's request asks for.
+fn requested_action(request: &Element) -> &str {
+    wire::attr(request, "st_device_action").unwrap_or("off")
+}
+
 impl Core {
     // --- direct execution ---------------------------------------------------------------------
 
@@ -106,7 +111,7 @@ impl Core {
     pub(super) fn on_step_request(&mut self, now: Now, from: &str, request: &Element) {
         let to = ReplyTo::Peer(from.to_owned());
         let target = wire::attr(request, "st_target").unwrap_or_default().to_owned();
-        let action = wire::attr(request, "st_device_action").unwrap_or("off").to_owned();
+        let action = requested_action(request).to_owned();
         match wire::attr(request, "st_device_id").filter(|id| !id.is_empty()) {
             Some(id) if self.devices.contains_key(id) => {
                 self.execute_with(now, to, request, &target, &action, [id.to_owned()].into());
@@ -329,6 +334,8 @@ impl Core {
                 self.search_answered(now, search, &job.device, can);
             }
             Purpose::Action { to, request, mut next_devices } => {
+                // A device may have been removed while the job ran.
+                next_devices.retain(|id| self.devices.contains_key(id));
                 // Unfencing needs every required device to succeed. For other actions, the next
                 // device is only a fallback.
                 let is_required = |id: &String| {
@@ -345,9 +352,11 @@ impl Core {
                 };
                 if let Some(next) = next {
                     let target = job.target.clone();
+                    // The job's action and timeout were adapted to its device.
+                    let action = requested_action(&request).to_owned();
+                    let seconds = wire::number(&request, "st_timeout");
                     let purpose = Purpose::Action { to, request, next_devices };
-                    let seconds = u32::try_from(job.timeout.as_secs()).unwrap_or(u32::MAX);
-                    return self.enqueue(now, &next, &job.action, target, purpose, seconds, -1);
+                    return self.enqueue(now, &next, &action, target, purpose, seconds, -1);
                 }
                 self.finish_action(&to, &request, outcome, stdout, Some(&job));
                 self.finish_duplicates(&job, outcome, stdout);

@@ -402,7 +402,7 @@ fn capabilities(agent: &str) -> Capabilities {
     Capabilities {
         list: false,
         status: false,
-        reboot: true,
+        reboot: agent != "fence_without_reboot",
         on: true,
         plug: true,
         port: false,

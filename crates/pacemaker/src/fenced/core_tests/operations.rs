@@ -720,3 +720,35 @@ fn a_new_fencer_merges_with_a_pending_operation() {
     }
     assert!(!net.is_busy());
 }
+
+/// Registers a device on n1 that fails after 5 s, and requests a reboot of n2.
+fn reboot_with_a_failing_device(net: &mut Net, agent: &str, params: &str) {
+    let fails = "behave='fail' slow='5' pcmk_off_retries='1' pcmk_reboot_retries='1'";
+    net.device(&["n1"], "a", agent, &format!("{ANY} {fails} {params}"));
+    net.fence(("n1", 1), 5, "reboot", "n2");
+}
+
+#[test]
+fn a_fallback_device_gets_the_requested_action_and_timeout() {
+    let mut net = Net::new(3);
+    net.device(&["n1"], "b", "fence_x", &format!("{ANY} real='1' slow='20'"));
+    reboot_with_a_failing_device(&mut net, "fence_without_reboot", "pcmk_off_timeout='10'");
+    net.wait(60);
+    assert_eq!(net.agent_runs(), ["n1: off n2 by a", "n1: reboot n2 by b"]);
+    assert_eq!(net.answer(("n1", 1), 5), ok(25));
+}
+
+#[test]
+fn a_fallback_device_that_was_removed_is_skipped() {
+    let mut net = Net::new(3);
+    for id in ["b", "c"] {
+        net.device(&["n1"], id, "fence_x", &format!("{ANY} real='1'"));
+    }
+    reboot_with_a_failing_device(&mut net, "fence_x", "");
+    let remove = "<stonith_command st_op='st_device_remove' st_callid='6'><st_calldata>\
+                  <st_device_id id='b'/></st_calldata></stonith_command>";
+    net.ask("n1", 1, remove);
+    net.wait(60);
+    assert_eq!(net.agent_runs(), ["n1: reboot n2 by a", "n1: reboot n2 by c"]);
+    assert_eq!(net.answer(("n1", 1), 5), ok(5));
+}
