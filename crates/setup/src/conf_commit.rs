@@ -145,7 +145,11 @@ impl Participant {
                 );
                 Some(Output::Send(CommitMessage::Vote(Err(reason))))
             }
-            (CommitMessage::Propose { old, new, .. }, _) => {
+            (CommitMessage::Propose { old, new, .. }, previous) => {
+                // The previous coordinator may still be in the group. Staging would undo its change.
+                if matches!(previous, Some((_, Phase::Applied))) {
+                    self.outputs.push_back(Output::Commit);
+                }
                 self.current = Some((from, Phase::Staging));
                 Some(Output::Stage { old, new })
             }

@@ -184,3 +184,23 @@ fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
         Some(CoordinatorOutput::Aborted("lost contact with m3 during the change".into()))
     );
 }
+
+#[test]
+fn the_next_proposal_commits_an_applied_change() {
+    let propose = |old: &str, new: &str| CommitMessage::Propose {
+        old: old.into(),
+        new: new.into(),
+        leaving: None,
+    };
+    for next in [COORDINATOR, Peer { node: NodeId(2), pid: 5 }] {
+        let mut participant = Participant::new(NodeId(3));
+        participant.feed(Input::Message(COORDINATOR, propose("a", "b")));
+        participant.feed(Input::Staged(Ok(())));
+        participant.feed(Input::Message(COORDINATOR, CommitMessage::Apply));
+        participant.feed(Input::Applied(Ok(())));
+        let first = participant.feed(Input::Message(next, propose("b", "c")));
+        assert_eq!(first, Some(Output::Commit));
+        let stage = Output::Stage { old: "b".into(), new: "c".into() };
+        assert_eq!(participant.poll_output(), Some(stage));
+    }
+}
