@@ -246,7 +246,7 @@ impl JoinServer {
         let Some(pending) = self.pending.take() else { return Vec::new() };
         let log = Output::Log(format!("{} has joined", pending.name));
         if let Some((secret, _)) = self.code.take() {
-            self.used_codes.push((secret, pending.name));
+            self.used_codes.insert(0, (secret, pending.name));
             self.used_codes.truncate(USED_CODES_MAX);
         }
         vec![log, Output::Welcome(pending.conn)]

@@ -252,3 +252,14 @@ fn random_inputs_leave_the_server_usable() {
         assert!(server.next_deadline().is_some());
     }
 }
+
+#[test]
+fn the_latest_used_codes_are_remembered() {
+    let mut server = adding();
+    server.used_codes = (0..USED_CODES_MAX).map(|_| (Secret::new([1; 8]), "old".into())).collect();
+    server.feed(at(3), Input::NodeAdded(Ok(())));
+    send(&mut server, 1, Request::Online, at(9));
+    server.handle_input(at(9), Input::NewCode(Secret::new([8; 8])));
+    let outputs = send(&mut server, 2, join_request("m3", SECRET), at(10));
+    assert!(refused(&outputs).starts_with("this join code was already used by m2"), "{outputs:?}");
+}
