@@ -35,8 +35,9 @@ pub enum Violation {
 /// Returns all violations.
 pub fn check(incarnations: &[Incarnation]) -> Vec<Violation> {
     let mut found = Vec::new();
+    let unfragmented = incarnations.iter().flat_map(messages).filter(|id| !id.long).collect();
     for incarnation in incarnations {
-        check_incarnation(incarnation, &mut found);
+        check_incarnation(incarnation, &unfragmented, &mut found);
     }
     check_order(incarnations, &mut found);
     check_members(incarnations, &mut found);
@@ -55,7 +56,12 @@ fn messages(incarnation: &Incarnation) -> impl Iterator<Item = MessageId> {
     })
 }
 
-fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
+/// `unfragmented` has the unfragmented messages that any node delivered.
+fn check_incarnation(
+    incarnation: &Incarnation,
+    unfragmented: &BTreeSet<MessageId>,
+    found: &mut Vec<Violation>,
+) {
     let mut all = BTreeSet::new();
     // The last message number of each (sender, incarnation).
     let mut last: BTreeMap<(u32, u32), u32> = BTreeMap::new();
@@ -79,9 +85,12 @@ fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
                 }
                 let key = (id.sender, id.incarnation);
                 let previous = last.insert(key, id.count);
+                let may_be_missing = |count| {
+                    joined_senders.contains(&id.sender)
+                        && !unfragmented.contains(&MessageId { count, long: false, ..*id })
+                };
                 if let Some(previous) = previous
-                    && id.count != previous + 1
-                    && !(id.count > previous && joined_senders.contains(&id.sender))
+                    && !(id.count > previous && (previous + 1..id.count).all(may_be_missing))
                 {
                     found.push(Violation::Gap(format!(
                         "{}: {previous} then {id:?}",
@@ -190,5 +199,36 @@ fn check_synchrony(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use totem::ConfigChange;
+
+    use super::*;
+
+    /// The gaps that are reported if node 2 joins node 1, which then misses its message 1.
+    fn gaps_after_missing_a_message(long: bool) -> usize {
+        let message = |count| Seen::Message(MessageId { sender: 2, incarnation: 0, count, long });
+        let joined = Seen::Config(ConfigChange {
+            kind: ConfigKind::Regular,
+            members: vec![NodeId(1), NodeId(2)],
+            joined: vec![NodeId(2)],
+            left: Vec::new(),
+            ring_id: RingId::default(),
+        });
+        let node = |node, seen| Incarnation { node, seen, ..Incarnation::default() };
+        let found = check(&[
+            node(1, vec![joined, message(0), message(2)]),
+            node(2, vec![message(0), message(1), message(2)]),
+        ]);
+        found.iter().filter(|violation| matches!(violation, Violation::Gap(_))).count()
+    }
+
+    #[test]
+    fn only_fragmented_messages_of_a_joined_sender_may_be_missing() {
+        assert_eq!(gaps_after_missing_a_message(true), 0);
+        assert_eq!(gaps_after_missing_a_message(false), 1);
     }
 }
