@@ -5,11 +5,15 @@
 //! its input. The server replies with blocks: a type byte (1 stdout, 2 stderr, 0 exit status), a
 //! four-byte length, and the data.
 //!
-//! There is no authentication. Hosts with namespaces have a private network; plain hosts (those
-//! without namespaces) listen on the machine's loopback addresses.
+//! Hosts with namespaces have a private network and need no authentication. Plain hosts (those
+//! without namespaces) listen on the machine's loopback addresses, which every local user can
+//! reach. There the client first sends a key, from a file that only the lab's user can read.
 
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -19,6 +23,9 @@ use base::paths;
 const PORT: u16 = 22;
 /// For plain hosts, where port 22 may be in use or require root.
 const PLAIN_PORT: u16 = 2222;
+/// The file with the key, in the root folder of a plain host.
+const KEY_FILE: &str = "lab-sshd.key";
+const KEY_LEN: u64 = 32;
 const LINE_MAX: u32 = 1 << 20;
 /// Maximum size of an output block.
 const BLOCK: usize = 1 << 16;
@@ -45,25 +52,41 @@ pub(crate) fn server(_: &[String]) -> i32 {
 fn serve() -> io::Result<i32> {
     let first = std::fs::read("/proc/1/cmdline")?;
     // `addresses_of` returns addresses only on a plain host.
-    let listener = if let Some(own) = paths::addresses_of(&paths::host_name()).first() {
-        TcpListener::bind((*own, PLAIN_PORT))?
+    let (key, listener) = if let Some(own) = paths::addresses_of(&paths::host_name()).first() {
+        (create_key(&paths::root().join(KEY_FILE))?, TcpListener::bind((*own, PLAIN_PORT))?)
     } else if first.starts_with(b"quorate\0lab-init\0") {
-        TcpListener::bind(("0.0.0.0", PORT))?
+        (Vec::new(), TcpListener::bind(("0.0.0.0", PORT))?)
     } else {
         return Err(io::Error::other("this command runs only on a lab host"));
     };
     loop {
         let (stream, from) = listener.accept()?;
+        let key = key.clone();
         thread::spawn(move || {
-            if let Err(error) = session(&stream) {
+            if let Err(error) = session(&stream, &key) {
                 eprintln!("lab-sshd: {from}: {error}");
             }
         });
     }
 }
 
-fn session(stream: &TcpStream) -> io::Result<()> {
+fn create_key(path: &Path) -> io::Result<Vec<u8>> {
+    let mut key = Vec::new();
+    File::open("/dev/urandom")?.take(KEY_LEN).read_to_end(&mut key)?;
+    let mut options = File::options();
+    options.write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(&key)?;
+    Ok(key)
+}
+
+/// Runs one client's command. `key` is empty on a host with namespaces.
+fn session(stream: &TcpStream, key: &[u8]) -> io::Result<()> {
     let mut from = stream;
+    let mut offered = vec![0; key.len()];
+    from.read_exact(&mut offered)?;
+    // Compares all bytes, so that the time does not reveal how many match.
+    if offered.iter().zip(key).fold(0, |difference, (a, b)| difference | (a ^ b)) != 0 {
+        return Err(io::Error::other("the client sent a wrong key"));
+    }
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length);
@@ -82,8 +105,10 @@ fn session(stream: &TcpStream) -> io::Result<()> {
         .spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
         let mut input = stream.try_clone()?;
-        // The thread ends with the connection. The command may ignore its input.
-        thread::spawn(move || drop(io::copy(&mut input, &mut stdin)));
+        // The thread ends with the connection. The command may ignore its input. `dyn` keeps
+        // `copy` from using splice, which locks the pipe while it waits, so that the command
+        // cannot exit.
+        thread::spawn(move || drop(io::copy(&mut input as &mut dyn Read, &mut stdin)));
     }
     let to = Arc::new(Mutex::new(stream.try_clone()?));
     let out = child.stdout.take().map(|pipe| relay(pipe, 1, Arc::clone(&to)));
@@ -166,7 +191,11 @@ pub(crate) fn ssh(args: &[String]) -> i32 {
 fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Result<i32> {
     let name = host.rsplit_once('@').map_or(host, |(_, name)| name);
     let mut stream = match paths::addresses_of(name).first() {
-        Some(address) => TcpStream::connect((*address, PLAIN_PORT))?,
+        Some(address) => {
+            let mut stream = TcpStream::connect((*address, PLAIN_PORT))?;
+            stream.write_all(&std::fs::read(paths::root().with_file_name(name).join(KEY_FILE))?)?;
+            stream
+        }
         None => TcpStream::connect((name, PORT))?,
     };
     let line = &in_folder_of(name, line);
@@ -266,7 +295,7 @@ mod tests {
     fn session_round_trip() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let server = thread::spawn(move || session(&listener.accept().unwrap().0));
+        let server = thread::spawn(move || session(&listener.accept().unwrap().0, &[]));
         let mut stream = TcpStream::connect(address).unwrap();
         let line = b"cat; echo oops >&2; exit 3";
         stream.write_all(&(line.len() as u32).to_be_bytes()).unwrap();
@@ -282,5 +311,15 @@ mod tests {
         };
         assert!(has(1, b"hello") && has(2, b"oops\n"), "{all:?}");
         assert!(all.ends_with(&[0, 0, 0, 0, 4, 0, 0, 0, 3]), "{all:?}");
+    }
+
+    #[test]
+    fn commands_run_only_with_the_key() {
+        for (offered, is_accepted) in [(b"right", true), (b"wrong", false)] {
+            let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+            let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            client.write_all(&[offered, &4_u32.to_be_bytes()[..], b"true"].concat()).unwrap();
+            assert_eq!(session(&listener.accept().unwrap().0, b"right").is_ok(), is_accepted);
+        }
     }
 }
