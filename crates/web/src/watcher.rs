@@ -14,7 +14,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use events::EventId;
-use status::problems::{FirstSeen, NotSurvived};
+use status::problems::FirstSeen;
 use xml::Element;
 
 use crate::model::Time;
@@ -131,10 +131,8 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
         is_changed |= survival != readings.survival;
         if is_changed || published.is_none_or(|at| at.elapsed() >= RECHECK_INTERVAL) {
             let began = Instant::now();
-            let lost = survival.iter().flat_map(|it| &it.lost).filter(|(_, lost)| !lost.is_empty());
-            readings.observed.not_survived = lost
-                .map(|(node, lost)| NotSurvived { node: node.clone(), resources: lost.clone() })
-                .collect();
+            readings.observed.not_survived =
+                survival.as_ref().map(|it| it.not_survived.clone()).unwrap_or_default();
             (readings.survival, readings.cursor) = (survival, cursor);
             if let Some(cib) = &readings.cib {
                 readings.private_parameters = state.catalog().private_parameters(cib);

@@ -97,8 +97,6 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
             found.push(Finding::LinkDown { link, links_up });
         }
     }
-    for loss in observed.not_survived.iter().filter(|loss| !loss.resources.is_empty()) {
-        found.push(Finding::NotSurvived(loss));
-    }
+    found.extend(observed.not_survived.iter().map(Finding::NotSurvived));
     found.iter().map(Finding::problem).collect()
 }

@@ -17,7 +17,7 @@ pub struct Observed {
     /// The fencing history, in any order. If it is empty, that of [`View::live`](crate::View::live)
     /// is used.
     pub fencing: Vec<FenceEvent>,
-    /// The node failures after which a resource stays down, if they were simulated.
+    /// The node failures that the cluster would not survive, if they were simulated.
     pub not_survived: Vec<NotSurvived>,
 }
 
@@ -47,6 +47,6 @@ pub struct Link {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NotSurvived {
     pub node: String,
-    /// The resources that stay down if the node fails.
+    /// The resources that stay down if the node fails. Empty if the recovery never ends instead.
     pub resources: Vec<String>,
 }

@@ -183,8 +183,12 @@ impl Finding<'_> {
                     .command("corosync-cfgtool -n", None)
             }
             Finding::NotSurvived(NotSurvived { node, resources }) => {
-                row(Watch, Kind::NodeLossNotSurvived, on(node),
-                    format!("If {node} fails, the cluster cannot recover {}.", names(resources)))
+                let text = if resources.is_empty() {
+                    format!("If {node} fails, the recovery never ends.")
+                } else {
+                    format!("If {node} fails, the cluster cannot recover {}.", names(resources))
+                };
+                row(Watch, Kind::NodeLossNotSurvived, on(node), text)
                     .help("Check the constraints, the capacity and the quorum of the other nodes.")
                     .command("quorate whatif --node-fail", Some(node))
             }

@@ -365,6 +365,15 @@ fn links_daemons_fence_devices_and_simulated_failures() {
 }
 
 #[test]
+fn a_recovery_that_never_ends_is_a_problem() {
+    let not_survived = vec![NotSurvived { node: "n1".into(), resources: Vec::new() }];
+    let observed = Observed { not_survived, ..Observed::default() };
+    let cluster = Cluster { observed, resources: FENCE.into(), ..Cluster::default() };
+    let line = "watch node_loss_not_survived:n1 If n1 fails, the recovery never ends.";
+    assert!(cluster.lines().contains(&line.to_owned()), "{:?}", cluster.lines());
+}
+
+#[test]
 fn the_start_time_of_a_problem_does_not_change() {
     let mut first_seen = FirstSeen::default();
     let mut since = |cluster: Cluster, now| {

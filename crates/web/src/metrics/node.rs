@@ -23,8 +23,8 @@ pub fn write_own(out: &mut Exposition, snapshot: &Snapshot) {
     let help = "Whether all resources are recovered if a node fails now.";
     let mut family = out.gauge("quorate_node_loss_survived", help);
     let survival = snapshot.readings.survival.iter().filter(|_| snapshot.live);
-    for (node, lost) in survival.flat_map(|survival| &survival.lost) {
-        family.flag(&[("node", node)], lost.is_empty());
+    for (node, is_survived) in survival.flat_map(|survival| &survival.survived) {
+        family.flag(&[("node", node)], *is_survived);
     }
 }
 

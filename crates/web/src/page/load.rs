@@ -122,7 +122,7 @@ impl Loader<'_> {
         let events: Vec<Event> = events.take(LATEST_EVENTS).collect();
         let survival = self.state.snapshot().readings.survival.clone();
         let survives_any_node =
-            survival.is_some_and(|it| it.lost.len() > 1 && it.lost.values().all(Vec::is_empty));
+            survival.is_some_and(|it| it.survived.len() > 1 && it.not_survived.is_empty());
         let extras =
             now::Extras { changes: &changes, events: &events, survives_any_node, port: self.port };
         Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use events::EventId;
 use pacemaker_client::retry_delay::Notice;
-use status::problems::Observed;
+use status::problems::{NotSurvived, Observed};
 use xml::Element;
 
 use crate::model::Time;
@@ -93,6 +93,8 @@ pub struct Member {
 /// The result of simulating the failure of each online node, when the cluster was last at rest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Survival {
-    /// For each node, the resources that stay down. An empty list means that all come back.
-    pub lost: BTreeMap<String, Vec<String>>,
+    /// The nodes whose failure was simulated, and whether the cluster survives it.
+    pub survived: BTreeMap<String, bool>,
+    /// What happens after the failures that it does not survive.
+    pub not_survived: Vec<NotSurvived>,
 }

@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use scheduler::survive::{Baseline, Quorum};
+use status::problems::NotSurvived;
 use xml::Element;
 
 use crate::model::{Time, build};
@@ -103,8 +104,12 @@ impl Simulator {
                 return None;
             }
             let verdict = simulator.try_set(&set);
-            let lost = verdict.lost.iter().map(|loss| loss.resource.to_string()).collect();
-            survival.lost.insert(verdict.failed.first()?.to_string(), lost);
+            let node = verdict.failed.first()?.to_string();
+            survival.survived.insert(node.clone(), verdict.is_survived());
+            if !verdict.is_survived() {
+                let resources = verdict.lost.iter().map(|loss| loss.resource.to_string()).collect();
+                survival.not_survived.push(NotSurvived { node, resources });
+            }
         }
         Some(survival)
     }
