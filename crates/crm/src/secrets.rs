@@ -74,12 +74,10 @@ pub(crate) fn restore(element: &mut Element, session: &Session) -> Result<(), Ed
 
 /// `owner` is the id of the innermost object that contains the children of `element`.
 fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Result<(), EditError> {
+    let scope = scope_of(element);
     for child in element.children_mut() {
         if child.name() == "nvpair" && child.get("value") == Some(MASK) {
-            let name = child.get("name").unwrap_or("").to_owned();
-            let Some(value) = session.object(owner).and_then(|owner| value_in(owner, &name)) else {
-                return Err(EditError::Masked { id: owner.to_owned(), name });
-            };
+            let value = existing_value(session, owner, child.get("name").unwrap_or(""), &scope)?;
             child.set("value", value);
             continue;
         }
@@ -90,12 +88,52 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
     Ok(())
 }
 
-/// Finds an attribute's value in an object, ignoring nested resources.
-fn value_in<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
-    element.children().filter(|child| !is_resource(child.name())).find_map(|child| {
-        let is_match = child.name() == "nvpair" && child.get("name") == Some(name);
-        if is_match { child.get("value") } else { value_in(child, name) }
-    })
+/// What distinguishes the attribute sets of an object: type, score and conditions. Ids are left
+/// out, because loading a text generates them again.
+fn scope_of(set: &Element) -> Vec<String> {
+    const COMPARED: [&str; 5] = ["attribute", "operation", "value", "start", "end"];
+    let conditions = set.children_named("rule").flat_map(Element::descendants);
+    let conditions = conditions.flat_map(|part| COMPARED.into_iter().filter_map(|it| part.get(it)));
+    [set.name(), set.get("score").unwrap_or("")]
+        .into_iter()
+        .chain(conditions)
+        .map(str::to_owned)
+        .collect()
+}
+
+/// The value of `name` in the object `owner`. If its sets differ, the one with `scope` counts.
+fn existing_value<'a>(
+    session: &'a Session,
+    owner: &str,
+    name: &str,
+    scope: &[String],
+) -> Result<&'a str, EditError> {
+    let found = session.object(owner).map(|owner| values_in(owner, name)).unwrap_or_default();
+    let mut values: Vec<&str> = found.iter().map(|(_, value)| *value).collect();
+    values.dedup();
+    if values.len() > 1 {
+        let in_scope = found.iter().filter(|(set, _)| scope_of(set) == scope);
+        values = in_scope.map(|(_, value)| *value).collect();
+        values.dedup();
+    }
+    let (id, name) = (owner.to_owned(), name.to_owned());
+    match values[..] {
+        [value] => Ok(value),
+        _ if found.is_empty() => Err(EditError::Masked { id, name }),
+        _ => Err(EditError::AmbiguousMask { id, name }),
+    }
+}
+
+/// The values of an attribute in an object, each with its set. Nested resources are ignored.
+fn values_in<'a>(element: &'a Element, name: &str) -> Vec<(&'a Element, &'a str)> {
+    let mut found = Vec::new();
+    for child in element.children().filter(|child| !is_resource(child.name())) {
+        if child.name() == "nvpair" && child.get("name") == Some(name) {
+            found.extend(child.get("value").map(|value| (element, value)));
+        }
+        found.extend(values_in(child, name));
+    }
+    found
 }
 
 #[cfg(test)]

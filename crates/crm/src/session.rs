@@ -72,6 +72,8 @@ pub enum EditError {
          the real value"
     )]
     Masked { id: String, name: String },
+    #[error("{id} has several values of {name}, so ****** is ambiguous: enter the real value")]
+    AmbiguousMask { id: String, name: String },
     #[error("the CIB has no configuration section")]
     NoConfiguration,
 }
@@ -733,31 +735,22 @@ impl Session {
             let existing = keyword_of(existing.name()).to_owned();
             return Err(EditError::Exists { kind, id: new.to_owned(), existing });
         }
+        let mut derived = BTreeSet::new();
+        collect_derived_ids(object, &format!("{old}-"), &mut derived);
         let configuration =
             self.cib.child_mut("configuration").ok_or(EditError::NoConfiguration)?;
-        let own_prefix = format!("{old}-");
         configuration.for_each_mut(&mut |element| {
-            for name in ["id", "rsc", "with-rsc", "first", "then", "template", "id-ref"] {
+            for name in ID_ATTRIBUTES {
                 let Some(value) = element.get(name) else { continue };
-                let renamed = if value == old {
-                    new.to_owned()
-                } else if let (true, Some(rest)) =
-                    (matches!(name, "id" | "id-ref"), value.strip_prefix(&own_prefix))
-                {
-                    // Ids that were derived from the object's id change with it.
-                    let is_generated =
-                        ["instance_attributes", "meta_attributes", "utilization", "rule"]
-                            .iter()
-                            .any(|part| rest.starts_with(part))
-                            || element.name() == "op";
-                    if !is_generated {
-                        continue;
-                    }
-                    format!("{new}-{rest}")
-                } else {
-                    continue;
-                };
-                element.set(name, renamed);
+                if value == old || derived.contains(value) {
+                    element.set(name, value.replacen(old, new, 1));
+                }
+            }
+            if element.name() == "fencing-level"
+                && let Some(devices) = element.get("devices")
+            {
+                let renamed = devices.split(',').map(|id| if id == old { new } else { id });
+                element.set("devices", renamed.collect::<Vec<_>>().join(","));
             }
         });
         Ok(())
@@ -812,6 +805,27 @@ impl Session {
 /// Whether `word` is the keyword of the fencing topology.
 pub(crate) fn is_topology(word: &str) -> bool {
     matches!(word, "fencing_topology" | "fencing-topology")
+}
+
+/// The attributes that hold an element's id, or refer to one.
+const ID_ATTRIBUTES: [&str; 8] =
+    ["id", "rsc", "with-rsc", "first", "then", "template", "id-ref", "reference"];
+
+/// Collects the ids below `element` that were derived from its object's id, and therefore begin
+/// with `prefix`. Nested objects, such as the members of a group, keep their ids.
+fn collect_derived_ids(element: &Element, prefix: &str, found: &mut BTreeSet<String>) {
+    const PARTS: [&str; 4] = ["instance_attributes", "meta_attributes", "utilization", "rule"];
+    let is_own =
+        |child: &&Element| section_of(child.name()).is_none() && !ids::is_reference(child.name());
+    for child in element.children().filter(is_own) {
+        if let Some(id) = child.id()
+            && let Some(rest) = id.strip_prefix(prefix)
+            && (child.name() == "op" || PARTS.iter().any(|part| rest.starts_with(part)))
+        {
+            found.insert(id.to_owned());
+        }
+        collect_derived_ids(child, prefix, found);
+    }
 }
 
 /// Updates the pair with the same name in `set`, or appends it.

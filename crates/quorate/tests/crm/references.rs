@@ -128,3 +128,42 @@ fn failed_modgroup_keeps_other_changes() {
     let shown = fixture.show(&[]);
     assert!(shown.contains("primitive c") && shown.contains("group g a b\n"), "{shown}");
 }
+
+#[test]
+fn rename_changes_references_but_not_other_objects() {
+    let fixture = Fixture::new("rename");
+    let text = "primitive web ocf:test:Counted params password=a\n\
+                primitive web-rules ocf:test:Counted params password=b op monitor interval=10s\n\
+                location l web-rules 1: n1\n\
+                primitive f stonith:fence_x\nprimitive f2 stonith:fence_x\n\
+                fencing_topology n1: f2,f\n";
+    let (status, _, errors) = fixture.crm(&["-F", "configure"], text);
+    assert_eq!(status, 0, "{errors}");
+    let other = fixture.show(&["xml", "web-rules", "l"]);
+    for line in ["rename web www", "rename f power"] {
+        let words: Vec<&str> = ["-F", "configure"].into_iter().chain(line.split(' ')).collect();
+        let (status, _, errors) = fixture.crm(&words, "");
+        assert_eq!(status, 0, "{errors}");
+    }
+    let objects = |text: &str| text.split_once("<configuration>").unwrap().1.to_owned();
+    assert_eq!(objects(&fixture.show(&["xml", "web-rules", "l"])), objects(&other));
+    assert!(fixture.show(&["xml", "www"]).contains("www-instance_attributes"));
+    assert!(fixture.show(&["fencing_topology"]).contains("f2,power"), "{}", fixture.show(&[]));
+}
+
+#[test]
+fn masked_values_under_different_rules_stay_different() {
+    let fixture = Fixture::new("masks");
+    let primitive = |sets: &str| format!("primitive r ocf:test:Counted {sets}\n");
+    let sets = "params rule #uname eq n1 password=a params password=b";
+    assert_eq!(fixture.crm(&["configure"], &primitive(sets)).0, 0);
+    let load = |text: &str| {
+        std::fs::write(fixture.0.join("f.crm"), text).unwrap();
+        fixture.configure("load update f.crm")
+    };
+    let before = fixture.show(&["obscure:none"]);
+    assert_eq!(load(&fixture.show(&["r"])).0, 0);
+    assert_eq!(fixture.show(&["obscure:none"]), before);
+    let (status, errors) = load(&primitive("params rule #uname eq n2 password=******"));
+    assert!(status == 1 && errors.contains("several values"), "{errors}");
+}
