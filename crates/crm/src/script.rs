@@ -243,6 +243,9 @@ impl ScriptRunner<'_> {
             (Some("run"), Some(name)) => {
                 let script = self.load(name)?;
                 let filled = fill::fill(&script, &values())?;
+                if filled.dry_run {
+                    return Ok(filled.actions.iter().map(action_json).collect());
+                }
                 let mut replies = Vec::new();
                 let done = perform::run_all(
                     self.location,

@@ -89,6 +89,11 @@ fn scripts_set_services_up() {
     for way in ["verify counted id=a twice=yes", "run counted id=a twice=yes dry_run=yes"] {
         assert_eq!(crm(&format!("script {way}")).1, planned);
     }
+    let json = |command: &str| {
+        let request = format!(r#"["{command}", "counted", {{"id": "a", "dry_run": true}}]"#);
+        fixture.crm(&["script", "json", &request], "").1
+    };
+    assert_eq!(json("run"), json("verify"));
     assert!(!fixture.show(&[]).contains("primitive"));
     let (status, _, errors) = crm("script run counted id=a twice=yes password=p");
     assert_eq!(status, 0, "{errors}");
