@@ -280,7 +280,13 @@ pub(crate) fn xml_text(session: &Session, wanted: &[String]) -> String {
                 || e.get("uname").is_some_and(|name| wanted.iter().any(|w| w == name))
         };
         for section in configuration.children_mut() {
-            section.retain_children(is_wanted);
+            let keyword = match section.name() {
+                "crm_config" => "property".to_owned(),
+                name => name.replace('-', "_"),
+            };
+            if !(is_section(&keyword) && wanted.contains(&keyword)) {
+                section.retain_children(is_wanted);
+            }
         }
         configuration.retain_children(|section| !section.is_leaf());
     }

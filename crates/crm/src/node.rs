@@ -18,6 +18,15 @@ const TOOL: &str = "crm_attribute";
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let is_lifetime = |word: &String| matches!(word.as_str(), "reboot" | "forever");
+    let cmd = match (cmd, args) {
+        (Cmd::Maintenance, [_, state]) if state == "on" => Cmd::Maintenance,
+        (Cmd::Maintenance, [_, state]) if state == "off" => Cmd::Ready,
+        // `online` ends a standby of either lifetime.
+        (Cmd::Online, [_, lifetime]) if is_lifetime(lifetime) => Cmd::Online,
+        (Cmd::Maintenance | Cmd::Ready | Cmd::Online | Cmd::Clearstate, [_, _, ..])
+        | (Cmd::Standby, [_, _, _, ..]) => return crate::usage("node", name),
+        _ => cmd,
+    };
     // `standby [NODE] [LIFETIME]`: a lifetime may be given without a node.
     let (named, lifetime) = match args {
         [lifetime] if cmd == Cmd::Standby && is_lifetime(lifetime) => (None, Some(lifetime)),
@@ -70,7 +79,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         }
         Cmd::Ready => {
             let done = attributes::leave_mode(&shell.location, TOOL, &node, NodeMode::Maintenance);
-            finish(shell, &node, name, done)
+            finish(shell, &node, "ready", done)
         }
         Cmd::Attribute => manage(&shell.location, name, args, Lifetime::Forever, false),
         Cmd::Server => server(shell, args),

@@ -547,3 +547,32 @@ fn empty_sets_are_hidden_but_kept() {
     assert_eq!(fixture.configure("load replace all").0, 0);
     assert_eq!(std::fs::read_to_string(&file).unwrap(), before);
 }
+
+#[test]
+fn node_commands_do_not_ignore_arguments() {
+    let fixture = Fixture::new("node-arguments");
+    let node = |line: &str| {
+        let words: Vec<&str> = ["node"].into_iter().chain(line.split(' ')).collect();
+        fixture.crm(&words, "").0
+    };
+    for line in ["maintenance n1 n2", "online n1 n2", "ready n1 n2", "standby n1 reboot n2"] {
+        assert_eq!(node(line), 1, "{line}");
+    }
+    assert_eq!((node("online n1 forever"), node("maintenance n1 on")), (0, 0));
+    let is_in_maintenance = || {
+        let shown = fixture.show(&["n1"]);
+        shown.contains("maintenance=on") || shown.contains("maintenance=true")
+    };
+    assert!(is_in_maintenance());
+    assert_eq!(node("maintenance n1 off"), 0);
+    assert!(!is_in_maintenance());
+}
+
+#[test]
+fn sections_are_shown_as_xml() {
+    let fixture = Fixture::new("section-xml");
+    for selector in ["type:property", "property"] {
+        let shown = fixture.show(&["xml", selector]);
+        assert!(shown.contains("stonith-enabled") && !shown.contains("<node "), "{shown}");
+    }
+}
