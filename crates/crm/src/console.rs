@@ -1,7 +1,7 @@
 //! Messages, output and prompts. Severity labels are coloured only on a terminal.
 
 use std::cell::RefCell;
-use std::io::{IsTerminal, Write};
+use std::io::{ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 thread_local! {
@@ -74,12 +74,17 @@ pub fn info_stdout(text: &str) {
 }
 
 /// Prints text on standard output, escaping control characters only on a terminal. Exits quietly if
-/// the pipe is closed, as in `crm … | head`.
+/// the pipe is closed, as in `crm … | head`, and with an error if writing fails otherwise.
 pub fn out(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let text = if stdout.is_terminal() { base::text::escape_lines(text) } else { text.into() };
-    if stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).is_err() {
-        std::process::exit(0);
+    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
+        Ok(()) => {}
+        Err(why) if why.kind() == ErrorKind::BrokenPipe => std::process::exit(0),
+        Err(why) => {
+            admin::log::print_error(&format!("ERROR: could not write output: {why}"));
+            std::process::exit(1);
+        }
     }
 }
 

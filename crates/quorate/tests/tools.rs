@@ -96,3 +96,34 @@ fn an_empty_cib_file_is_reported() {
     std::fs::write(&file, "").unwrap();
     assert!(run(&file, "crm_mon -1").1.contains("is empty"));
 }
+
+#[test]
+fn a_full_disk_is_an_error() {
+    let file = cib("full-disk", "3.16.1", "", "");
+    for (line, status) in [("cibadmin -Q", 74), ("crm_mon -1", 74), ("crm configure show", 1)] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        command.args(line.split(' ')).env("CIB_file", &file);
+        let output = command.stdout(std::fs::File::create("/dev/full").unwrap()).output().unwrap();
+        let errors = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(status), "{line}: {errors}");
+        assert!(errors.contains("No space left on device"), "{line}: {errors}");
+    }
+    assert_eq!(run(&file, "crm_mon -1 --output-as=xml --output-to /dev/full").0, 74);
+}
+
+#[test]
+fn crm_resource_queries_the_file_it_is_given() {
+    let primitive = "<primitive id='saved' class='ocf' provider='pacemaker' type='Dummy'/>";
+    let saved = cib("xml-file-saved", "3.16.1", primitive, "");
+    let line = format!("crm_resource --list-raw --xml-file {}", saved.display());
+    assert_eq!(run(&cib("xml-file", "3.16.1", "", ""), &line), (0, "saved\n".to_owned()));
+}
+
+#[test]
+fn unfencing_is_not_explained_as_fencing() {
+    let device = "<primitive id='f' class='stonith' type='fence_scsi'><meta_attributes id='m'>\
+                  <nvpair id='p' name='provides' value='unfencing'/></meta_attributes></primitive>\
+                  <primitive id='r' class='ocf' provider='pacemaker' type='Dummy'/>";
+    let (_, text) = run(&cib("unfencing", "3.16.1", device, ""), "explain -x FILE stonith-n1-on");
+    assert!(text.contains("must be unfenced") && !text.contains("must be fenced"), "{text}");
+}

@@ -115,6 +115,22 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
+/// The commands that read the file of `--xml-file`. As in Pacemaker, changes never go to it.
+const QUERIES: &[&str] = &[
+    "list",
+    "list-raw",
+    "list-operations",
+    "list-all-operations",
+    "locate",
+    "query-xml",
+    "query-xml-raw",
+    "get-parameter",
+    "constraints",
+    "stack",
+    "why",
+    "digests",
+];
+
 const COMMANDS: &[&str] = &[
     "list",
     "list-raw",
@@ -340,6 +356,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if name == "clear" && !parsed.has("resource") && !parsed.has("expired") {
         return Err(Fail::usage("Must supply a resource id with -r"));
     }
+    let location = match parsed.value("xml-file").filter(|_| QUERIES.contains(&name)) {
+        Some(file) => &CibLocation { file: Some(file.to_owned()), ..location.with_shadow(None) },
+        None => location,
+    };
     let mut job = Job::open(location, parsed, out)?;
     match name {
         "list" => list::all(&mut job),

@@ -9,7 +9,7 @@
 mod json;
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{self, ErrorKind, Write};
 
 pub use admin::log::print_error;
 use base::CrmExit;
@@ -40,6 +40,8 @@ pub struct Out {
     request: String,
     /// The `--output-to` file; `None` means stdout.
     file: Option<File>,
+    /// The first failure to write the output, other than a closed pipe.
+    write_error: Option<io::Error>,
     /// The errors for the document's status.
     messages: Vec<String>,
     elements: Vec<Element>,
@@ -126,9 +128,12 @@ pub fn print_escaped(text: &str) {
 /// Writes to stdout without escaping, and ignores write errors such as a closed pipe. Use it only
 /// for trusted text or machine-readable output.
 pub fn print_best_effort(text: &str) {
-    let mut stdout = std::io::stdout().lock();
-    let written = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
-    drop(written);
+    drop(print(text));
+}
+
+fn print(text: &str) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush())
 }
 
 impl Out {
@@ -177,6 +182,7 @@ impl Out {
             tool: table.tool,
             request: request.join(" "),
             file,
+            write_error: None,
             messages: Vec::new(),
             elements: Vec::new(),
             html: None,
@@ -263,13 +269,14 @@ impl Out {
     }
 
     fn raw(&mut self, text: &str) {
-        match &mut self.file {
-            Some(file) => {
-                if let Err(error) = file.write_all(text.as_bytes()) {
-                    self.messages.push(format!("{}: could not write output: {error}", self.tool));
-                }
-            }
-            None => print_best_effort(text),
+        let written = match &mut self.file {
+            Some(file) => file.write_all(text.as_bytes()),
+            None => print(text),
+        };
+        if let Err(error) = written
+            && error.kind() != ErrorKind::BrokenPipe
+        {
+            self.write_error.get_or_insert(error);
         }
     }
 
@@ -306,7 +313,9 @@ impl Out {
             }
             Format::Text | Format::Console | Format::None => {}
         }
-        exit.code()
+        let Some(error) = self.write_error else { return exit.code() };
+        print_error(&format!("{}: could not write output: {error}", self.tool));
+        if exit == CrmExit::Ok { CrmExit::Ioerr.code() } else { exit.code() }
     }
 }
 

@@ -158,6 +158,10 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
     let reason = action.reason.as_deref();
     let Some(rsc) = action.rsc else {
         return match action.task.as_str() {
+            "stonith" if action.meta.get("stonith_action").is_some_and(|op| op == "on") => {
+                let why = reason.unwrap_or("a resource requires it");
+                format!("the node must be unfenced: {why}")
+            }
             "stonith" => {
                 let why = reason.unwrap_or("its resources cannot be recovered otherwise");
                 format!("the node must be fenced: {why}")
