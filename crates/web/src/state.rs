@@ -3,7 +3,7 @@
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use admin::source::CibLocation;
@@ -61,7 +61,6 @@ struct Shared {
     workers: Arc<Semaphore>,
     plans: PlanStore,
     catalog: Catalog,
-    token_silence_ms: AtomicU64,
 }
 
 /// Set when the client of a long computation has disconnected.
@@ -93,7 +92,6 @@ impl AppState {
             workers: Arc::new(Semaphore::new(processors.clamp(2, 4))),
             plans: PlanStore::default(),
             catalog: Catalog::default(),
-            token_silence_ms: AtomicU64::new(0),
         }))
     }
 
@@ -127,15 +125,6 @@ impl AppState {
     /// The new events of the whole cluster, before ACLs and masking: see `services::timeline`.
     pub fn live_events(&self) -> &broadcast::Sender<LiveEvent> {
         &self.0.live_events
-    }
-
-    /// The longest time without the ring's token since the last call, from one sample per second.
-    pub fn take_token_silence(&self) -> Duration {
-        Duration::from_millis(self.0.token_silence_ms.swap(0, Ordering::Relaxed))
-    }
-
-    pub(crate) fn note_token_silence(&self, ms: u64) {
-        self.0.token_silence_ms.fetch_max(ms, Ordering::Relaxed);
     }
 
     pub(crate) fn plans(&self) -> &PlanStore {

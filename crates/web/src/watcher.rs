@@ -115,7 +115,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
         if is_poll_due {
             next_poll = Instant::now() + POLL_INTERVAL;
         }
-        let mut is_changed = daemons.read(&mut readings, is_poll_due, state);
+        let mut is_changed = daemons.read(&mut readings, is_poll_due);
         is_changed |= {
             let mut shared = lock(shared);
             shared.waiting_since = None;

@@ -5,7 +5,7 @@ use std::os::fd::BorrowedFd;
 
 use base::NodeId;
 use corosync_client::cfg::Cfg;
-use corosync_client::cmap::{Cmap, Map};
+use corosync_client::cmap::Cmap;
 use corosync_client::votequorum::{Event, FLAG_QUORATE, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use status::problems::{Link, Votes};
@@ -19,8 +19,6 @@ pub(super) struct Corosync {
     quorum: Votequorum,
     cfg: Cfg,
     cmap: Cmap,
-    /// Older engines have no statistics map.
-    stats: Option<Cmap>,
     ring_id: Option<String>,
     /// The configured nodes and their names. Read again after each notification.
     nodes: Option<BTreeMap<u32, Option<String>>>,
@@ -34,8 +32,6 @@ pub(super) struct Report {
     pub engine: Engine,
     /// The name of this node, if the node list or the CIB has it.
     pub node: Option<String>,
-    /// The time since this node last received the ring's token.
-    pub token_silence_ms: Option<u64>,
 }
 
 impl Corosync {
@@ -46,7 +42,6 @@ impl Corosync {
             quorum,
             cfg: Cfg::connect()?,
             cmap: Cmap::connect()?,
-            stats: Cmap::connect_to(Map::Stats).ok(),
             ring_id: None,
             nodes: None,
             members: Vec::new(),
@@ -99,8 +94,6 @@ impl Corosync {
                 engine.own_addresses.insert(number, link.source);
             }
         }
-        let silence =
-            self.stats.as_mut().map(|it| it.get("stats.srp.time_since_token_last_received"));
         let report = Report {
             votes: Votes {
                 quorate: own.flags & FLAG_QUORATE != 0,
@@ -112,7 +105,6 @@ impl Corosync {
             links,
             engine,
             node: known_name(own.node.0),
-            token_silence_ms: silence.and_then(|it| it.ok()?.as_i128()?.try_into().ok()),
         };
         self.nodes = Some(nodes);
         Ok(report)

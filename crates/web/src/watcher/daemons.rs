@@ -16,7 +16,6 @@ use xml::Element;
 use super::corosync::Corosync;
 use crate::model::Time;
 use crate::snapshot::{Readings, Source};
-use crate::state::AppState;
 
 const CLIENT: &str = "quorate-web";
 /// The daemons from which nothing is read: their process names and IPC service names. An open
@@ -48,12 +47,12 @@ pub(super) struct Daemons {
 impl Daemons {
     /// Updates `readings`, and returns whether they changed. With `is_poll_due`, also reconnects
     /// and polls the values for which the daemons send no notifications.
-    pub fn read(&mut self, readings: &mut Readings, is_poll_due: bool, state: &AppState) -> bool {
+    pub fn read(&mut self, readings: &mut Readings, is_poll_due: bool) -> bool {
         if is_poll_due {
             self.connect();
         }
         let mut is_changed = self.read_cib(readings);
-        is_changed |= self.read_corosync(readings, is_poll_due, state);
+        is_changed |= self.read_corosync(readings, is_poll_due);
         is_changed |= self.read_fencing(readings);
         is_changed |= self.read_notice(readings);
         let mut daemons = vec![
@@ -120,12 +119,7 @@ impl Daemons {
         !is_same
     }
 
-    fn read_corosync(
-        &mut self,
-        readings: &mut Readings,
-        is_poll_due: bool,
-        state: &AppState,
-    ) -> bool {
+    fn read_corosync(&mut self, readings: &mut Readings, is_poll_due: bool) -> bool {
         let name_in_cib = |id: u32| {
             let nodes = readings.cib.as_deref()?.at(&["configuration", "nodes"])?;
             Some(nodes.child_with_id("node", &id.to_string())?.get("uname")?.to_owned())
@@ -145,7 +139,6 @@ impl Daemons {
             (observed.votes, observed.links) = (None, Vec::new());
             return replace(&mut readings.engine, None);
         };
-        state.note_token_silence(report.token_silence_ms.unwrap_or(0));
         let node = report.node.unwrap_or_else(|| readings.node.clone());
         observed.node = Some(node.clone());
         replace(&mut readings.node, node)
