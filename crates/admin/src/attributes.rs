@@ -13,7 +13,7 @@ use crate::stale;
 pub enum Lifetime {
     /// Permanent: stored in the configuration.
     Forever,
-    /// Transient: held by the attribute managers until the node restarts.
+    /// Transient: held by the attribute managers (`pacemaker-attrd`) until the node restarts.
     Reboot,
 }
 
@@ -25,6 +25,7 @@ pub struct Attributes {
 }
 
 /// The CIB section that holds a node's attributes. `node` defaults to the local node.
+/// `utilization` selects the utilization instead, and is ignored with [`Lifetime::Reboot`].
 pub fn section_of(
     source: &mut Source,
     node: Option<&str>,
@@ -138,7 +139,7 @@ fn named(name: &str) -> Selector {
 }
 
 /// Sets the selected attribute. In a live cluster, transient attributes go through the attribute
-/// manager; all others are written to the CIB.
+/// manager; all others are written to the CIB, with the call flags in `options`.
 pub fn set(
     source: &mut Source,
     tool: &'static str,
@@ -192,6 +193,7 @@ pub fn delete_stale(
     }
 }
 
+/// Sets an attribute through the attribute manager, or deletes it if `value` is `None`.
 fn through_attrd(
     tool: &'static str,
     selector: &Selector,

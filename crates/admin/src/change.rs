@@ -9,8 +9,8 @@ use xml::Element;
 
 use crate::source::{Call, Source, call};
 
-/// Each retry means that another change was applied first. On a busy cluster, most of those are
-/// action results.
+/// The limit is high because every concurrent CIB update forces a retry, and a busy cluster records
+/// many action results.
 const TRIES_MAX: u32 = 200;
 
 /// A CIB that can be read and patched.
@@ -69,8 +69,8 @@ impl CibStore for Source {
     }
 }
 
-/// Commits the difference between `read` and `wanted`, preserving changes made by other clients
-/// since `read`.
+/// Commits the difference between `read`, the CIB as the caller read it, and `wanted`, the caller's
+/// edited copy. Changes that other clients have made in the meantime are preserved.
 pub fn commit(
     store: &mut dyn CibStore,
     read: &Element,
@@ -96,6 +96,7 @@ mod tests {
     /// A CIB that other clients change between a read and the following patch.
     struct Busy {
         cib: Element,
+        /// How many more patches are preceded by another client's change.
         others: u32,
         patches: u32,
     }

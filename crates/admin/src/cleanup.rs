@@ -29,6 +29,7 @@ pub struct Cleanup<'a> {
     pub node: Option<&'a str>,
     /// An operation name and its interval; `None` selects all operations.
     pub operation: Option<(&'a str, &'a str)>,
+    /// Keep the history of resources without failures: a cleanup rather than a refresh.
     pub failures_only: bool,
     /// Clear only the named resource, not the group or clone that contains it.
     pub force: bool,
@@ -51,6 +52,8 @@ pub fn clear_history(
     records.wait_until_gone(cluster)
 }
 
+/// Sends the requests to the attribute manager and the controllers, and waits for the controllers'
+/// replies.
 fn request_cleanup(
     cluster: &mut Cluster,
     selection: &Cleanup<'_>,
@@ -127,7 +130,8 @@ impl FailureAttributes {
         Ok(FailureAttributes { found })
     }
 
-    /// Removes the attributes that are unknown to the attribute managers, which cannot delete them.
+    /// Deletes the attributes that the attribute managers do not hold directly from the CIB. See
+    /// [`stale`].
     fn remove_unknown(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
         self.found.iter().try_for_each(|(node, pairs)| {
             let is_selected = |name: &str| pairs.iter().any(|pair| pair.name == name);
@@ -223,6 +227,7 @@ impl Requests {
         Requests { tool, controller: None, open: 0 }
     }
 
+    /// Sends `task` to the subsystem `to` (`crmd` or `lrmd`) of the controller on `host`.
     fn send(
         &mut self,
         task: &str,
@@ -263,12 +268,14 @@ impl Requests {
         };
         let router = router.map_or(n.name.to_string(), |ix| sched.nodes[ix].name.to_string());
         let pid = std::process::id();
+        // The request belongs to no transition, so its key has crm_resource's placeholder UUID.
         let mut data = Element::new("rsc_op")
             .with("transition-key", format!("0:{pid}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx"))
             .with("on_node", n.name.as_str());
         if router != n.name.as_str() {
             data.set("router_node", router.as_str());
         }
+        // For an offline node, the local controller only erases the history from the CIB.
         if !n.online {
             data.set("mode", "cib");
         }
@@ -312,7 +319,8 @@ impl Requests {
     }
 }
 
-/// The resource's id in the executor, and its id in the scheduler.
+/// The resource's id in the executor, and its id in the scheduler. They differ for an instance of
+/// an anonymous clone: `x` and `x:0`.
 fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     let sched = &cluster.view.sched;
     let own = sched.rscs[rsc].id.to_string();
@@ -378,6 +386,7 @@ fn clear_fail_counts(
         .map_err(|error| AdminError::CleanupFailed(result_code(error)))
 }
 
+/// Clears one primitive's fail counts and history on one node.
 fn clear_resource(
     cluster: &Cluster,
     selection: &Cleanup<'_>,
@@ -400,6 +409,7 @@ fn clear_resource(
     Ok(())
 }
 
+/// Clears the fail counts and history of all resources, on `node` or on all nodes.
 fn clear_all(
     cluster: &Cluster,
     selection: &Cleanup<'_>,

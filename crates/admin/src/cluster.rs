@@ -114,11 +114,12 @@ impl Cluster {
         configured.map_or(by_default, Element::name).to_owned()
     }
 
-    /// The nodes on which a resource is active, sorted by name.
+    /// The nodes on which a resource is active, sorted by name. For a group, only the node of its
+    /// first active member.
     pub fn running_on(&self, name: &str) -> Result<Vec<Place>, AdminError> {
         let rsc = self.resource(name)?;
         let sched = &self.view.sched;
-        // The id of an anonymous clone's child refers to all its instances.
+        // The id of the child of an anonymous or promotable clone refers to all its instances.
         let outermost = sched.top_below_bundle(rsc);
         let instance = self.is_instance_name(rsc, name);
         let is_whole =
@@ -141,7 +142,8 @@ impl Cluster {
         Ok(found)
     }
 
-    /// The nodes on which a resource is active or, with `promoted_only`, promoted.
+    /// The nodes on which a resource is active or, with `promoted_only`, promoted. For a group,
+    /// only the first such node.
     pub(crate) fn places(&self, rsc: RscIx, promoted_only: bool) -> Vec<NodeIx> {
         let sched = &self.view.sched;
         let mut nodes: Vec<NodeIx> = Vec::new();

@@ -36,6 +36,7 @@ pub enum AdminError {
     },
     #[error("'{0}' is active on several nodes, but may run on only one")]
     MultipleActive(String),
+    /// The resource, and the node that it was to move to.
     #[error("'{0}' is already running on {1}")]
     AlreadyOnNode(String, String),
     #[error("Error connecting to the controller: {0}")]
@@ -81,6 +82,7 @@ pub enum AdminError {
 }
 
 impl AdminError {
+    /// The exit status for a command that fails with this error.
     pub fn exit(&self) -> CrmExit {
         match self {
             AdminError::NoCib(rc)

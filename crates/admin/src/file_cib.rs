@@ -52,7 +52,7 @@ impl FileCib {
         FileCib { path: None, document, version: FileVersion::default() }
     }
 
-    /// Performs an operation and writes the file if the CIB changed.
+    /// Performs an operation and writes the file if the CIB changed. The ACLs of `user` apply.
     ///
     /// # Errors
     /// The file cannot be written; the reason is printed to stderr. The result of the operation
@@ -96,6 +96,7 @@ impl FileCib {
                     Some(open) => write_into(open, path, &document)?,
                     None => save(path, &document)?,
                 }
+                // The default matches no file, so the next change reads the file again.
                 self.version = FileVersion::default();
             }
             self.document = document;
@@ -104,6 +105,7 @@ impl FileCib {
     }
 }
 
+/// Prints a read error and returns the result code for it.
 fn unreadable(path: &Path, error: &io::Error) -> ResultCode {
     if error.kind() == io::ErrorKind::NotFound {
         // Print nothing: the caller may only be testing whether the file exists.
@@ -113,6 +115,7 @@ fn unreadable(path: &Path, error: &io::Error) -> ResultCode {
     ResultCode::SCHEMA_VALIDATION
 }
 
+/// Prints a write error and returns the result code for it.
 fn unwritable(path: &Path, error: &io::Error) -> ResultCode {
     print_error(&format!("Cannot write {}: {}", path.display(), reason(error)));
     ResultCode::of_io(error)
@@ -178,8 +181,8 @@ fn write_into(open: &mut LockedFile, path: &Path, document: &Element) -> Result<
         .map_err(|error| unwritable(path, &error))
 }
 
-/// Updates an existing `.sig` file, so that the CIB manager still accepts a copy of its files after
-/// editing.
+/// Updates the `.sig` file, if there is one. An administrator can then edit a copy of the CIB
+/// manager's files, and the CIB manager still accepts that copy.
 fn sign(path: &Path, document: &Element) -> io::Result<()> {
     let mut signature = path.as_os_str().to_owned();
     signature.push(".sig");
@@ -193,8 +196,8 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
     }
 }
 
-/// Writes the CIB manager's own file as it would: signed, owned by the daemon user, and with a
-/// backup of the previous version.
+/// Writes the CIB manager's own file in the same way as the CIB manager: signed, owned by the
+/// daemon user, and with a backup of the previous version.
 fn save_live(path: &Path, document: &Element) -> Result<(), ResultCode> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|error| {

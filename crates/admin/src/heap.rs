@@ -8,7 +8,8 @@
 /// Preallocation does not pay off for documents below this size, in bytes.
 const DOCUMENT_MIN: u64 = 100_000;
 
-/// The heap grows in chunks of this size. The C library would map larger ones separately.
+/// The heap grows in chunks of this many bytes. glibc's mmap threshold is at most 32 MiB, so it
+/// would map larger chunks outside the heap.
 const CHUNK: usize = 31 << 20;
 
 /// The largest base page size of any supported kernel.

@@ -1,4 +1,4 @@
-//! Reconstructs what a cluster did from the files on its nodes or in a report.
+//! Reconstructs what a cluster did from the files on its nodes or in a `crm_report` archive.
 //!
 //! [`records`] finds each node's scheduler inputs and logs, [`lines`] parses log lines,
 //! [`transitions`] lists the transitions, and [`incident`] describes the last failure and the

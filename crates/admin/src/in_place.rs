@@ -35,13 +35,14 @@ trait Storage {
     /// Succeeds if the copy does not exist.
     fn remove_copy(&mut self) -> io::Result<()>;
     fn length(&mut self) -> io::Result<u64>;
+    /// The file's first byte; `None` if the file is empty.
     fn first(&mut self) -> io::Result<Option<u8>>;
     fn write(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
     fn truncate(&mut self, length: u64) -> io::Result<()>;
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// Steps 2 to 5. The copy must already exist.
+/// Steps 2 to 5 of the module documentation. The copy must already exist.
 fn replace(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
     let (old, first) = (storage.length()?, storage.first()?);
     if let Err(error) = tear_and_grow(storage, old, content.len() as u64) {
@@ -55,6 +56,7 @@ fn replace(storage: &mut impl Storage, content: &[u8]) -> io::Result<()> {
     finish(storage, content)
 }
 
+/// Steps 2 and 3. `old` and `new` are the file's lengths.
 fn tear_and_grow(storage: &mut impl Storage, old: u64, new: u64) -> io::Result<()> {
     storage.write(0, &[0])?;
     storage.sync()?;
@@ -195,6 +197,7 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
 struct FileStamp {
     inode: u64,
     length: u64,
+    /// The ctime, in seconds and nanoseconds.
     changed: (i64, i64),
 }
 
@@ -214,7 +217,8 @@ impl FileStamp {
     }
 }
 
-/// The state of a file when it was read, for detecting later changes.
+/// The state of a file when it was read, for detecting later changes. With the default value, the
+/// file always counts as changed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct FileVersion(Option<FileStamp>);
 

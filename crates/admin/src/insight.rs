@@ -1,4 +1,5 @@
-//! The results of `quorate whatif` and `quorate survive`, for the commands and the HTTP API.
+//! The results of `quorate whatif` (how the cluster would react to events) and `quorate survive`
+//! (which node failures it would survive), for the commands and the HTTP API.
 
 use std::sync::Arc;
 
@@ -33,15 +34,19 @@ fn stopped_resources(
 pub struct Report {
     /// A description of each event.
     pub events: Vec<String>,
+    /// How the placement of resources changes.
     pub changes: Vec<Change>,
     /// The resources that ran and should still run, but do not, with the reason.
     pub stopped: Vec<(EcoString, String)>,
+    /// Where the resources run at the end.
     pub placement: Placement,
+    /// The simulated transitions and the final state.
     pub end: Settled,
 }
 
 impl Report {
-    /// Simulates `cib` until it is stable. `before` is the state before the events.
+    /// Simulates `cib` until it is stable. `before` is the state before the events. `op_fail` lists
+    /// the operations that fail in the simulation.
     pub fn new(
         events: Vec<String>,
         before: &ClusterState,
@@ -110,7 +115,8 @@ fn placement_json(placement: &Placement) -> Json {
     Json::List(placement.0.iter().map(resource).collect())
 }
 
-/// The output of `quorate survive --json`.
+/// The output of `quorate survive --json`. `failures` is the value of `--failures`, and `verdicts`
+/// has one entry per simulated set of failed nodes.
 pub fn survival_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
     let texts =
         |names: &[EcoString]| Json::List(names.iter().map(|name| name.as_str().into()).collect());

@@ -2,7 +2,7 @@
 //!
 //! [`source`] selects and opens the CIB: a cluster, a file or a shadow CIB. [`query`] reads the
 //! cluster state. Operations report [`progress`] through a callback and return a typed
-//! [`error`](mod@error).
+//! [`error`](mod@error). A `tool` parameter is the client name used in requests to daemons.
 
 pub mod attributes;
 pub mod change;

@@ -14,7 +14,8 @@ pub fn print_error(text: &str) {
     eprintln!("{}", escape_lines(text));
 }
 
-/// Set by each command, because the crm shell runs several in one process.
+/// The least severe priority that is printed. Each command sets it, because the crm shell runs
+/// several commands in one process.
 static THRESHOLD: AtomicU8 = AtomicU8::new(Priority::Crit as u8);
 
 struct Stderr;
@@ -47,8 +48,8 @@ fn is_traced(function: &str) -> bool {
         .is_ok_and(|names| names.split(',').any(|name| name == function))
 }
 
-/// Logs a schema upgrade as upstream does. Messages from transformations need `-V`, and their debug
-/// messages `-VV`.
+/// Logs a schema upgrade as upstream does. The messages of the upgrade steps are shown with `-V`,
+/// their debug messages with `-VV`.
 pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
     use cib::schema::name_of;
     use cib::upgrade::Level;

@@ -101,7 +101,7 @@ pub fn relocate(
     if there && !request.force {
         return Err(AdminError::AlreadyOnNode(name.to_owned(), to));
     }
-    // Remove earlier preferences, and any ban from the destination.
+    // Remove earlier preferences, and any ban on the destination node.
     let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
     remove(cluster, Some(name), false, &about, &mut |_| {})?;
     add_preference(cluster, request, &to, promotable, on_progress)?;
@@ -183,6 +183,8 @@ fn resolve_resource(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> 
     Ok(rsc)
 }
 
+/// Applies `cib_modify` or `cib_delete` to a constraint. A missing constraint is created by the
+/// former and ignored by the latter.
 fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError> {
     let options = if op == "cib_modify" { call::CAN_CREATE } else { 0 };
     let call = Call { op, section: Some("constraints"), data: Some(data), options, host: None };
@@ -204,7 +206,8 @@ fn expiry_time(
     Ok(Some(end))
 }
 
-/// A location constraint and the ids of its child elements.
+/// A location constraint. `rule`, `expression` and `date` are the ids of its child elements, which
+/// exist only if the constraint expires.
 struct Location<'a> {
     id: &'a str,
     rule: String,
@@ -217,6 +220,7 @@ struct Location<'a> {
 }
 
 impl Location<'_> {
+    /// `end` is the expiry time, if any.
     fn element(&self, end: Option<&str>) -> Element {
         let role = if self.promoted { "Promoted" } else { "Started" };
         let location = Element::new("rsc_location")
@@ -299,7 +303,7 @@ fn add_preference(
     put(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
-/// Fails unless the resource has exactly one current node.
+/// Fails unless the resource is active on exactly one node or promoted on exactly one.
 fn ban_where_it_runs(
     cluster: &mut Cluster,
     request: &Move<'_>,
@@ -322,6 +326,7 @@ fn ban_where_it_runs(
 }
 
 /// Removes the `cli-*` constraints of one or all resources whose id and node satisfy the predicate.
+/// With `expired`, removes only those that have expired.
 fn remove(
     cluster: &mut Cluster,
     resource: Option<&str>,

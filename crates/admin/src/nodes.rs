@@ -51,7 +51,7 @@ pub fn local_name() -> Result<String, ResultCode> {
     info.uname.ok_or(ResultCode::ENXIO)
 }
 
-/// The node that corresponds to this host.
+/// The node that has this host's name, or else the node with the [`local_name`].
 pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
     let host = base::paths::host_name();
     let by_cluster = || {

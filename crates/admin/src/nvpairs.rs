@@ -42,6 +42,7 @@ pub struct Found {
     pub value: String,
 }
 
+/// Selects the pairs that match all fields that are set.
 #[derive(Clone, Debug, Default)]
 pub struct Selector {
     pub name: Option<String>,
@@ -53,7 +54,7 @@ pub struct Selector {
 }
 
 impl Section {
-    /// The section's name in output.
+    /// The section's name as `crm_attribute` prints it.
     pub fn name(&self) -> &'static str {
         match self {
             Section::CrmConfig => "crm_config",
@@ -83,6 +84,7 @@ impl Section {
         }
     }
 
+    /// The id of the set that receives a new pair if the selector names no set.
     fn default_set(&self) -> String {
         match self {
             Section::CrmConfig => "cib-bootstrap-options".to_owned(),
@@ -263,10 +265,11 @@ impl AttributeError {
     }
 }
 
-/// Updates the selected pair, or creates it.
+/// Updates the selected pair, or creates it. With a pattern, updates all pairs that match.
+/// `options` are flags from [`call`].
 ///
 /// # Errors
-/// [`AttributeError::MultipleMatches`] if more than one pair matches. Nothing is written.
+/// [`AttributeError::MultipleMatches`] if more than one pair matches a name. Nothing is written.
 pub fn set(
     source: &mut Source,
     section: &Section,

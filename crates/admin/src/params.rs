@@ -37,6 +37,7 @@ impl Kind {
     }
 }
 
+/// Selects the parameter to read, set or delete.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Parameter<'a> {
     pub resource: &'a str,
@@ -188,7 +189,8 @@ fn replace_element(
     })
 }
 
-/// Chooses whether to change a meta-attribute on a clone or on its child, which inherits it.
+/// Chooses whether to change a meta-attribute on a clone or on its child, which inherits it. The
+/// child is chosen if it has a value of its own. `action` is the verb for progress reports.
 fn resolve_target(
     cluster: &Cluster,
     rsc: RscIx,
@@ -232,7 +234,7 @@ fn resolve_target(
     rsc
 }
 
-/// The resources that are colocated with this one.
+/// The resources that are colocated with this one, as `with-rsc`, by a positive score.
 fn colocated_resources(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let id = cluster.config_id(rsc);
     let constraints = cluster.view.cib.at(&["configuration", "constraints"]);

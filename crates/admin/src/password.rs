@@ -7,6 +7,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use pacemaker_client::cib::remote::Password;
 use rustix::termios::{self, LocalModes, OptionalActions, Termios};
 
+/// The maximum number of bytes read for a password.
 const LEN_MAX: u64 = 1023;
 
 /// Disables terminal echo until dropped.

@@ -25,21 +25,21 @@ pub enum Progress {
     DryRun { what: String },
     /// A resource's history on a node was cleared.
     Cleaned { resource: String, node: String },
-    /// The failures of all resources were cleared.
+    /// The failures of all resources were cleared. `place` is a node name or "all nodes".
     CleanedAll { place: String },
     /// Requests were sent to controllers.
     Waiting { replies: usize },
-    /// A controller replied.
+    /// A controller replied; `left` replies are outstanding.
     Answered { left: usize },
     /// A parameter was set.
     Set(Setting),
     /// An XML attribute of a resource was set.
     SetElement { name: String, value: String },
-    /// A parameter was deleted.
+    /// A parameter was deleted. `pair` is the id of its `<nvpair>`.
     Unset { resource: String, pair: String, name: String },
     /// An XML attribute of a resource was deleted.
     UnsetElement { name: String },
-    /// Both a clone and its child have a value.
+    /// More than one value is set within a clone. `pairs` holds the id and value of each.
     MultipleMatches { name: String, pairs: Vec<(String, String)> },
     /// The change is applied to the resource's parent clone.
     OnParent { action: &'static str, name: String, parent: String, resource: String },
@@ -53,7 +53,7 @@ pub struct Setting {
     /// The tag of the resource's element.
     pub element: String,
     pub resource: String,
-    /// The name of the set's element.
+    /// The tag of the attribute set, such as `meta_attributes`.
     pub kind: &'static str,
     /// The id of the set.
     pub set: String,

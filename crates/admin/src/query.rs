@@ -40,7 +40,8 @@ pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, R
     Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated, repeated_reason })
 }
 
-/// The DC's notice that it is delaying retries of an action. Upstream's controller publishes none.
+/// The DC's notice that it is delaying retries of an action that fails repeatedly. Upstream's
+/// controller publishes none.
 fn repeated(tool: &'static str) -> Option<Notice> {
     let values = Attrd::connect(tool).ok()?.query(retry_delay::ATTRIBUTE, None).ok()??;
     let notices = values.into_iter().filter_map(|(_, value)| Notice::parse(&value?));
@@ -48,11 +49,13 @@ fn repeated(tool: &'static str) -> Option<Notice> {
     notices.into_iter().find(|notice| notice.is_current(now))
 }
 
+/// The failure reason that the DC published with `notice`.
 fn repeated_reason(tool: &'static str, notice: &Notice) -> Option<String> {
     let values = Attrd::connect(tool).ok()?.query(retry_delay::REASON_ATTRIBUTE, None).ok()??;
     values.into_iter().find_map(|(_, value)| notice.decode_reason(&value?).map(str::to_owned))
 }
 
+/// The fencing history: pending operations first, then the most recently completed.
 fn fence_history(tool: &'static str) -> Result<Vec<FenceEvent>, String> {
     let history = Fenced::connect(tool)
         .and_then(|mut fencer| fencer.history(None, 0))

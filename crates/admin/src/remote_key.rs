@@ -1,4 +1,4 @@
-//! Checks for the key that this node uses to connect to remote nodes.
+//! Checks that this node has the Pacemaker Remote key, which it needs to connect to remote nodes.
 
 use pacemaker_client::remote::key::{Key, KeyError};
 

@@ -30,6 +30,7 @@ pub struct Restart<'a> {
     /// Restart only on this node.
     pub node: Option<&'a str>,
     pub deadline: Instant,
+    /// Polled while waiting. If it returns `true`, the restart is abandoned.
     pub is_interrupted: &'a dyn Fn() -> bool,
 }
 
@@ -56,6 +57,7 @@ pub fn restart(
     temporary_stop.end(cluster, on_progress)?;
     stopped?;
     on_progress(Progress::Starting { resources: names });
+    // Expect only as many instances as ran before and would also run without the restart.
     let is_missing = |now: &InstanceCounts, (rsc_id, _): &ResourceOnNode| {
         now.total(rsc_id) < before.total(rsc_id).min(baseline.total(rsc_id))
     };
@@ -75,7 +77,7 @@ pub fn affected(cluster: &Cluster, resource: &str) -> Result<Vec<(String, String
 }
 
 /// One warning for each resource that will restart because of the configuration changes made since
-/// `cluster` was last read. Returns none if the CIB cannot be read.
+/// `cluster` was last read. The list is empty if the CIB cannot be read.
 pub fn warnings(cluster: &mut Cluster) -> Vec<String> {
     let Ok(mut changed) = cluster.source.document() else { return Vec::new() };
     // Use the old status: the cluster may already be stopping the resources.
@@ -313,7 +315,8 @@ fn target_role(id: &str) -> Parameter<'_> {
     Parameter { resource: id, kind, name: "target-role", force: true, ..Parameter::default() }
 }
 
-/// The target roles of the resource and of any descendants that override it.
+/// The id and configured target role of the resource, and of each descendant that sets its own
+/// target role to anything but `Stopped`.
 fn own_roles(cluster: &Cluster, id: &str) -> Vec<(String, Option<String>)> {
     let own = |id: &str| (id.to_owned(), params::own_value(cluster, &target_role(id)));
     let inner = cluster.configured(id).into_iter().flat_map(|element| element.descendants());
@@ -335,6 +338,7 @@ mod tests {
     /// Three nodes. Group `g` (`a`, `b`, `c`) and `w` (ordered after `b`) run on n1. Clone `k` of
     /// `kk` and promotable clone `m` of `s` run on all nodes, promoted on n1. `free` is unmanaged.
     fn cluster() -> Cluster {
+        // The resource, its last operation, and the node's number.
         let runs = [
             ("a", "start", 1),
             ("b", "start", 1),

@@ -70,7 +70,9 @@ pub struct Reply {
 }
 
 enum Inner {
+    /// The CIB manager of this host.
     Live(Box<Live>),
+    /// The CIB manager of another host, over TCP.
     Remote(Box<Live>),
     File(FileCib),
 }
@@ -102,7 +104,8 @@ pub struct CibLocation {
     pub remote: Option<Target>,
     /// The user whose ACLs apply (`CIB_user`).
     pub user: Option<String>,
-    /// The password typed for `remote`. Clones share it, so reconnecting does not prompt again.
+    /// The password typed for `remote`. Copies of this value share it, so reconnecting does not
+    /// prompt again.
     pub typed_password: Arc<OnceLock<Option<Password>>>,
 }
 
@@ -350,7 +353,7 @@ pub fn hides_root(cib: &Element) -> bool {
     cib.get("epoch").is_none() && cib.get("validate-with").is_none()
 }
 
-/// An empty CIB, or `None` if the schema is unknown.
+/// An empty CIB, or `None` if the schema is unknown. `schema` defaults to the newest.
 pub fn empty_cib(schema: Option<&str>) -> Option<Element> {
     let mut document = cib::empty(1);
     order_counters(&mut document);

@@ -1,4 +1,4 @@
-//! Describes and undoes configuration changes recorded in the change journal.
+//! Describes and undoes configuration changes recorded in the change journal ([`cib::journal`]).
 
 use cib::CibVersion;
 use cib::journal::{HIDDEN, Journal, LookupError, is_secret};
@@ -80,7 +80,9 @@ pub fn undo(
     Ok(not_restored)
 }
 
-/// The journal does not store old passwords, so keep the current ones.
+/// Replaces the password placeholders in `before`, because the journal stores no old passwords. A
+/// pair gets its value from `after`, or is removed if `after` lacks it. `not_restored` receives a
+/// message for each.
 fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<String>) {
     before.retain_children(|pair| {
         let is_lost = pair.name() == "nvpair" && pair.get("value") == Some(HIDDEN);
@@ -119,8 +121,8 @@ pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
     all
 }
 
-/// A copy of the CIB with long values truncated. Values that differ only in the removed part remain
-/// distinct.
+/// A copy of the CIB with long values truncated. A digest is appended, so values that differ only
+/// in the removed part remain distinct.
 fn truncated(cib: &Element) -> Element {
     let mut truncated = cib.clone();
     let is_long = |value: &str| value.len() > SHOWN_MAX && value.chars().count() > SHOWN_MAX;
@@ -170,7 +172,7 @@ pub fn describe(before: &Element, after: &Element) -> Vec<String> {
         .collect()
 }
 
-/// A value, unless it is a password.
+/// The value of the XML attribute `name`, masked if the element holds a password.
 fn shown(element: &Element, name: &str) -> String {
     let is_hidden = element.get("name").is_some_and(is_secret);
     if is_hidden { HIDDEN.to_owned() } else { element.get(name).unwrap_or_default().to_owned() }
@@ -202,6 +204,7 @@ fn with_id<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
     cib.descendants().find(|element| element.id() == Some(id))
 }
 
+/// The ids in a patch's XPath, outermost first.
 fn ids(path: &str) -> impl Iterator<Item = &str> {
     path.split("[@id='").skip(1).filter_map(|rest| rest.split('\'').next())
 }
@@ -210,8 +213,8 @@ fn last_id(path: &str) -> Option<&str> {
     ids(path).last()
 }
 
-/// The id of the object that a patch path leads into: the primitive, or else the outermost resource,
-/// node, constraint or option set.
+/// The id of the object that contains a patch's target: the primitive, or else the outermost
+/// resource, node, constraint or option set.
 fn owner(path: &str) -> Option<&str> {
     let primitive =
         path.split_once("/primitive[@id='").and_then(|(_, rest)| rest.split_once("']/"));

@@ -49,9 +49,9 @@ pub fn verify(
     }
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
-    // Pacemaker 2 ignores invalid parts of a rule expression; in 3, the expression does not pass.
-    // With Pacemaker 2's wording, the CIB's feature set selects the behaviour, as it does on the
-    // DC. Otherwise the scheduler uses the newest behaviour.
+    // Pacemaker 2 ignores invalid parts of a rule expression; in Pacemaker 3, the expression is
+    // false. With Pacemaker 2's wording, the CIB's feature set selects the behaviour, as it does on
+    // the DC. Otherwise the scheduler uses the newest behaviour.
     let input = if wording == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
     let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {

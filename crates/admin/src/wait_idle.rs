@@ -47,11 +47,12 @@ pub fn until_idle(
     Ok(())
 }
 
-/// Polls both the DC and the scheduler. Neither is enough alone: the DC may not have seen a CIB
-/// change yet, and it never executes some scheduled actions.
+/// Polls the DC's state and runs the scheduler on the current CIB. Neither is enough alone: an idle
+/// DC may not have received a CIB change yet, and some scheduled actions are never executed.
 pub(crate) struct IdleWatcher {
     /// `None` if the CIB is a file.
     controller: Option<Controld>,
+    /// The number of consecutive polls at which the DC was idle.
     idle: u32,
     idle_polls_max: u32,
     /// The pending actions at the last poll.

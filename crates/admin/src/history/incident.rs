@@ -32,7 +32,7 @@ const INCIDENT_GAP_MS: i64 = 60_000;
 const RECENT_CHANGE_S: i64 = 3600;
 /// How many of the latest transitions are searched.
 const TRANSITIONS_MAX: usize = 2000;
-/// How many earlier inputs are searched for the configuration that preceded the last change.
+/// How many earlier scheduler inputs are searched for the configuration before the last change.
 const EARLIER_INPUTS_MAX: usize = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +72,7 @@ pub struct Incident {
     /// When the last resulting transition ended or, if that is unknown, was calculated.
     pub ended: i64,
     pub problems: Vec<Problem>,
+    /// The actions that the scheduler planned, as text.
     pub decisions: Vec<String>,
     /// The reason for the most important decision.
     pub why: Option<String>,
@@ -82,7 +83,7 @@ pub struct Incident {
     pub unresolved: Vec<String>,
     /// Lost nodes for which only the time of detection is known, not the time of failure.
     pub failure_time_unknown: Vec<String>,
-    /// The first transition that it caused.
+    /// The [title](Transition::title) of the first transition that the incident caused.
     pub transition: String,
 }
 
@@ -102,7 +103,7 @@ pub struct ConfigChange {
 
 /// The data from which an incident is reconstructed.
 pub trait Evidence {
-    /// The last manual change up to this CIB version, if a change journal is available.
+    /// The last manual change up to the version of `cib`, if a change journal is available.
     fn last_change(&self, cib: &Element) -> Option<ConfigChange>;
     /// The scheduler input of a transition.
     fn input(&self, transition: &Transition) -> Option<Element>;
@@ -160,6 +161,7 @@ fn problems(view: &View) -> BTreeSet<Problem> {
             "" => String::new(),
             reason => format!(" ({reason})"),
         };
+        // With execution status 0, the agent ran to completion and its exit code is the result.
         let outcome = match failure.status {
             0 => base::agent_status_text(failure.rc).to_owned(),
             status => view.wording().status(status).to_lowercase(),
@@ -266,6 +268,8 @@ pub fn current_problems(document: Element) -> Vec<String> {
     Snapshot::new(document).problems.iter().map(text::describe_problem).collect()
 }
 
+/// Describes the incident that spans the transitions `saved[first..=end]`. `snapshots` has the same
+/// indexes as `saved`.
 fn build_incident(
     saved: &[&Transition],
     (first, end): (usize, usize),
@@ -342,7 +346,7 @@ fn build_incident(
 }
 
 /// The services that were running and were then stopped or lost. `was` holds each service's nodes
-/// and the time from which it is known to have run there.
+/// and the time from which it is known to have run there. `is` is the placement after the incident.
 fn services(
     was: &BTreeMap<EcoString, (Locations, i64)>,
     is: Option<&Placement>,
@@ -388,8 +392,10 @@ fn rank(verb: &str, is_fence_device: bool) -> u8 {
 
 /// The scheduled actions without duplicates, and the reason for the most important one.
 fn decisions(plans: &[&Snapshot]) -> (Vec<String>, Option<String>) {
+    // Actions with the same verb and location: the verb, its objects and the location.
     let mut groups: Vec<(String, Vec<String>, String)> = Vec::new();
     let mut seen = BTreeSet::new();
+    // The lowest rank so far, and the reason for that action.
     let mut why: Option<(u8, String)> = None;
     for snapshot in plans {
         let input = Input {
@@ -431,8 +437,8 @@ fn decisions(plans: &[&Snapshot]) -> (Vec<String>, Option<String>) {
     (descriptions.collect(), why.map(|(_, reason)| reason))
 }
 
-/// The last change according to the CIB's own attributes. Includes the differences if an earlier
-/// input has the previous configuration.
+/// The last change according to the CIB's `update-*` attributes, if it was manual. Includes the
+/// differences if an earlier input has the previous configuration.
 fn last_change_from_inputs(
     earlier: &[&Transition],
     now: &View,
@@ -442,6 +448,7 @@ fn last_change_from_inputs(
     if !undo::is_manual(&get("update-client")) {
         return None;
     }
+    // Only `admin_epoch` and `epoch`: `num_updates` also counts status updates.
     let version = |cib: &Element| CibVersion::of(cib).fields()[..2].to_vec();
     let inputs = earlier.iter().rev().take(EARLIER_INPUTS_MAX);
     let mut inputs = inputs.filter_map(|transition| evidence.input(transition));

@@ -45,6 +45,7 @@ pub enum Event<'a> {
         /// `Complete`, `Stopped` or `Terminated`.
         how: &'a str,
     },
+    /// A resource operation ended.
     Operation {
         /// Includes the instance number, if any.
         resource: &'a str,

@@ -14,8 +14,8 @@ const DEFAULT_PATHS: [&str; 5] = [
     "var/log/syslog",
 ];
 
-/// The number of bytes read per log: from the end of a plain file, from the start of a compressed
-/// one.
+/// The maximum number of bytes read per log: from the end of a plain file, from the start of a
+/// compressed one.
 const READ_MAX: u64 = if cfg!(test) { 1 << 20 } else { 256 << 20 };
 
 /// A host's existing logs, at configured and default paths, without duplicates.
@@ -39,6 +39,7 @@ pub fn of_host(root: &Path) -> Vec<PathBuf> {
     paths
 }
 
+/// The key and value of each line that contains the separator `mark`.
 fn settings(text: &str, mark: char) -> impl Iterator<Item = (&str, &str)> {
     text.lines().filter_map(move |line| {
         let (key, value) = line.split_once(mark)?;

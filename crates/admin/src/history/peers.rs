@@ -16,7 +16,8 @@ use super::times;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of scheduler inputs to fetch.
 const INPUTS_MAX: usize = 1000;
-/// How many of them may predate the requested span. The last incident may be older than the span.
+/// How many of the fetched inputs may predate the requested time span. They are fetched because the
+/// last incident may be older than the span.
 const OLDER_MAX: usize = 50;
 /// At most this many bytes are fetched from the end of an uncompressed log.
 const LOG_MAX: u64 = 64 << 20;
@@ -39,6 +40,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     let (mut inputs, logs): (Vec<&File>, Vec<&File>) =
         files.iter().partition(|file| file.name.starts_with("pe-"));
     inputs.sort_by_key(|file| file.written);
+    // `inputs[older..end]` lie within the span.
     let older = inputs.partition_point(|file| file.written < span.from);
     let end = inputs.partition_point(|file| file.written <= span.to);
     let start = older.saturating_sub(OLDER_MAX).max(end.saturating_sub(INPUTS_MAX));

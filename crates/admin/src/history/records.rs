@@ -35,7 +35,7 @@ pub struct Clock {
 /// A saved scheduler input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
-    /// `pe-input-5`.
+    /// Such as `pe-input-5`.
     pub name: String,
     pub path: PathBuf,
     /// In seconds since 1970.
@@ -49,10 +49,11 @@ pub struct Node {
     /// The scheduler's inputs, oldest first.
     pub inputs: Vec<Input>,
     pub logs: Vec<PathBuf>,
-    /// The CIB file, in a report.
+    /// The CIB file. Only set for a node of a report.
     pub document: Option<PathBuf>,
 }
 
+/// A log line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line {
     /// In milliseconds since 1970.
@@ -174,6 +175,7 @@ pub fn number_of(name: &str) -> Option<u64> {
     name.rsplit_once('-')?.1.parse().ok()
 }
 
+/// Selects the first match of [`LOGS`] and the first of [`COROSYNC_LOGS`].
 fn preferred_logs(files: &[PathBuf]) -> Vec<PathBuf> {
     let is_named = |path: &Path, name: &str| {
         path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(name))

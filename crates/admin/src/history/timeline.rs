@@ -50,7 +50,7 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
     let mut reader = Reader { manager, collection, unreachable: Vec::new() };
     let here = base::paths::host_name();
     let is_here = |node: &str| node.eq_ignore_ascii_case(&here);
-    // Other users of the cluster's group have no access to the files.
+    // Members of `haclient` cannot read the journal's files, so ask the local CIB manager.
     if let Err(error) = local {
         reader.fetch(None, None).map_err(|why| unreadable(&error, &why))?;
     }
@@ -65,7 +65,7 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
 /// Connects to the CIB manager. Returns the cluster nodes, and whether each is online.
 fn connect() -> Option<(Live, Vec<(String, bool)>)> {
     let mut manager = Live::connect("cib_ro", "quorate").ok()?;
-    // The whole status section of a large cluster has megabytes.
+    // Omit child elements: the status section of a large cluster is megabytes in size.
     let mut query = |xpath: &str| {
         let options = call::XPATH | call::MULTIPLE | call::NO_CHILDREN | call::SCOPE_LOCAL;
         let request = Request { section: Some(xpath), options, ..Request::default() };
@@ -91,7 +91,7 @@ fn cluster_nodes<'a>(nodes: impl Iterator<Item = &'a Element>) -> impl Iterator<
     nodes.filter(|node| node.get("type") != Some("remote")).filter_map(|node| node.get("uname"))
 }
 
-/// The other nodes according to the CIB on disk.
+/// The other nodes according to the CIB on disk, all listed as unreachable.
 fn stored_peers() -> Vec<Unreachable> {
     let text = std::fs::read_to_string(base::paths::CIB.path().join("cib.xml")).unwrap_or_default();
     let Ok(cib) = xml::parse(&text) else { return Vec::new() };
@@ -126,6 +126,7 @@ impl Reader<'_> {
         self.unreachable.push(Unreachable { node, why });
     }
 
+    /// A request for the journal of `node`, continuing at `from`. `None` is this node.
     fn request<'n>(&self, node: Option<&'n str>, from: Option<EventId>) -> Request<'n> {
         let mut request = Element::new("events");
         request.push_text(self.collection.request(from));
@@ -133,12 +134,13 @@ impl Reader<'_> {
         Request { data: Some(request), host: node, options, ..Request::default() }
     }
 
+    /// Adds the events of a reply. Returns where to continue, if the node has more.
     fn add(&mut self, answer: Option<Element>) -> Result<Option<EventId>, String> {
         let text = answer.map(|answer| answer.text().to_string()).unwrap_or_default();
         self.collection.add_reply(&text).map_err(|error| format!("its reply is invalid: {error}"))
     }
 
-    /// Reads what is missing from one node; `None` is this node.
+    /// Reads the events that the collection still lacks from one node; `None` is this node.
     fn fetch(&mut self, node: Option<&str>, mut from: Option<EventId>) -> Result<(), String> {
         loop {
             let answer = self.manager.call(Op::Kept, &self.request(node, from), REPLY_TIMEOUT);

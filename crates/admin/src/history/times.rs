@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 
+/// Converts a local time. In a repeated hour at the end of daylight saving time, the first is used.
 fn stamp(time: DateTime, zone: &TimeZone) -> Option<Timestamp> {
     zone.to_ambiguous_timestamp(time).compatible().ok()
 }
@@ -52,7 +53,7 @@ pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     stamp(date.to_datetime(time), zone).map(Timestamp::as_second)
 }
 
-/// `12H`, `5d`, `2w`, `90M` (minutes), `30S`.
+/// Converts a duration to seconds: `12H`, `5d`, `2w`, `90M` (minutes) or `30S`.
 fn seconds_of(text: &str) -> Option<i64> {
     let unit = text.chars().next_back()?;
     let seconds = match unit.to_ascii_lowercase() {

@@ -33,6 +33,7 @@ impl Transition {
 /// The transitions in a node's logs, plus those known only from its input files.
 pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
     let mut found: Vec<Transition> = Vec::new();
+    // The transitions that have not ended: their number, and their index in `found`.
     let mut open: BTreeMap<i64, usize> = BTreeMap::new();
     for Line { at, text, .. } in node.lines(span, clock) {
         match lines::event(lines::split(&text).1) {
@@ -96,6 +97,7 @@ pub fn of_all(nodes: &[Node], span: Span, clock: &Clock) -> Vec<Transition> {
     all
 }
 
+/// An input's name: its path without the directory and `.bz2`.
 fn name_of(file: &str) -> String {
     let name = file.rsplit('/').next().unwrap_or(file);
     name.strip_suffix(".bz2").unwrap_or(name).to_owned()

@@ -1,4 +1,4 @@
-//! Calculates the downtime of services from the journal, logs and operation history.
+//! Calculates the downtime of services from the journal of events, the logs and operation history.
 
 use std::collections::BTreeSet;
 
@@ -37,6 +37,7 @@ pub struct Downtime {
     pub is_over: bool,
 }
 
+/// Converts a node loss or an action result in the journal to its time and the matching log event.
 fn of_journal(event: &events::Event) -> Option<(i64, Event<'_>)> {
     let node = &event.node;
     let found = match &event.data {
@@ -50,8 +51,8 @@ fn of_journal(event: &events::Event) -> Option<(i64, Event<'_>)> {
     Some((event.at.0, found))
 }
 
-/// The events around an incident, with their times. If the journal was kept when the incident
-/// began, it replaces the logs except for token losses, which only the logs have.
+/// The events around an incident, with their times. If the journal reaches back to `begun`, the
+/// start of the incident, it replaces the logs except for token losses, which only the logs have.
 pub fn timed_events<'a>(
     lines: &'a [Line],
     journal: &'a [events::Event],
@@ -78,6 +79,7 @@ pub fn of_events(
 ) -> (Vec<Change>, Vec<String>) {
     let mut changes: Vec<Change> = Vec::new();
     let mut failure_time_unknown: Vec<String> = Vec::new();
+    // When the token was last received: the time of each message minus the token timeout.
     let mut token_losses: Vec<i64> = Vec::new();
     for (at, event) in timed {
         match event {
@@ -137,7 +139,8 @@ fn lost(node: &str, at: i64) -> Change {
     Change { at, node: node.to_owned(), resource: None, is_up: false, promotion: None }
 }
 
-/// Estimates from token losses when a node failed that was reported lost at time `lost`.
+/// Estimates when a node failed, given that it was reported lost at time `lost`. The estimate is
+/// the start of the last series of token losses before that.
 fn failure_time(token_losses: &[i64], lost: i64) -> Option<i64> {
     let last = token_losses
         .iter()

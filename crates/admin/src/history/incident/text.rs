@@ -21,7 +21,7 @@ fn format_time(ms: i64, format: &str) -> String {
     )
 }
 
-/// `1.4 s`, `12 s`, `3 min 20 s`, `2 h 5 min`, `3 days`.
+/// Formats a duration: `1.4 s`, `12 s`, `3 min 20 s`, `2 h 5 min`, `3 days`.
 pub fn span(ms: i64) -> String {
     let seconds = ms.max(0) / 1000;
     match seconds {
@@ -95,7 +95,7 @@ fn groups(services: &[Service]) -> Vec<String> {
     groups.into_iter().map(|(movement, all)| format!("{}: {movement}", abbreviate(&all))).collect()
 }
 
-/// Truncates a list of lines and appends the number omitted to the last one.
+/// Keeps the first `limit` lines. If there were more, appends "(and N more `what`)" to the last.
 fn at_most(lines: Vec<String>, limit: usize, what: &str) -> Vec<String> {
     if lines.len() <= limit {
         return lines;
@@ -108,6 +108,7 @@ fn at_most(lines: Vec<String>, limit: usize, what: &str) -> Vec<String> {
     lines
 }
 
+/// Describes a configuration change in one line: its time, its author and the first difference.
 pub fn change(edit: &ConfigChange) -> String {
     let by = format!(
         "{} by {} on {} with {}",
@@ -126,7 +127,7 @@ pub fn change(edit: &ConfigChange) -> String {
     }
 }
 
-/// At most ten lines. `now` is in milliseconds since 1970.
+/// Describes the incident in at most ten lines. `now` is in milliseconds since 1970.
 pub fn report(incident: &Incident, now: i64) -> Vec<String> {
     let ago = span(now - incident.begun);
     let mut lines = vec![format!(
