@@ -12,9 +12,9 @@ pub enum NodeReport {
     Measured(Measurements),
     /// It is not a member of the ring.
     Offline,
-    /// Its engine is Corosync's, or that of an earlier release.
+    /// It runs upstream Corosync or an earlier release of Quorate, which measure no delays.
     OtherEngine,
-    /// Its `quorate-member` is not running, or is of an earlier release.
+    /// Its `quorate-member` daemon is not running, or belongs to an earlier release.
     NoReply,
 }
 
@@ -31,10 +31,11 @@ pub(crate) struct Outcome {
     pub(crate) findings: Vec<Finding>,
     /// The measurements of all nodes before the change.
     pub(crate) measurements: Option<Measurements>,
+    /// The timeout that was set, if any.
     pub(crate) applied_ms: Option<u32>,
 }
 
-/// Sets the `chosen` timeout, or else the recommended one.
+/// Sets the timeout `chosen` with `--token`, or else the recommended one.
 pub(crate) fn apply(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Outcome {
     let measurements = match collect(facts, chosen, nodes) {
         Ok(measurements) => measurements,
@@ -88,7 +89,7 @@ fn collect(
     all.reduce(token::worst).ok_or_else(|| unchanged("corosync.conf has no node list", by_hand))
 }
 
-/// The steps for a cluster in which not all nodes can take part in the change.
+/// Instructions for changing the timeout by hand, for a cluster in which `--apply` cannot do it.
 fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Measurements>) -> String {
     let recommended = local.and_then(|local| token::advise(&local, facts.node_count()).timeout());
     let value = match chosen.or(recommended) {
@@ -105,7 +106,7 @@ fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Measurements>) -> S
     )
 }
 
-/// Returns the new timeout, or `None` if the one in use fits.
+/// Sets the new timeout on all nodes and returns it. Returns `None` if no change is needed.
 fn change(
     facts: &Facts,
     chosen: Option<u32>,
@@ -137,6 +138,7 @@ fn change(
     Ok(Some(timeout_ms))
 }
 
+/// The findings to print after the timeout was set to `timeout_ms`.
 fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding> {
     let after = Measurements { timeout_ms: timeout_ms.into(), ..*before };
     let mut found = vec![Finding::good(
@@ -189,7 +191,8 @@ mod tests {
         }
     }
 
-    /// Applies with a quiet first node. Returns the timeouts that were set, and the output.
+    /// Runs `--apply` on two nodes, of which the first has only short delays. Returns the timeouts
+    /// that were set, the worst level of the findings, and the output.
     fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Level, String) {
         let reports = vec![NodeReport::Measured(measurements(3000, 10)), second];
         let mut nodes = FakeNodes { reports, set: Vec::new() };

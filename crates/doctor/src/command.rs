@@ -61,7 +61,7 @@ struct Args {
     help: bool,
 }
 
-/// The help text describes these, so the rows have no help of their own.
+/// The help strings are empty because [`USAGE`] describes the options. `' '` means no short option.
 const OPTIONS: &[Opt] = &[
     flag("peers", 'p', "", ""),
     flag("answer", 'a', "", ""),

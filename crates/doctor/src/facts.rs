@@ -16,7 +16,7 @@ use std::net::IpAddr;
 pub struct Facts {
     /// `uname -n`.
     pub node: String,
-    /// All nodes run on one test host and communicate over loopback.
+    /// Whether all nodes run on one test host (`QUORATE_ROOT`) and communicate over loopback.
     pub shares_host: bool,
     pub config_path: String,
     /// The parsed keys or the parse error; `None` if the file does not exist.
@@ -34,6 +34,7 @@ pub struct Facts {
     pub names: BTreeMap<String, Vec<IpAddr>>,
     /// `None` if the configuration needs no key.
     pub key: Option<KeyFile>,
+    /// `None` if the kernel cannot be queried.
     pub clock_synchronised: Option<bool>,
     /// Whether the host is a virtual machine.
     pub is_virtual: bool,
@@ -44,6 +45,7 @@ pub struct Facts {
     pub firewall: Vec<String>,
     /// `None` if corosync is not running or cannot be queried.
     pub engine: Option<Engine>,
+    /// Whether corosync rejected the connection for lack of permission.
     pub engine_access_denied: bool,
     /// `None` if no CIB can be read.
     pub cluster: Option<Cluster>,
@@ -51,6 +53,7 @@ pub struct Facts {
     pub problems: Vec<status::problems::Problem>,
     /// Empty unless `peers_probed` is set.
     pub peers: Vec<PeerResult>,
+    /// Whether `--peers` or `--answer` was used.
     pub peers_probed: bool,
 }
 
@@ -108,7 +111,7 @@ pub struct Cluster {
     pub nodes: Vec<String>,
     /// The Pacemaker Remote connections that the resources require.
     pub connections: Vec<Connection>,
-    /// Set if there are such connections and their key is unusable.
+    /// Why the Pacemaker Remote key is unusable. Only set if `connections` is not empty.
     pub remote_key_error: Option<String>,
 }
 
@@ -136,6 +139,7 @@ impl Options {
     }
 }
 
+/// An entry of the nodelist in `corosync.conf`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedNode {
     /// `nodeid`, or 0.
@@ -208,7 +212,7 @@ impl Facts {
         self.text("totem.transport").unwrap_or_else(|| default.into())
     }
 
-    /// Whether other nodes cannot reach this address.
+    /// Whether this is a loopback address that the other nodes cannot reach.
     pub fn is_unreachable(&self, ip: IpAddr) -> bool {
         ip.is_loopback() && !self.shares_host
     }

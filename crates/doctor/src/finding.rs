@@ -68,7 +68,7 @@ fn count(findings: &[Finding], level: Level) -> usize {
     findings.iter().filter(|finding| finding.level == level).count()
 }
 
-/// Formats one line per finding with its advice below.
+/// Formats one line per finding with its advice below. Passed checks need `verbose`.
 pub fn lines(findings: &[Finding], verbose: bool) -> String {
     let mut out = String::new();
     for finding in findings.iter().filter(|finding| verbose || finding.level > Level::Good) {

@@ -78,7 +78,7 @@ fn sbd_watchdog_s(settings: &str) -> u64 {
     settings.lines().rev().find_map(value).unwrap_or(SBD_WATCHDOG_S)
 }
 
-/// Only x86 processors have the flag; systemd also detects the hypervisors of other architectures.
+/// Only x86 has the CPU flag `hypervisor`. On other architectures, this runs `systemd-detect-virt`.
 fn is_virtual() -> bool {
     let cpus = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let flags = cpus.lines().find(|line| line.starts_with("flags"));
@@ -88,7 +88,8 @@ fn is_virtual() -> bool {
     }
 }
 
-/// Reads the local engine's measurements by key. Empty if it has none or cannot be reached.
+/// Reads the local engine's delay measurements from the cmap statistics, as keys and values. Empty
+/// if the engine has none or cannot be reached.
 pub fn measurements_keys() -> BTreeMap<String, u64> {
     use corosync_client::cmap::{self, Cmap};
     let entries = Cmap::connect_to(cmap::Map::Stats)
@@ -149,6 +150,7 @@ fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
     found
 }
 
+/// Resolves a configured path under the host's root, which `QUORATE_ROOT` can relocate.
 fn named(path: &str) -> String {
     paths::resolve(path).display().to_string()
 }
@@ -197,6 +199,7 @@ pub(crate) fn key(facts: &Facts) -> Option<Vec<u8>> {
     }
 }
 
+/// Runs a program and returns its stdout, or `None` if it fails.
 fn output(program: &str, args: &[&str]) -> Option<String> {
     let output = Command::new(program).args(args).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
@@ -265,6 +268,7 @@ pub(crate) fn local_cluster() -> Option<Cluster> {
     cluster(true)
 }
 
+/// Reads the CIB from disk. If corosync is `running`, tries the CIB manager first.
 fn cluster(running: bool) -> Option<Cluster> {
     let live = || {
         let mut source = CibLocation::local().open("doctor", OpenMode::ReadOnly).ok()?;

@@ -3,10 +3,11 @@
 //!
 //! * [`gather`] collects [`facts`]: configuration, names, interfaces, key, clock, firewall,
 //!   corosync's state and the CIB.
-//! * [`probe`] exchanges [`packet`]s with the doctors on other nodes. [`session`] is its state
+//! * [`probe`] exchanges [`packet`]s with `quorate doctor` on other nodes. [`session`] is its state
 //!   machine.
 //! * [`checks`] turns the facts into [`finding`]s, without any I/O.
 //! * [`token`] chooses a token timeout from the engine's measurements, and [`apply`] sets it.
+//! * [`problems`] reads the problem list of the running cluster.
 
 pub mod apply;
 pub mod checks;
@@ -40,7 +41,8 @@ pub fn machine(conf: &Path) -> Vec<finding::Finding> {
 }
 
 /// Checks that this release can join the local host's cluster, whatever version runs there now.
-/// Returns a confirmation to print, or `None` if there is nothing to compare with.
+/// Returns a confirmation to print, or `None` if the CIB does not decide this: it is unreadable,
+/// has no valid feature set, or has an old one while the cluster is not running here.
 pub fn can_join() -> Result<Option<String>, String> {
     use checks::version::{Compatibility, compatibility};
     match gather::local_cluster().as_ref().map(compatibility) {

@@ -1,13 +1,26 @@
-//! The UDP packets that `quorate doctor` exchanges between nodes: a request, and a reply of the same length.
+//! The UDP packets that `quorate doctor` exchanges between nodes: a request, and a reply of the
+//! same length.
 //!
 //! They use the ring's own port (plus 10 while corosync holds it) in order to test the path that
 //! the ring will use. Any host can send them, so their contents are only displayed, and a reply is
 //! never longer than its request.
 //!
 //! ```text
-//!  0 "QDOC" 4 version 5 kind 6 flags 7 0   8 nonce u64  16 sent µs u64  24 echoed µs u64
-//! 32 node id u32   36 HMAC [32]   68 name length u8   69 settings u8   70 length u16
-//! 72 name, then settings: 4 bytes hash of the key, 4 of its value; then zeros
+//! offset  bytes  content
+//!      0      4  "QDOC"
+//!      4      1  version
+//!      5      1  kind: 0 request, 1 reply
+//!      6      1  flags: 1 got_replies, 2 multicast, 4 engine, 8 signed
+//!      7      1  zero
+//!      8      8  nonce
+//!     16      8  sent, in µs
+//!     24      8  echoed, in µs
+//!     32      4  node id
+//!     36     32  HMAC-SHA256 of all other bytes; zeros if not signed
+//!     68      1  length of the name
+//!     69      1  number of settings
+//!     70      2  length of the packet
+//!     72         the name; for each setting, 4-byte hashes of its key and value; zero padding
 //! ```
 //! All numbers are little endian.
 
@@ -42,8 +55,9 @@ pub struct Packet {
     pub echoed: u64,
     /// The sender's node id; 0 when it has none.
     pub node: u32,
+    /// The sender's host name.
     pub name: String,
-    /// Hashes of the settings that must be the same everywhere.
+    /// The hashes of the key and value of each setting that must be the same on all nodes.
     pub settings: Vec<(u32, u32)>,
     /// The total length, including padding.
     pub length: usize,

@@ -1,5 +1,6 @@
-//! The sockets and event loop around [`Session`]. Listens on the ring's port, or on the fallback
-//! port while corosync holds that.
+//! The sockets and event loop around [`Session`], for `--peers` and `--answer`. Listens on the
+//! ring's port. While corosync holds that, it uses the fallback port, which is
+//! [`FALLBACK_PORT_OFFSET`] higher.
 
 use crate::checks::ring_addresses;
 use crate::checks::{HEADERS_V4, HEADERS_V6};
@@ -22,7 +23,7 @@ pub(crate) struct Probe {
     sockets: Vec<UdpSocket>,
     /// Without a nodelist more peers may appear, so the probe never ends early.
     discover: bool,
-    /// The port that was bound.
+    /// The port that was bound; 0 for an ephemeral port.
     pub(crate) port: u16,
     config: SocketConfig,
 }
@@ -46,7 +47,7 @@ impl SocketConfig {
         let any: IpAddr =
             if v6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
         let socket = bind(any, port)?;
-        // Send multicasts on the ring's interface. If it does not support them, that shows up as
+        // Send multicasts on the ring's interface. If the network drops them, that shows up as
         // missing replies.
         match (self.group, self.own) {
             (Some(IpAddr::V4(group)), Some((IpAddr::V4(ip), _))) if !v6 => {
@@ -85,8 +86,8 @@ fn bind(ip: IpAddr, port: u16) -> io::Result<UdpSocket> {
 }
 
 impl Probe {
-    /// Opens the sockets. If both the ring's port and the fallback port are in use, a doctor that
-    /// is not a responder (`--answer`) uses an ephemeral port.
+    /// Opens the sockets. If both the ring's port and the fallback port are in use, `--peers` uses
+    /// an ephemeral port, and `--answer` (`is_responder`) fails.
     pub(crate) fn open(facts: &Facts, is_responder: bool) -> io::Result<Probe> {
         let port = crate::checks::ring_port(facts);
         let own = ring_addresses(facts);

@@ -1,4 +1,5 @@
-//! Reads the problem list of the local cluster once, for commands and alert programs.
+//! Reads the local cluster's current problems ([`status::problems`]), for commands and alert
+//! programs.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use pacemaker_client::client::Client;
 use status::View;
 use status::problems::{Link, Observed, Problem, Votes, problems};
 
-/// The daemons that reading the cluster state does not depend on, with their IPC services.
+/// The daemons to check, with their IPC services. The CIB manager and pacemakerd are not listed,
+/// because the cluster state cannot be read without them.
 const DAEMONS: [(&str, &str); 5] = [
     ("pacemaker-fenced", "stonith-ng"),
     ("pacemaker-execd", "lrmd"),
@@ -34,7 +36,7 @@ pub fn read(
     Ok((view, found))
 }
 
-/// Lists the problems of a state. For a live state, this also queries the local daemons.
+/// Lists the problems in `view`. For the running local cluster, this also queries the daemons.
 pub fn of(view: &View) -> Vec<Problem> {
     // A remote node has neither corosync nor daemons of its own.
     let observed = match view.live.as_ref().filter(|live| live.pacemakerd.is_some()) {
@@ -50,6 +52,7 @@ pub fn of(view: &View) -> Vec<Problem> {
 }
 
 fn votes() -> Option<Votes> {
+    // Node id 0 selects the local node.
     let info = Votequorum::connect().ok()?.info(NodeId(0)).ok()?;
     Some(Votes {
         quorate: info.flags & FLAG_QUORATE != 0,

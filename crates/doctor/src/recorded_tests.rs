@@ -1,5 +1,5 @@
-//! Packets and `--json` output as released versions write them. Other nodes and scripts depend on
-//! these formats, so they must not change when a type or a field is renamed.
+//! Compares packets and `--json` output with what released versions write. Other nodes and scripts
+//! depend on these formats, so they must not change when a type or a field is renamed.
 
 use crate::finding::{self, Finding};
 use crate::packet::{Packet, Signature, hash};

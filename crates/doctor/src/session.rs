@@ -1,5 +1,5 @@
-//! The state machine that probes other nodes. Each doctor sends requests to all peers, replies to
-//! theirs, and records what arrives. No I/O.
+//! The state machine that probes other nodes. `quorate doctor` on each node sends requests to all
+//! peers, replies to theirs, and records what arrives. No I/O.
 //!
 //! It detects unreachable peers, one-way links, a reduced path MTU, blocked multicast, and
 //! differences in key, settings and time.
@@ -12,11 +12,11 @@ use base::{NodeId, Time};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
-/// Per peer, in microseconds.
+/// The time between two requests to the same peer, in microseconds.
 const REQUEST_INTERVAL: u64 = 100_000;
-/// Later replies are ignored. In microseconds.
+/// Replies that take longer than this many microseconds are ignored.
 const REPLY_TIMEOUT: u64 = 90_000;
-/// A length counts as too long after this many unanswered requests.
+/// A packet length counts as too long after this many unanswered requests.
 const TRIES: u32 = 3;
 /// The path MTU search ends when its bounds are this many bytes apart.
 const MTU_PRECISION: usize = 8;
@@ -60,7 +60,7 @@ pub struct PeerResult {
     pub acknowledged: u32,
     /// The length of the longest request that was answered.
     pub largest: usize,
-    /// The shortest length found not to pass, if any.
+    /// The shortest request length that got no reply in repeated attempts, if any.
     pub too_long: Option<usize>,
     /// The peer replied to a multicast request.
     pub multicast: bool,
@@ -73,9 +73,9 @@ pub struct PeerResult {
     pub differing: Vec<String>,
     /// Settings that the peer lacks.
     pub only_local: Vec<String>,
-    /// Settings that only the peer has, as far as their hashes match known names.
+    /// Settings that only the peer has, if their hashes match a known key name.
     pub only_on_peer: Vec<String>,
-    /// The number of further settings that only the peer has.
+    /// The number of settings that only the peer has and whose hashes match no known key name.
     pub unnamed: usize,
     /// Corosync is running on the peer.
     pub engine: bool,
@@ -98,18 +98,24 @@ pub struct Output {
     pub bytes: Vec<u8>,
 }
 
+/// The state of the binary search for the path MTU to one peer.
 #[derive(Clone, Debug)]
 struct MtuSearch {
+    /// The request length being tried.
     length: usize,
+    /// How many requests of this length were sent.
     tries: u32,
-    /// The shortest length that is known not to pass.
+    /// The upper bound: the shortest length that got no reply, or initially `max_length + 1`.
     too_long: usize,
+    /// The port from which the peer replied.
     port: Option<u16>,
+    /// Until `port` is known, requests alternate between the ring's port and the fallback port.
     uses_ring_port: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct PendingRequest {
+    /// An index into `Session::peers`; `None` for a multicast.
     peer: Option<usize>,
     sent: u64,
     length: usize,
@@ -118,9 +124,12 @@ struct PendingRequest {
 #[derive(Debug)]
 pub struct Session {
     local: LocalNode,
+    /// The hashes of the key and value of each entry in `local.settings`.
     hashes: Vec<(u32, u32)>,
     peers: Vec<PeerResult>,
+    /// One per entry in `peers`.
     searches: Vec<MtuSearch>,
+    /// The requests that may still get a reply, by nonce.
     pending: BTreeMap<u64, PendingRequest>,
     next_nonce: u64,
     next_request_at: u64,
@@ -128,7 +137,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// `seed` makes the nonces hard to guess.
+    /// `peers` has the id, name and address of each peer. `seed` makes the nonces hard to guess.
     pub fn new(mut local: LocalNode, peers: &[(NodeId, String, IpAddr)], seed: u64) -> Session {
         local.settings = fold(local.settings);
         let hashes = local.settings.iter().map(|(key, value)| (hash(key), hash(value))).collect();
@@ -208,9 +217,10 @@ impl Session {
         })
     }
 
+    /// Encodes a request and records it as pending. `peer` is `None` for a multicast.
     fn request(&mut self, now: u64, peer: Option<usize>, length: usize) -> Vec<u8> {
-        // An odd increment visits every value. That is enough against off-path spoofing, since
-        // replies are only used for diagnosis.
+        // The increment is odd, so no nonce repeats. The nonces are not cryptographic, but they are
+        // enough against off-path spoofing, since replies are only used for diagnosis.
         self.next_nonce = self.next_nonce.wrapping_add(0x9E37_79B9_7F4A_7C15);
         self.pending.insert(self.next_nonce, PendingRequest { peer, sent: now, length });
         Packet {
@@ -430,7 +440,8 @@ mod tests {
     }
 
     /// Runs two sessions against each other. `pass(from, length, multicast)` decides which packets
-    /// are delivered. The second node's clock is an hour ahead.
+    /// are delivered. The second node's clock is an hour ahead. Returns each node's result for the
+    /// other, and whether the first node is done.
     fn exchange(
         one: LocalNode,
         two: LocalNode,

@@ -12,8 +12,8 @@ pub(crate) fn never_fragment(socket: &impl AsRawFd, v6: bool) -> io::Result<()> 
     } else {
         (libc::IPPROTO_IP, libc::IP_MTU_DISCOVER)
     };
-    // SAFETY: the descriptor is open for the life of `socket`; the value is a live int of the
-    // length given.
+    // SAFETY: the descriptor is open for the life of `socket`. The pointer refers to a valid int of
+    // the given length.
     let failed = unsafe {
         libc::setsockopt(
             socket.as_raw_fd(),
@@ -36,7 +36,7 @@ const CLOCK_ERROR_MAX: libc::c_long = 16_000_000;
 pub(crate) fn clock_synchronised() -> Option<bool> {
     // SAFETY: all zeros is a valid `timex`. With `modes` 0, the call only reads.
     let mut timex: libc::timex = unsafe { std::mem::zeroed() };
-    // SAFETY: the struct is live and writable.
+    // SAFETY: the pointer refers to a valid, writable struct.
     let state = unsafe { libc::adjtimex(&raw mut timex) };
     (state >= 0).then_some(is_synchronised(&timex))
 }

@@ -6,16 +6,18 @@ use crate::facts::Facts;
 
 /// The timeout for a LAN, and the shortest that is recommended.
 pub const LAN_MS: u32 = 1000;
-/// The timeouts that `--token` accepts. Below them, the engine's derived timers are too short.
+/// The timeouts that `--token` accepts. With a shorter one, the timers that the engine derives from
+/// it are too short.
 const ACCEPTED_MS: std::ops::RangeInclusive<u32> = 200..=300_000;
-/// A delay that needs a longer timeout is a fault to fix.
+/// The longest timeout that is recommended. A delay that needs more is a fault to fix.
 const RECOMMENDED_MAX_MS: u32 = 30_000;
 /// The timeout must be this many times the longest delay. knet pings every quarter of the timeout
 /// and takes a link down after half of it, so a delay of more than a quarter can take links down.
 pub(crate) const SAFETY_FACTOR: u64 = 4;
-/// Recommendations are rounded up to this, so that a slightly longer delay does not change them.
+/// Recommendations are rounded up to a multiple of this, so that a slightly longer delay does not
+/// change them.
 const STEP_MS: u64 = 500;
-/// A timeout is not shortened before the token was observed for this time.
+/// A shorter timeout is recommended only after the token was observed for at least this time.
 pub(crate) const OBSERVED_MIN_MS: u64 = 60_000;
 /// The default of `quorum.device.sync_timeout`.
 const SYNC_TIMEOUT_MS: u32 = 30_000;
@@ -80,7 +82,7 @@ pub(crate) fn advise(measurements: &Measurements, nodes: usize) -> Advice {
     }
 }
 
-/// Combines the measurements of two nodes into the less favourable ones.
+/// Combines the measurements of two nodes, taking the less favourable value of each field.
 pub(crate) fn worst(a: Measurements, b: Measurements) -> Measurements {
     Measurements {
         timeout_ms: a.timeout_ms.min(b.timeout_ms),
@@ -97,13 +99,14 @@ pub(crate) fn worst(a: Measurements, b: Measurements) -> Measurements {
     }
 }
 
-/// The time from a failure to the new membership: the timeout and the default `consensus`.
+/// The time from a failure to the new membership: the timeout plus the default `consensus`, which
+/// is 1.2 times the timeout.
 pub(crate) fn detection_ms(timeout_ms: u32) -> u64 {
     u64::from(timeout_ms) * 11 / 5
 }
 
-/// Names the setting that must be raised before this timeout is safe. sbd and the quorum device
-/// get no answer while a membership forms, and must not give up before it has formed.
+/// Advice to raise the sbd or quorum device timeout, if one is too short for this token timeout.
+/// Both get no reply while a membership forms, and must not time out before it has formed.
 pub(crate) fn blocking_limit(facts: &Facts, timeout_ms: u32) -> Option<String> {
     let detection = detection_ms(timeout_ms);
     let sbd = facts.sbd_watchdog_s.map(|s| ("SBD_WATCHDOG_TIMEOUT", s.saturating_mul(1000)));
@@ -140,7 +143,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::checks::tests::{conf, facts};
 
-    /// An hour on a LAN.
+    /// The measurements of one hour on a LAN.
     pub(crate) fn measurements(timeout_ms: u64, silence_max_ms: u64) -> Measurements {
         Measurements {
             timeout_ms,

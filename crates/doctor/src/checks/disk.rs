@@ -4,9 +4,10 @@ use crate::facts::Facts;
 use crate::finding::Finding;
 
 const CHECK: &str = "disk";
-/// Two copies of a large CIB, in bytes: the new one is written before the old one is removed.
+/// Less free space is a problem. This many bytes hold two copies of a large CIB: the new one is
+/// written before the old one is removed.
 const FAIL_BELOW: u64 = 16 << 20;
-/// A busy log can grow by this many bytes in a day.
+/// Less free space causes a warning. A busy log can grow by this many bytes in a day.
 const WARN_BELOW: u64 = 128 << 20;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {

@@ -20,6 +20,7 @@ pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
             address.parse().ok().or_else(named)
         })
         .collect();
+    // Without a nodelist, `bindnetaddr` selects the interface for each of the up to 8 links.
     let wanted: Vec<IpAddr> = (0..8)
         .filter_map(|link| facts.text(&format!("totem.interface.{link}.bindnetaddr")))
         .filter_map(|text| text.parse().ok())

@@ -10,9 +10,9 @@ use crate::session::PeerResult;
 const CHECK: &str = "peers";
 /// In microseconds. Clocks synchronised by NTP practically never differ this much.
 const MAX_CLOCK_SKEW: u64 = 1_000_000;
-/// IPv4 and UDP headers.
+/// The size of the IPv4 and UDP headers, in bytes.
 pub(crate) const HEADERS_V4: usize = 28;
-/// IPv6 and UDP headers.
+/// The size of the IPv6 and UDP headers, in bytes.
 pub(crate) const HEADERS_V6: usize = 48;
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
@@ -73,6 +73,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
         });
         return found;
     }
+    // The peer's first requests may have been sent before any reply reached it.
     if peer.requests > 2 && peer.acknowledged == 0 {
         found.push(Finding::problem(
             CHECK,

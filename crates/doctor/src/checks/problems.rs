@@ -9,7 +9,7 @@ use crate::finding::Finding;
 
 const CHECK: &str = "cluster";
 
-/// The checks `ring` and `fencing` report these, also while Pacemaker is down.
+/// The checks `ring` and `fencing` already report these, even while Pacemaker is down.
 const REPORTED_ELSEWHERE: [Kind; 5] =
     [Kind::NoQuorum, Kind::LinkDown, Kind::NoFenceDevice, Kind::FencingDisabled, Kind::Maintenance];
 

@@ -5,7 +5,7 @@ use crate::finding::Finding;
 use crate::token::{self, Advice, Measurements, OBSERVED_MIN_MS, SAFETY_FACTOR, seconds};
 
 pub(crate) const CHECK: &str = "token";
-/// Corosync's default, which was chosen to tolerate loaded hosts and virtual machines.
+/// Corosync's default token timeout, which tolerates loaded hosts and virtual machines.
 const TOLERANT_MS: u64 = 3000;
 const HOUR_MS: u64 = 3_600_000;
 
@@ -73,6 +73,8 @@ fn too_short(measured: &str) -> String {
     )
 }
 
+/// Describes the ratio of the timeout to the longest delay. "Silence" is the longest wait for the
+/// token, and "pause" the longest time for which the engine was not scheduled.
 pub(crate) fn measured(measurements: &Measurements, nodes: usize) -> String {
     let tenths =
         measurements.timeout_ms.saturating_mul(10) / token::longest_delay_ms(measurements, nodes);
@@ -89,6 +91,7 @@ pub(crate) fn measured(measurements: &Measurements, nodes: usize) -> String {
         "the timeout of {} ms is {times} times the longest delay in {} (silence {} ms, pause {} \
          ms, round trip {}.{} ms{losses})",
         measurements.timeout_ms,
+        // The maximums cover only the last week.
         span(measurements.observed_ms.min(7 * 24 * HOUR_MS)),
         measurements.silence_max_ms,
         measurements.pause_max_ms,
@@ -136,6 +139,7 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
     })
 }
 
+/// Notes that a hypervisor can pause a virtual machine for longer than a short timeout.
 pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Finding> {
     (is_virtual && timeout_ms < TOLERANT_MS).then(|| Finding {
         advice: format!(

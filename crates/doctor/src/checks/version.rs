@@ -21,6 +21,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Compatibility {
+    /// Holds the confirmation to print.
     Compatible(String),
     Incompatible {
         what: String,
