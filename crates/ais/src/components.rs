@@ -1,6 +1,10 @@
-//! The availability service (AMF) on one node. It passes the resource agent's requests to
-//! components as [`Callback`]s, and keeps their failures for the agent's next monitor.
-//! Pacemaker makes all decisions.
+//! The Availability Management Framework (AMF) on one node. It passes the requests of the resource
+//! agent `ocf:quorate:amf` to components as [`Callback`]s, and keeps their failures for the agent's
+//! next monitor. Pacemaker makes all decisions.
+//!
+//! A *component* is a program that is controlled through `libSaAmf`. A *proxy* is a component that
+//! registers other components and receives their callbacks. A *CSI* (component service instance) is
+//! the workload that is assigned to a component, for example as active or standby.
 //!
 //! Source: `spec/ais.md` §8.
 
@@ -21,11 +25,12 @@ use crate::state::State;
 use crate::state::protection::{Assignments, ProtectionGroup};
 use component::{Component, Registration};
 
-/// A request, by client and call.
+/// Identifies a request: the client's number and the call number.
 pub(crate) type Caller = (u64, u64);
 
 pub(crate) enum Action {
     Reply(Caller, Outcome),
+    /// Queues a notice for the client with this number.
     Notify(u64, Notice),
 }
 
@@ -34,6 +39,7 @@ struct Invocation {
     component: Bytes,
     client: u64,
     callback: Callback,
+    /// The resource agent's request that waits for the response. `None` for a health check.
     agent: Option<Caller>,
     /// The component has accepted the callback to quiesce, and has yet to report the end.
     is_quiescing: bool,
@@ -44,8 +50,9 @@ pub(crate) struct Components {
     components: BTreeMap<Bytes, Component>,
     invocations: BTreeMap<u64, Invocation>,
     last_invocation: u64,
-    /// The agent that waits for each registration.
+    /// By component name: the resource agent's request that waits for the component to register.
     awaited: BTreeMap<Bytes, Caller>,
+    /// The replies and notices that the node has yet to pass on.
     pub actions: Vec<Action>,
 }
 
@@ -55,6 +62,7 @@ impl Components {
         Components { session, components, invocations, last_invocation: 0, awaited, actions }
     }
 
+    /// The HA state of each registered component that has one.
     pub fn assignments(&self) -> Assignments {
         let assigned = self.components.iter().filter_map(|(name, component)| {
             component.registration.as_ref()?;
@@ -63,6 +71,7 @@ impl Components {
         assigned.collect()
     }
 
+    /// The ids of the processes that components have asked to monitor.
     pub fn monitored(&self) -> BTreeSet<u32> {
         self.components.values().flat_map(Component::monitored).collect()
     }
@@ -117,6 +126,7 @@ impl Components {
         Ok(Reply::Done)
     }
 
+    /// Handles a request from `libSaAmf` about an existing component.
     fn serve(
         &mut self,
         now: Time,
@@ -165,7 +175,7 @@ impl Components {
         Ok(Reply::Done)
     }
 
-    /// Returns `None` if the reply follows later.
+    /// Handles a request of the resource agent. Returns `None` if the reply follows later.
     fn control(
         &mut self,
         agent: Caller,
@@ -175,7 +185,7 @@ impl Components {
     ) -> Result<Option<Reply>, Error> {
         if let Control::Define(_) | Control::Forget = control {
             self.abandon(|invocation| invocation.component == name);
-            // Only a proxy's registration outlasts the resource.
+            // Only a registration by a proxy survives a start or stop of the component's resource.
             let old = self.components.remove(&name).and_then(|old| old.registration);
             if let Some(registration) = old.filter(|old| old.proxy.is_some()) {
                 self.entry(name.clone())?.registration = Some(registration);
@@ -270,7 +280,8 @@ impl Components {
         Ok(())
     }
 
-    /// Fails the callbacks that will get no response.
+    /// Drops the matching callbacks, which will get no response, and fails the requests of the
+    /// resource agent that wait for them.
     fn abandon(&mut self, is_void: impl Fn(&Invocation) -> bool) {
         let agents =
             self.invocations.extract_if(.., |_, it| is_void(it)).filter_map(|(_, it)| it.agent);
@@ -307,7 +318,8 @@ impl Components {
     }
 }
 
-/// Describes a new state to a component, from its protection group.
+/// Builds the arguments of the callback that assigns `state` to a component. `group` is the
+/// protection group: all components in the cluster that have the same CSI.
 fn assignment(
     session: Session,
     name: &Bytes,
@@ -320,7 +332,8 @@ fn assignment(
     let former = group.and_then(ProtectionGroup::former).filter(|_| state == HaState::Active);
     let (active, takeover) = match (active, former) {
         (Some(active), _) if definition.is_multi_active => (active, Takeover::StillActive),
-        // Pacemaker has replaced the active component, whose daemon has not reported its end yet.
+        // Pacemaker has replaced the active component, but that component's daemon has not yet
+        // reported that it stopped.
         (Some(active), _) => (active, Takeover::NotQuiesced),
         (None, Some(former)) => former.clone(),
         (None, None) => (Bytes::default(), Takeover::NewAssignment),

@@ -72,7 +72,7 @@ impl Wire for Stamp {
     }
 }
 
-/// The current time on both clocks.
+/// The current time on the monotonic clock and on the wall clock.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Clock {
     pub mono: Time,
@@ -92,7 +92,8 @@ wire! {
 }
 
 wire! {
-    /// One run of a daemon. A process id would not be unique after a reboot.
+    /// One run of a daemon, identified by its start time. A process id would not be unique after a
+    /// reboot.
     #[derive(Copy, PartialOrd, Ord)]
     pub(crate) struct Session {
         pub node: NodeId,
@@ -105,6 +106,7 @@ wire! {
     #[derive(Copy, PartialOrd, Ord)]
     pub(crate) struct ClientId {
         pub session: Session,
+        /// The number that the daemon has given this client.
         pub serial: u64,
     }
 }
@@ -129,6 +131,7 @@ wire! {
 }
 
 impl Session {
+    /// All clients that this daemon can have.
     pub(crate) fn clients(self) -> RangeInclusive<ClientId> {
         ClientId { session: self, serial: 0 }..=ClientId { session: self, serial: u64::MAX }
     }

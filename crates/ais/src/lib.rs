@@ -1,9 +1,11 @@
-//! The cores of the application services: members, locks, checkpoints, events, queues and
-//! components.
+//! The logic of the application services, which implement the SA Forum's Application Interface
+//! Specification (AIS): membership, locks, checkpoints, events, message queues and availability
+//! management.
 //!
-//! A [`node::Node`] is the core of one `quorate-ais` daemon. It answers its clients' requests
-//! ([`protocol`]) and passes changes to its [`replica`]. The replicas of all nodes apply the same
-//! changes in the same order to a [`state`], which has one module for each service.
+//! A [`node::Node`] is the *core* of one `quorate-ais` daemon: a state machine without I/O. It
+//! answers its clients' requests ([`protocol`]) and passes changes to its [`replica`]. The replicas
+//! of all nodes apply the same changes in the same order to a [`state`], which has one module for
+//! each service.
 //!
 //! Nothing here reads a clock or a socket. [`simulation`] runs several nodes under faults.
 //!

@@ -16,16 +16,18 @@ pub const REPLY_LEN: usize = CHECKPOINT_BYTES as usize + (1 << 20);
 pub const CLIENTS: usize = 1024;
 /// Clients of one process, so that a program that leaks handles does not lock out the others.
 pub const PROCESS_CLIENTS: usize = 256;
-/// Bytes of one daemon's changes that wait for the group. Those of ended clients count, too.
+/// Bytes of one daemon's *backlog*: its changes that the CPG group has not delivered yet. Those of
+/// disconnected clients count, too.
 pub const BACKLOG_BYTES: usize = 64 << 20;
-/// From this backlog on, only changes of at most [`SMALL_CHANGE_LEN`] bytes are accepted.
+/// With a backlog of this size or more, only changes of at most [`SMALL_CHANGE_LEN`] bytes are
+/// accepted.
 pub const BACKLOG_BYTES_LARGE: usize = 48 << 20;
 pub const SMALL_CHANGE_LEN: usize = 4096;
-/// From this backlog on, each client may have only one request in progress.
+/// With a backlog of this size or more, each client may have only one request in progress.
 pub const BACKLOG_BYTES_CONGESTED: usize = 1 << 20;
 /// Open objects of one client, and likewise its subscriptions and its waiting requests.
 pub const HANDLES: usize = 4096;
-/// The default for the locks of one client, granted and waiting.
+/// Locks of one client, granted and waiting. This is the default of `--max-locks`.
 pub const CLIENT_LOCKS: usize = 4096;
 /// Notices that wait for one client, not counting events.
 pub const NOTICES: usize = 16_384;
@@ -45,7 +47,8 @@ pub const OBJECTS: usize = 16_384;
 pub const SECTION_ID_LEN: usize = 65_535;
 /// Bytes of all checkpoints.
 pub const CHECKPOINT_BYTES: u64 = 128 << 20;
-/// What a section, a retained event or a message adds to such a total, apart from its content.
+/// Bytes that each section, retained event or message counts towards the total of its service, in
+/// addition to its content.
 pub const OVERHEAD: u64 = 128;
 
 /// Bytes of an event's data, and likewise of its patterns and of a subscription's filters.
@@ -59,12 +62,13 @@ pub const RETAINED_BYTES: u64 = 32 << 20;
 
 /// Bytes of a message or a reply to it.
 pub const MESSAGE_LEN: usize = 65_536;
-/// Bytes of one priority in a queue.
+/// Bytes of message data that a queue can hold for one priority.
 pub const PRIORITY_AREA: u64 = 128_000;
 /// Messages in one queue.
 pub const QUEUE_MESSAGES: usize = NOTICES;
 pub const QUEUES: usize = 1024;
 pub const QUEUE_GROUPS: usize = 256;
+/// Queues in one queue group.
 pub const GROUP_QUEUES: usize = 256;
 /// Bytes of the messages in all queues.
 pub const MESSAGE_BYTES: u64 = 64 << 20;

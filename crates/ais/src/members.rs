@@ -1,5 +1,6 @@
-//! The membership service. It works without quorum, so it is not part of the replicated state:
-//! each node derives the view from the statuses that begin a round (see [`crate::replica`]).
+//! The membership service (CLM). It works without quorum, so it is not part of the replicated
+//! state. After each membership change the daemons exchange statuses (see [`crate::replica`]), from
+//! which each node derives the same *view*: the numbered list of members.
 //!
 //! Source: `spec/ais.md` §2.
 
@@ -14,9 +15,11 @@ wire! {
     /// A node and its previous view.
     pub(crate) struct Presence {
         identity: Identity,
+        /// The number of that view.
         view: u64,
         /// The lowest member of that view, which distinguishes partitions with equal numbers.
         lowest: Option<NodeId>,
+        /// The number of the view in which the node joined. `None` if it has had no view yet.
         since: Option<u64>,
     }
 }
@@ -33,7 +36,8 @@ impl Presence {
     }
 }
 
-/// The next view. The members of the largest previous view stay, and all others join.
+/// The next view. The nodes of the previous view that has the most members among `nodes` keep their
+/// `since`. All others count as having joined in the new view.
 pub(crate) fn next_view(nodes: &BTreeMap<NodeId, &Presence>, ring: u64, is_quorate: bool) -> View {
     let mut sizes: BTreeMap<(u64, Option<NodeId>), usize> = BTreeMap::new();
     for presence in nodes.values().filter(|presence| presence.since.is_some()) {

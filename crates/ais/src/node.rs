@@ -1,4 +1,8 @@
-//! The core of one daemon: its clients, and its replica of the state.
+//! The core of one daemon: its clients, and its replica of the state. The core does no I/O. The
+//! *shell*, the crate `ais-daemon`, passes it [`Input`]s and carries out its [`Output`]s.
+//!
+//! `serial` is a client's number. `call` is the number that the client has given a request, and
+//! `request_id` the number that this daemon has given it.
 
 mod client;
 mod interests;
@@ -59,7 +63,7 @@ pub enum Output {
         client: u64,
         any: bool,
     },
-    /// A request of this client waits without a reply, so [`Node::is_ready_for`] may have changed.
+    /// [`Node::is_ready_for`] may have changed for this client, even if it gets no reply now.
     Ready(u64),
     Log(Priority, String),
     /// Log this and exit.
@@ -75,10 +79,11 @@ pub struct Node {
     published: Assignments,
     max_locks: usize,
     timers: Timers,
-    /// The clients with postponed requests.
+    /// The clients whose requests are postponed until a membership change is complete.
     postponed: BTreeSet<u64>,
+    /// The counter in the id of the last event on the cluster's own channel.
     cluster_events: u32,
-    /// The nodes whose fencing was last reported as awaited.
+    /// The nodes for which "Waiting for the fencing" has been logged, and that still delay locks.
     awaited: BTreeSet<NodeId>,
     outputs: VecDeque<Output>,
 }
@@ -231,6 +236,7 @@ impl Node {
         });
     }
 
+    /// Applies `change` to every client, and signals the resulting changes of their mailboxes.
     fn for_all(&mut self, mut change: impl FnMut(&mut Client)) {
         for (serial, client) in &mut self.clients {
             change(client);
@@ -245,6 +251,8 @@ impl Node {
         self.outputs.extend(reply.map(|(call, outcome)| Output::Reply { client, call, outcome }));
     }
 
+    /// Handles the replica's outputs. Once a membership change is complete, also handles the
+    /// requests that were postponed during it.
     fn drain_replica(&mut self) {
         loop {
             while let Some(output) = self.replica.poll_output() {
@@ -332,7 +340,8 @@ impl Node {
         }
     }
 
-    /// Reports to the clients what they have lost or missed while the node was cut off.
+    /// Reports to the clients what they have lost or missed while the node was cut off. `lost` has
+    /// the client and the number of each lost lock.
     fn on_restored(&mut self, lost: Vec<(ClientId, u64)>) {
         for (id, lock) in lost {
             let Some(client) = self.clients.get_mut(&id.serial) else { continue };
@@ -344,7 +353,7 @@ impl Node {
         for (serial, client) in &mut self.clients {
             let Client { ledger, interests, .. } = client;
             notices.iter().for_each(|notice| interests.offer(notice));
-            // A new notice for each queued message follows.
+            // The state sends a new notice for each queued message, so drop the old ones.
             interests.mailbox.retain_notices(|notice| !matches!(notice, Notice::Received { .. }));
             for handle in ledger.channels() {
                 interests.report_gap(now, handle);

@@ -69,9 +69,11 @@ wire! {
 
 wire! {
     pub enum Request {
-        /// The timeout limits the wait for a lock, a message or a reply.
+        /// Runs a command and replies with its outcome. The timeout limits the wait for a lock, a
+        /// message or a reply.
         Change { command: Command, timeout: Nanos } = 0,
-        /// Is answered once the command is ordered. Its outcome follows as [`Notice::Completed`].
+        /// Runs a command asynchronously. The reply is sent once all daemons have received the
+        /// command. Its outcome follows as [`Notice::Completed`] with the same `tag`.
         Submit { command: Command, tag: u64 } = 1,
         Query(Query) = 2,
         /// The current membership.
@@ -79,6 +81,7 @@ wire! {
         /// Replies with the current value of the topic, if it has one.
         Watch(Topic) = 4,
         Unwatch(Topic) = 5,
+        /// Subscribes to events on the open channel `handle`. The client chooses the `id`.
         Subscribe { handle: u64, id: u32, filters: Vec<Filter> } = 6,
         Unsubscribe { handle: u64, id: u32 } = 7,
         /// Queues a [`Notice::Completed`] with [`Reply::Done`], after the notices that wait now.
@@ -88,6 +91,7 @@ wire! {
         /// How many locks a client may have.
         LockLimit = 10,
         Component { name: Bytes, request: ComponentRequest } = 11,
+        /// An AMF component's response to a [`Notice::Callback`].
         Respond(Response) = 12,
         /// The protection group of the component service instance `csi`: the components that have
         /// this instance.

@@ -6,7 +6,8 @@
 //! others continue. From then on all daemons apply each operation on delivery, and pass its results
 //! to their clients once every member has confirmed its receipt (`receipts`).
 //!
-//! Quorum takes effect only through the statuses, so all members agree on which operations count.
+//! A daemon acts on the quorum in the statuses, not on its engine's notification directly, so all
+//! members agree on which operations count.
 //!
 //! Source: `spec/ais.md` §9.
 
@@ -44,7 +45,8 @@ use receipts::Receipts;
 use response_timer::ResponseTimer;
 use store::Store;
 
-/// The longest wait for an expiration time, which refers to a clock that can be set.
+/// The longest wait before the next expiration time is checked again. That time refers to the wall
+/// clock, which can be set meanwhile.
 const CLOCK_CHECK: Duration = Duration::from_secs(60);
 
 /// This node and the cluster, according to the engine's configuration.
@@ -97,6 +99,7 @@ pub(crate) enum ReplicaOutput {
 enum Phase {
     /// This daemon has not joined the group yet, or has left it.
     Outside,
+    /// The daemons exchange statuses. `has_sent` is whether this one has sent its own.
     Exchange {
         round: u64,
         statuses: Statuses,
@@ -115,7 +118,9 @@ enum Phase {
 /// Whether the state agrees with what this daemon's clients hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Agreement {
+    /// The daemon has just started, or has discarded results.
     Unknown,
+    /// The daemon has submitted `Operation::Restore`, whose result is pending.
     Requested,
     Established,
 }
@@ -126,7 +131,7 @@ pub(crate) struct Replica {
     now: Clock,
     configuration: Configuration,
     fencing: Fencing,
-    /// The engine's last quorum notification, with its ring.
+    /// The engine's last quorum notification: the ring's number, and whether it is quorate.
     quorum: Option<(u64, bool)>,
     /// The status that this daemon sent in this round, until it requests another round.
     sent_status: Option<Status>,
@@ -137,6 +142,7 @@ pub(crate) struct Replica {
     store: Store,
     outbox: Outbox,
     response_timer: Option<ResponseTimer>,
+    /// Whether this daemon has submitted an `Operation::Expire` that has not been delivered yet.
     is_expiring: bool,
     outputs: VecDeque<ReplicaOutput>,
 }
@@ -209,6 +215,8 @@ impl Replica {
         }
     }
 
+    /// Makes the state agree with `claims`: the open objects and the locks of this daemon's
+    /// clients, by client number and handle.
     pub fn restore(&mut self, claims: BTreeMap<(u64, u64), Claim>) {
         self.agreement = Agreement::Requested;
         self.submit(self.now, Operation::Restore(claims));
@@ -216,7 +224,8 @@ impl Replica {
         self.submit(self.now, Operation::Report(self.fencing_report()));
     }
 
-    /// Releases a result that was read from the state, once that state cannot be lost.
+    /// Holds back the result of a read until all members have confirmed the operations that it
+    /// reflects.
     pub fn hold(&mut self, effect: Effect) {
         self.store.hold(effect);
     }
@@ -247,7 +256,8 @@ impl Replica {
         self.send_status();
     }
 
-    /// A node in the ring is not down, whatever the resource manager has recorded so far.
+    /// The state of fencing to send to the group. A node in the ring is not reported as down,
+    /// whatever the resource manager has recorded so far.
     fn fencing_report(&self) -> Fencing {
         let mut report = self.fencing.clone();
         for node in self.group.ring_nodes() {
@@ -366,6 +376,7 @@ impl Replica {
         }
     }
 
+    /// Handles a piece of the snapshot that transfers the state.
     fn on_piece(&mut self, from: Process, data: &[u8], is_last: bool) {
         let was_current = self.store.is_current();
         if !self.store.add_piece(data, is_last) {
@@ -412,7 +423,8 @@ impl Replica {
 
         let elected = election::elect(statuses);
         if election::arrival(own, elected) != Arrival::Continues {
-            // Unless it lost quorum before, this daemon's partition may have accepted changes.
+            // Warn of lost data: unless it lost quorum before, this daemon's partition may have
+            // accepted changes.
             if own.is_used && !own.was_reset {
                 let text = "Replacing this node's state with that of another partition".to_owned();
                 self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text));
@@ -452,13 +464,15 @@ impl Replica {
             self.outputs.push_back(ReplicaOutput::Log(Priority::Notice, text));
         }
         let members = changes.map(|changes| Notice::Members { view: view.number, changes });
-        // The node reports regained quorum later, once it knows which locks were lost.
+        // `Node` reports regained quorum later, once it has the list of lost locks.
         let quorum = (self.view.is_quorate && !is_quorate).then_some(Notice::Quorum(false));
         let notices = members.into_iter().chain(quorum);
         self.outputs.extend(notices.map(Effect::Broadcast).map(ReplicaOutput::Effect));
         self.view = view;
     }
 
+    /// Discards the unreleased results and the unapplied operations, because this daemon has lost
+    /// quorum or cannot continue with its state. The clients' claims must then be restored.
     fn reset(&mut self) {
         self.store.discard_results();
         self.outbox.discard_operations();
@@ -468,7 +482,8 @@ impl Replica {
         }
     }
 
-    /// The time until something expires, if this daemon is the one to announce that.
+    /// The time until the next expiration in the state. Only the member with the lowest node id
+    /// submits `Operation::Expire`, so this is `None` on the others.
     fn until_expiry(&self) -> Option<Duration> {
         let is_first = self.group.members().next() == Some(self.process);
         if !is_first || self.is_expiring || self.availability() != Availability::Serving {

@@ -5,7 +5,8 @@
 //! (`check`) are checked after every event.
 //!
 //! A [`World`] has its own clock and random numbers. `quorate sim --stack` passes it the faults of
-//! its cluster, and nothing flows back.
+//! its simulated cluster; the `World` has no effect on that cluster. Hosts are identified by their
+//! index, usually called `at`.
 
 mod check;
 pub(crate) mod client;
@@ -27,10 +28,10 @@ use check::{Checker, Seen};
 use daemon::{Daemon, Delivery, node_id};
 use random::Random;
 
-/// The end of time, for draining a queue.
+/// A time after all others, for draining a queue.
 const ALL: Time = Time::from_nanos(u64::MAX);
 
-/// Where a powered-on host is.
+/// The network partition of a powered-on host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
     pub partition: usize,
@@ -39,6 +40,7 @@ pub struct Place {
 
 #[derive(Default)]
 struct Host {
+    /// `None` while the host is powered off.
     place: Option<Place>,
     ring: Option<Ring>,
     daemon: Option<Daemon>,
@@ -78,7 +80,8 @@ impl World {
         }
     }
 
-    /// Runs until the next fault. Clients act after the last one, and right before the next.
+    /// Runs until the time of the next fault. Clients act in two bursts: right after the last
+    /// fault, up to 400 ms apart, and in the 3 ms before the next, up to 1 ms apart.
     pub fn advance(&mut self, until: Time) {
         if until <= self.now {
             return;
@@ -117,9 +120,10 @@ impl World {
         }
     }
 
-    /// Stops a host's daemon until the given time.
+    /// Suspends a host's daemon until the given time.
     pub fn freeze(&mut self, at: usize, until: Time) {
         let host = &mut self.hosts[at];
+        // A freeze that starts within 1 s of the previous one may add up with it.
         let is_long = host.frozen_until + Duration::from_secs(1) > self.now
             || until.since(self.now) > RESPONSE_TIMEOUT * 9 / 10;
         (host.frozen_until, host.is_unresponsive) = (until, host.is_unresponsive || is_long);
@@ -165,7 +169,8 @@ impl World {
         if versions.len() > 1 {
             self.checker.report("StatesDiffer", format!("the versions are {versions:?}"));
         }
-        // All nodes wait for one lock. Each holder ends, so each of them must get its turn.
+        // All nodes wait for one lock. Each holder is disconnected in turn, so every node must get
+        // the lock.
         let (resource, mode) = (self.random.below(2) as u64, Mode::Exclusive);
         let terms = Terms { resource, mode, becomes_orphan: false, reports_waiters: false };
         for at in 0..self.hosts.len() {
@@ -186,7 +191,7 @@ impl World {
         }
     }
 
-    /// The clocks of the hosts differ by some microseconds.
+    /// A host's clocks. Each host's wall clock is 20 µs ahead of the previous host's.
     fn clock(&self, at: usize) -> Clock {
         let nanos = self.now.as_nanos() as i64 + 20_000 * at as i64;
         Clock { mono: self.now, wall: Stamp(1_780_000_000_000_000_000).after(nanos) }
@@ -248,6 +253,7 @@ impl World {
         }
     }
 
+    /// The hosts in the same partition as this one, including itself. Empty if it is powered off.
     fn neighbours(&self, at: usize) -> impl Iterator<Item = usize> + use<'_> {
         let partition = |at: usize| self.hosts[at].place.map(|place| place.partition);
         (0..self.hosts.len())
@@ -290,7 +296,8 @@ impl World {
         daemon.quorum.push(self.now, &mut self.random, (ring.number, place.is_quorate));
     }
 
-    /// Delivers the changes of the group, leaves before joins.
+    /// Queues the changes of the CPG membership for each daemon: first the departures, then the
+    /// joins.
     fn update_groups(&mut self) {
         for at in 0..self.hosts.len() {
             let daemons = self.neighbours(at).filter_map(|it| self.hosts[it].daemon.as_ref());
@@ -306,7 +313,8 @@ impl World {
         }
     }
 
-    /// Delivers a daemon's next message to the members of its group that it can reach.
+    /// Delivers a daemon's next message to the members of its group that it can reach. Returns
+    /// false if no message is due by `until`.
     fn order(&mut self, at: usize, until: Time) -> bool {
         let Some(daemon) = &mut self.hosts[at].daemon else { return false };
         let Some(bytes) = daemon.sent.pop(until) else { return false };
@@ -326,7 +334,7 @@ impl World {
         true
     }
 
-    /// A random client does something, or a daemon is killed.
+    /// A random client sends requests or is replaced, or its daemon is killed.
     fn act(&mut self) {
         let (at, client) = (self.random.below(self.hosts.len()), self.random.below(2));
         let value = self.next_number().into();
@@ -364,7 +372,8 @@ impl World {
         if has_failed && self.hosts[at].place.is_some() {
             self.kill_daemon(at);
         }
-        // Without fencing, nothing stops the holder of a lock on a node that is cut off.
+        // Without fencing, nothing stops the holder of a lock on a node that is cut off, so only
+        // the daemons that are up to date are checked.
         let can_act = |daemon: &&Daemon| self.has_fencing || daemon.is_up_to_date();
         let daemons = self.hosts.iter().filter_map(|host| host.daemon.as_ref());
         self.checker.check_locks(daemons.filter(can_act));

@@ -37,12 +37,14 @@ wire! {
         /// The request has timed out. It is withdrawn if it still waits.
         Cancel { client: u64, request_id: u64 } = 1,
         Disconnect { client: u64 } = 2,
-        /// Everything that the daemon's clients hold, by client and handle.
+        /// Makes the state agree with the open objects and the locks of the daemon's clients, which
+        /// are listed by client and handle.
         Restore(BTreeMap<(u64, u64), Claim>) = 3,
+        /// The state of fencing according to the daemon's node.
         Report(Fencing) = 4,
         /// Removes what has expired by the time of this operation.
         Expire = 5,
-        /// The states of all components on the daemon's node.
+        /// The HA states of all AMF components on the daemon's node.
         Assign(Assignments) = 6,
     }
 }
@@ -70,10 +72,12 @@ wire! {
 }
 
 impl State {
+    /// Starts a new quorate membership.
     pub fn enter(&mut self, observer: &mut Observer, now: Stamp, membership: Membership) {
         let context = &mut Context { now, last_id: &mut self.last_id, observer };
         let interrupted = self.sessions.enter(now, membership);
-        // Withdrawing one daemon's request must not grant that of another lost daemon.
+        // Pause granting, so that withdrawing one lost daemon's request does not grant the lock to
+        // another lost daemon.
         self.services.locks.set_paused(context, true);
         for session in interrupted {
             self.services.cancel(context, &calls_of(&session.clients()));
@@ -222,13 +226,16 @@ impl Services {
         self.handles(clients).into_iter().for_each(|handle| self.close(context, handle));
     }
 
-    /// Repeats the notices that call for action, because a node that was cut off has missed them.
+    /// Repeats the notices of waiting lock requests and queued messages, because a node that was
+    /// cut off has missed them.
     fn repeat_notices(&self, context: &mut Context<'_>, clients: &RangeInclusive<ClientId>) {
         self.locks.locks_of(clients).for_each(|lock| self.locks.report_next_waiter(context, lock));
         self.queues.handles(clients).for_each(|queue| self.queues.announce(context, queue));
     }
 
-    /// Makes the state agree with a daemon's claims. Returns the locks that its clients have lost.
+    /// Makes the state agree with a daemon's claims: the open objects and the locks of its clients.
+    /// Claimed locks that the state lacks are added only if `may_adopt`. Returns the client and the
+    /// number of each lock that is lost.
     fn restore(
         &mut self,
         context: &mut Context<'_>,

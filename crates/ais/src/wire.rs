@@ -33,7 +33,8 @@ pub(crate) fn hash(seed: u64, bytes: &[u8]) -> u64 {
     bytes.iter().fold(start, |sum, byte| (sum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// Expands to `$value`. It lets a repetition depend on `$kind`.
+/// Expands to `$value`. Inside `$(...)?`, the otherwise unused `$kind` determines whether the
+/// repetition is expanded.
 macro_rules! second {
     ($kind:ty, $value:tt) => {
         $value

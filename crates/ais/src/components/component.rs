@@ -1,4 +1,4 @@
-//! One component on this node: its registration, its health checks and its watched processes.
+//! One AMF component on this node: its registration, its health checks and its monitored processes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,23 +13,27 @@ use crate::protocol::components::{ComponentStatus, Definition, Failure, HaState,
 /// A shorter period would keep the daemon busy.
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
+/// Converts a health check's period or duration, and raises it to at least `PERIOD_MIN`.
 fn span(nanos: Nanos) -> Duration {
     Duration::from_nanos(nanos.max(0).unsigned_abs()).max(PERIOD_MIN)
 }
 
 pub(super) struct Registration {
     pub client: u64,
+    /// The component that has registered this one on its behalf, and receives its callbacks.
     pub proxy: Option<Bytes>,
 }
 
-/// A health check that a client has started.
+/// A health check that a client has started. With `is_invoked`, the daemon invokes the component's
+/// callback periodically. Otherwise the component must confirm its health unprompted.
 struct Check {
     client: u64,
     is_invoked: bool,
     recovery: Recovery,
     period: Duration,
+    /// The time that the component has for its answer.
     duration: Duration,
-    /// Whether the component fails at the deadline. Otherwise the check is invoked then.
+    /// Whether the component fails at the deadline. Otherwise its callback is invoked then.
     awaits_answer: bool,
     deadline: Time,
 }
@@ -42,8 +46,10 @@ impl Check {
     }
 }
 
+/// A monitored process. The component fails if the process ends in one of the ways in `exits`, a
+/// set of `protocol::components::exits` bits.
 struct Monitor {
-    /// The process that was named in the request.
+    /// The process that was named in the request: this one or an ancestor.
     root: u32,
     exits: u32,
     recovery: Recovery,
@@ -55,7 +61,7 @@ pub(super) struct Component {
     pub definition: Option<Definition>,
     pub registration: Option<Registration>,
     pub state: Option<HaState>,
-    /// Its end is expected, so it is not a failure.
+    /// The component was asked to terminate, so no more failures are recorded.
     pub is_terminating: bool,
     pub failure: Option<Failure>,
     checks: BTreeMap<Bytes, Check>,
@@ -140,7 +146,8 @@ impl Component {
         self.checks.values().map(|check| check.deadline).min()
     }
 
-    /// Returns the checks to invoke, each with its client.
+    /// Records a failure for each check whose answer is overdue. Returns the client and the key of
+    /// each check whose callback is to be invoked now.
     pub fn run_checks(&mut self, now: Time) -> Vec<(u64, Bytes)> {
         let late =
             self.checks.extract_if(.., |_, check| check.deadline <= now && check.awaits_answer);

@@ -9,20 +9,18 @@ use super::interests::Interests;
 use super::ledger::{Intent, Ledger};
 use crate::protocol::{Notice, Outcome, Reply, Request};
 
-/// A client's requests that are postponed or not yet *ordered*: delivered by CPG and confirmed by
-/// all members. At this number the daemon stops reading from the client, so a client that floods
-/// the daemon slows down only itself.
+/// The most requests of a client that are postponed or not yet *ordered*. A request is ordered once
+/// CPG has delivered it and all members have confirmed it. At this limit the daemon stops reading
+/// from the client, so a client that floods the daemon slows down only itself.
 const IN_FLIGHT_MAX: usize = 8;
 
 /// Where the outcome of a request goes.
 #[derive(Clone, Copy)]
 pub(super) enum Recipient {
+    /// The outcome is the reply to the call with this number.
     Call(u64),
     /// The call is answered once the request is ordered. The outcome becomes a notice.
-    Notice {
-        call: u64,
-        tag: u64,
-    },
+    Notice { call: u64, tag: u64 },
 }
 
 pub(super) struct Pending {
@@ -36,10 +34,12 @@ pub(super) struct Pending {
 pub(super) struct Client {
     pub ledger: Ledger,
     pub interests: Interests,
-    /// Requests that wait for the round to begin, with their calls and times of arrival.
+    /// Requests that wait for a membership change to complete, each with its call number and its
+    /// time of arrival.
     pub postponed: VecDeque<(u64, Request, Time)>,
     /// By request id.
     pending: BTreeMap<u64, Pending>,
+    /// The number of requests in `pending` that are not ordered yet.
     unordered: usize,
     /// The value of the last `Output::HasNotices`.
     pub is_signalled: bool,
@@ -68,7 +68,8 @@ impl Client {
         self.pending.get_mut(&request_id)
     }
 
-    /// Records that a request waits. Returns the reply that is due now.
+    /// Records that a request is ordered and now waits for a lock, a message or a reply. Returns
+    /// the call number and the reply if one is due now.
     pub fn mark_waiting(&mut self, request_id: u64) -> Option<(u64, Outcome)> {
         let pending = self.pending.get_mut(&request_id).filter(|pending| !pending.is_ordered)?;
         pending.is_ordered = true;
@@ -79,7 +80,7 @@ impl Client {
         }
     }
 
-    /// Ends a request. Returns the reply that is due now.
+    /// Ends a request. Returns the call number and the reply if one is due now.
     pub fn finish(&mut self, request_id: u64, outcome: Outcome) -> Option<(u64, Outcome)> {
         let pending = self.pending.remove(&request_id)?;
         self.unordered -= usize::from(!pending.is_ordered);
@@ -89,7 +90,8 @@ impl Client {
             .filter(|_| !pending.is_ordered || matches!(pending.recipient, Recipient::Call(_)))
     }
 
-    /// Returns the reply to a call, after queuing the outcome if it belongs into a notice.
+    /// Returns the call number and the reply. For [`Recipient::Notice`] it queues the outcome as a
+    /// notice, and the reply only acknowledges the request.
     pub fn answer(&mut self, recipient: Recipient, outcome: Outcome) -> (u64, Outcome) {
         match recipient {
             Recipient::Call(call) => (call, outcome),

@@ -15,18 +15,22 @@ use crate::wire;
 /// The subscriptions of one open channel.
 #[derive(Default)]
 struct Subscriber {
+    /// By subscription id.
     filters: BTreeMap<u32, Vec<Filter>>,
-    /// The latest retained events that it has received, by serial.
+    /// The serials of the latest retained events that it has received. Retained events are offered
+    /// again after each new subscription or partition, and must not be delivered twice.
     seen: BTreeSet<Id>,
 }
 
 impl Subscriber {
+    /// The id of the first subscription that matches the event.
     fn matching(&self, event: &Event) -> Option<u32> {
         let mut all = self.filters.iter();
         all.find(|(_, filters)| event.id == LOST_ID || passes(filters, event)).map(|(id, _)| *id)
     }
 }
 
+/// Whether a client that watches `topic` gets `notice`.
 fn covers(topic: &Topic, notice: &Notice) -> bool {
     match (topic, notice) {
         (Topic::Members, Notice::Members { .. })

@@ -1,4 +1,4 @@
-//! What one client holds, according to the replies that it has received.
+//! The open objects and the locks of one client, according to the replies that it has received.
 //!
 //! These are its *claims*. After a partition the replicated state may differ from them. It is then
 //! corrected to match them, except for objects that are gone and locks that were released.
@@ -15,7 +15,8 @@ use crate::protocol::queues::QueueCommand;
 use crate::protocol::{Command, Outcome, Reply};
 use crate::state::context::Claim;
 
-/// How a request changes the ledger if it succeeds.
+/// How a request changes the ledger if it succeeds. `Read` is a query, and `Other` a command that
+/// does not change the ledger.
 pub(super) enum Intent {
     Resource { handle: u64, name: Bytes },
     Checkpoint { handle: u64 },
@@ -52,8 +53,9 @@ impl Intent {
         }
     }
 
-    /// The outcome of a request that was in progress when its node lost the state. Restoring the
-    /// claims completes or reverts the requests that concern them.
+    /// The outcome of a request that was in progress when its node lost quorum or had to discard
+    /// its results. Restoring the claims later completes a close or an unlock, and reverts an open
+    /// or a lock request. Any other command may or may not have been applied.
     pub fn interrupted(&self) -> Outcome {
         match self {
             Intent::Close | Intent::Unlock { .. } => Ok(Reply::Done),
@@ -67,7 +69,7 @@ impl Intent {
 pub(super) struct Ledger {
     /// Each open object, or `None` while it is being opened.
     objects: BTreeMap<u64, Option<Claim>>,
-    /// Each lock's terms, and its token once it is granted.
+    /// Each lock's terms, and its fencing token once it is granted.
     locks: BTreeMap<u64, (Terms, Option<u64>)>,
     /// The handles of the cluster's own channel, which is not replicated.
     cluster_channels: BTreeSet<u64>,
@@ -105,6 +107,7 @@ impl Ledger {
         Ok(())
     }
 
+    /// Records the outcome of a request for which [`Self::begin`] was called.
     pub fn end(&mut self, intent: Intent, outcome: &Outcome) {
         let id = if let Ok(Reply::Opened(id)) = outcome { Some(*id) } else { None };
         let (handle, claim) = match intent {
@@ -135,7 +138,8 @@ impl Ledger {
         self.locks.remove(&lock);
     }
 
-    /// Returns whether the replicated state has the handle, too.
+    /// Removes a handle and the locks that were taken through it. Returns whether the replicated
+    /// state has the handle, too.
     pub fn close(&mut self, handle: u64) -> Result<bool, Error> {
         if self.cluster_channels.remove(&handle) {
             return Ok(false);

@@ -1,5 +1,5 @@
-//! The notices that wait for one client. Its size is bounded, so a client that never reads harms
-//! only itself.
+//! The queue of notices (asynchronous notifications) that one client has not fetched yet. Its size
+//! is bounded, so a client that never reads harms only itself.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -35,10 +35,12 @@ fn bytes(notice: &Notice) -> usize {
 pub(super) struct Mailbox {
     notices: VecDeque<Arc<Notice>>,
     bytes: usize,
-    /// A `SectionsMissed` waits. The client reads all sections after it, so changes are skipped.
+    /// Whether a `SectionsMissed` is queued. The client then reads all sections again, so further
+    /// `Section` notices are dropped.
     has_gap: bool,
     /// By priority.
     events: [VecDeque<Delivery>; 4],
+    /// Set after an overflow. A new event is then queued only in place of a less important one.
     is_dropping_events: bool,
 }
 
@@ -62,7 +64,8 @@ impl Mailbox {
                 return self.push(Arc::new(Notice::SectionsMissed));
             }
             Notice::SectionsMissed => self.has_gap = true,
-            // The client's requests and locks limit the number of these.
+            // These are queued even if the mailbox is full: the client's requests and locks limit
+            // their number.
             Notice::Completed { .. } | Notice::LockLost { .. } => {}
             _ if self.is_full() => return,
             _ => {}
@@ -86,6 +89,8 @@ impl Mailbox {
         }
     }
 
+    /// Queues the event that reports lost events, unless it is already the last one of priority 0
+    /// for this handle. Only that event has the serial 0.
     pub fn report_lost_events(&mut self, now: Stamp, handle: u64, subscription: u32) {
         let is_reported = |last: &Delivery| last.handle == handle && last.event.serial == 0;
         if !self.events[0].back().is_some_and(is_reported) {

@@ -25,7 +25,7 @@ use crate::wire;
 #[derive(Default)]
 pub(super) struct Timers {
     last_request_id: u64,
-    /// With the client and the request id.
+    /// Each deadline, with the client's number and the request id.
     deadlines: BTreeSet<(Time, u64, u64)>,
 }
 
@@ -57,7 +57,9 @@ pub(super) fn needs_round(request: &Request) -> bool {
 
 pub(super) struct Handler<'a> {
     pub now: Clock,
+    /// When the request arrived. Its timeout counts from then, even if it was postponed.
     pub arrived: Time,
+    /// The client's number.
     pub serial: u64,
     pub client: &'a mut Client,
     pub replica: &'a mut Replica,
@@ -67,7 +69,7 @@ pub(super) struct Handler<'a> {
 }
 
 impl Handler<'_> {
-    /// Returns the reply, unless it follows later.
+    /// Returns the call number and the reply, unless the reply follows later.
     pub fn handle(&mut self, call: u64, request: Request) -> Option<(u64, Outcome)> {
         let done = |()| Reply::Done;
         let outcome = match request {
@@ -199,7 +201,8 @@ impl Handler<'_> {
         submitted.err().map(|error| (call, Err(error)))
     }
 
-    /// Handles what does not involve the group. Returns `None` if the command is to be sent.
+    /// Handles the commands that need no message to the CPG group. Returns `None` if the command is
+    /// to be sent.
     fn change_locally(&mut self, command: &Command) -> Result<Option<Reply>, Error> {
         let is_serving = self.replica.availability() == Availability::Serving;
         let ledger = &mut self.client.ledger;
@@ -219,7 +222,8 @@ impl Handler<'_> {
                 EventCommand::Publish { handle, .. } | EventCommand::ClearRetention { handle, .. },
             ) if ledger.cluster_channels().contains(handle) => Err(Error::Access),
             _ if is_serving => Ok(None),
-            // Reading needs a handle. The group learns of it with the other claims.
+            // A checkpoint can be read without quorum, which needs a handle. The handle is added to
+            // the replicated state once quorum returns and the client's claims are restored.
             Command::Checkpoint(CheckpointCommand::Open { name, create, .. }) => {
                 let state = self.replica.state().ok_or(Error::TryAgain)?;
                 let id = state.find_checkpoint(name, *create).map_err(|_| Error::TryAgain)?;
@@ -232,7 +236,8 @@ impl Handler<'_> {
         }
     }
 
-    /// A flood of large changes leaves room for small ones, such as requests for locks.
+    /// Large changes are rejected first, so that a flood of them leaves room for small ones, such
+    /// as requests for locks.
     fn backlog_has_room_for(&self, command: &Command) -> bool {
         match self.replica.backlog() {
             ..limits::BACKLOG_BYTES_LARGE => true,

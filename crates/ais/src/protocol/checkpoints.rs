@@ -1,10 +1,10 @@
-//! Requests and replies of the checkpoint service. A key-value store is a checkpoint whose section
-//! ids are the keys.
+//! Requests and replies of the checkpoint service. A checkpoint is a named set of sections, each
+//! with an id and data. A key-value store is a checkpoint whose section ids are the keys.
 
 use crate::ids::{Bytes, Id, Nanos, Stamp};
 use crate::limits;
 
-/// Bits of [`Attributes::flags`].
+/// Bits of [`Attributes::flags`], as in `SaCkptCheckpointCreationFlagsT`.
 pub mod flags {
     pub const ALL_REPLICAS: u32 = 1;
     pub const ACTIVE_REPLICA: u32 = 2;
@@ -46,7 +46,7 @@ impl Attributes {
 wire! {
     /// Selects a checkpoint.
     pub enum Target {
-        /// An open checkpoint, which may be unlinked.
+        /// An open checkpoint. This works even after its name was unlinked.
         Id(Id) = 0,
         Name(Bytes) = 1,
     }
@@ -57,6 +57,7 @@ wire! {
         /// With an empty id, the service chooses one and replies with it.
         Create { data: Bytes, expires: Stamp } = 0,
         Delete = 1,
+        /// Sets the time at which the section is deleted.
         Expire(Stamp) = 2,
         Write { offset: u64, data: Bytes } = 3,
         Overwrite(Bytes) = 4,
@@ -81,7 +82,8 @@ wire! {
         Status(Target) = 0,
         Read { target: Target, id: Bytes, offset: u64, len: u64 } = 1,
         Describe { target: Target, id: Bytes } = 2,
-        /// The next sections in the order of their ids. An empty reply ends the list.
+        /// One page of the sections whose ids start with `prefix`, in the order of their ids.
+        /// `after` is the last id of the previous page. An empty reply ends the list.
         List { target: Target, prefix: Bytes, after: Option<Bytes>, with_data: bool } = 3,
     }
 }

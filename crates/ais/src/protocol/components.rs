@@ -1,5 +1,9 @@
-//! Requests and notices of the availability service. The resource agent `ocf:quorate:amf` controls
-//! a component through the daemon on its node.
+//! Requests and notices of the Availability Management Framework (AMF). The resource agent
+//! `ocf:quorate:amf` controls a *component*, a program that uses `libSaAmf`, through the daemon on
+//! its node.
+//!
+//! A *component service instance* (`csi`) is the workload that is assigned to a component. A
+//! *proxy* is a component that registers other, *proxied* components and receives their callbacks.
 
 use crate::ids::{Bytes, Nanos};
 
@@ -15,7 +19,8 @@ wire! {
 }
 
 wire! {
-    /// How the previous active component ended. The numbers are those of the C interface.
+    /// What became of the previously active component. The numbers are those of
+    /// `SaAmfCSITransitionDescriptorT`.
     #[derive(Copy)]
     pub enum Takeover {
         NewAssignment = 1,
@@ -79,9 +84,10 @@ wire! {
     pub struct Definition {
         /// The name of its component service instance.
         pub csi: Bytes,
+        /// The names and values of the service instance's attributes.
         pub attributes: Vec<(Bytes, Bytes)>,
         pub healthchecks: Vec<Healthcheck>,
-        /// Whether several instances are active at once.
+        /// Whether several components are active for this service instance at once.
         pub is_multi_active: bool,
     }
 }
@@ -89,6 +95,7 @@ wire! {
 wire! {
     /// A request of the resource agent.
     pub enum Control {
+        /// Creates the component, or replaces it and clears its recorded failure.
         Define(Definition) = 0,
         /// Is answered once the component has registered.
         AwaitRegistration = 1,
@@ -99,6 +106,7 @@ wire! {
         InstantiateProxied = 5,
         CleanUpProxied = 6,
         Status = 7,
+        /// Removes the component. Only a registration by a proxy remains.
         Forget = 8,
     }
 }
@@ -109,14 +117,17 @@ wire! {
         Control(Control) = 0,
         Register { proxy: Option<Bytes> } = 1,
         Unregister { proxy: Option<Bytes> } = 2,
-        /// Watches a process, which is the first one, and its descendants.
+        /// Monitors processes: the first of `pids` and its descendants, which follow it. The
+        /// component fails if one of them ends in one of the ways in `exits`.
         StartMonitor { pids: Vec<u32>, exits: u32, recovery: Recovery } = 3,
         /// Without a pid, it applies to all processes.
         StopMonitor { pid: Option<u32>, with_descendants: bool, exits: u32 } = 4,
+        /// With `is_invoked`, the daemon sends [`Callback::Healthcheck`] periodically. Otherwise
+        /// the component must send `ConfirmHealthcheck` periodically.
         StartHealthcheck { key: Bytes, is_invoked: bool, recovery: Recovery } = 5,
         ConfirmHealthcheck { key: Bytes, is_healthy: bool } = 6,
         StopHealthcheck { key: Bytes } = 7,
-        /// Replies with the number of the state.
+        /// Replies with the component's [`HaState`] as a number.
         HaState { csi: Bytes } = 8,
         ReportError(Recovery) = 9,
         ClearError = 10,
@@ -128,16 +139,18 @@ wire! {
     pub struct Response {
         pub invocation: u64,
         pub is_ok: bool,
-        /// It reports the end of quiescing, which follows the response to the callback.
+        /// Set by `saAmfCSIQuiescingComplete`, which follows the ordinary response to a callback
+        /// that assigns [`HaState::Quiescing`].
         pub ends_quiescing: bool,
     }
 }
 
 wire! {
+    /// The arguments of the callback that gives a component an HA state.
     pub struct Assignment {
         pub csi: Bytes,
         pub state: HaState,
-        /// Only the first assignment of the instance has them.
+        /// The service instance's attributes. `None` if the component already has an HA state.
         pub attributes: Option<Vec<(Bytes, Bytes)>>,
         pub takeover: Takeover,
         /// The component that is or was active.

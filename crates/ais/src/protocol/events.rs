@@ -2,7 +2,8 @@
 
 use crate::ids::{Bytes, Id, Nanos, Stamp};
 
-/// The channel on which each daemon delivers the cluster's own events. Clients cannot publish on it.
+/// The channel on which each daemon delivers the cluster's own events. Clients cannot publish on
+/// it.
 pub const CLUSTER_CHANNEL: &str = "quorate";
 
 pub(crate) fn is_cluster_channel(name: &[u8]) -> bool {
@@ -21,6 +22,7 @@ pub const RESERVED_IDS: u32 = 1000;
 wire! {
     /// The part of an event that its publisher sets.
     pub struct Content {
+        /// The byte strings that the subscribers' filters test.
         pub patterns: Vec<Bytes>,
         pub priority: u8,
         /// How long later subscribers still receive the event.
@@ -54,7 +56,8 @@ wire! {
 }
 
 impl Event {
-    /// The event that takes the place of lost ones. Its texts are OpenAIS's, with the typo.
+    /// The event that takes the place of lost ones. Its pattern and publisher are those of OpenAIS,
+    /// including the typo in `EVENT_SERIVCE`.
     pub(crate) fn lost(now: Stamp) -> Event {
         let content = Content {
             patterns: vec!["SA_EVT_LOST_EVENT_PATTERN\0".into()],
@@ -67,7 +70,8 @@ impl Event {
 }
 
 wire! {
-    /// A condition for the pattern at the same position.
+    /// A condition for one of an event's patterns: a subscription's first filter tests the first
+    /// pattern, and so on.
     pub enum Filter {
         Prefix(Bytes) = 1,
         Suffix(Bytes) = 2,

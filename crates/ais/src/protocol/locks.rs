@@ -23,7 +23,8 @@ wire! {
         /// The handle of the lock resource: the object that is locked, not a cluster resource.
         pub resource: u64,
         pub mode: Mode,
-        /// The lock remains if its holder ends without unlocking it.
+        /// The lock remains, as an *orphan*, if its holder closes the resource or ends without
+        /// unlocking it. Only [`LockCommand::Purge`] releases an orphan.
         pub becomes_orphan: bool,
         /// The holder gets a notice for each request that waits for the lock.
         pub reports_waiters: bool,
@@ -34,6 +35,7 @@ wire! {
     /// What a request does if the lock is not free.
     #[derive(Copy)]
     pub enum Queueing {
+        /// It fails with [`LockStatus::NotQueued`].
         Never = 0,
         /// It waits, and its client can still release other locks.
         Asynchronous = 1,
@@ -45,7 +47,8 @@ wire! {
 wire! {
     pub enum LockCommand {
         Open { handle: u64, name: Bytes, create: bool } = 0,
-        /// The holders receive `signal` if the request has to wait.
+        /// Requests a lock under the id `lock`, which the client chooses. If the request has to
+        /// wait, the holders receive `signal`, an arbitrary value, in their notice.
         Acquire { lock: u64, terms: Terms, queueing: Queueing, signal: u64 } = 1,
         /// Releases a lock, or withdraws the request for it.
         Release { lock: u64 } = 2,
@@ -57,13 +60,15 @@ wire! {
 wire! {
     #[derive(Copy)]
     pub enum LockStatus {
-        /// The token is greater than that of every earlier grant.
+        /// `token` is the fencing token: it is greater than that of every earlier grant.
         Granted { token: Id } = 1,
         Deadlock = 2,
         NotQueued = 3,
+        /// The request has `becomes_orphan` and conflicts with an orphan.
         Orphaned = 4,
         /// The client released the lock, or closed its resource, while the request waited.
         Withdrawn = 5,
+        /// The client already holds an exclusive lock through the same resource handle.
         DuplicateExclusive = 6,
     }
 }

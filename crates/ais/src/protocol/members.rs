@@ -19,7 +19,7 @@ wire! {
     pub struct Member {
         pub node: NodeId,
         pub identity: Identity,
-        /// The view in which it joined.
+        /// The number of the view in which it joined.
         pub since: u64,
     }
 }

@@ -6,7 +6,7 @@ wire! {
     #[derive(Copy)]
     pub struct QueueAttributes {
         pub is_persistent: bool,
-        /// In bytes of data.
+        /// The capacity for each priority, in bytes of message data.
         pub sizes: [u64; 4],
         /// How long a queue that is not persistent remains after it is closed.
         pub retention: Nanos,
@@ -35,7 +35,8 @@ wire! {
 }
 
 wire! {
-    /// How a group selects the queue for a message. The numbers are those of the C interface.
+    /// How a group selects the queue for a message. The numbers are those of
+    /// `SaMsgQueueGroupPolicyT`.
     #[derive(Copy)]
     pub enum Policy {
         RoundRobin = 1,
@@ -46,7 +47,8 @@ wire! {
 }
 
 wire! {
-    /// Groups skip a queue from when it exceeds `reached` until it falls below `available`.
+    /// Fill levels in bytes. Once a queue's level for a priority exceeds `reached`, groups do not
+    /// select the queue for that priority until the level falls below `available` or to 0.
     #[derive(Copy)]
     pub struct Thresholds {
         pub reached: [u64; 4],
@@ -67,8 +69,11 @@ wire! {
         Unlink { name: Bytes } = 1,
         SetRetention { handle: u64, retention: Nanos } = 2,
         SetThresholds { handle: u64, thresholds: Thresholds } = 3,
-        /// With a capacity, the request waits for a reply of at most that many bytes.
+        /// Sends to a queue or a group. With `reply_capacity`, the request waits for a reply of at
+        /// most that many bytes.
         Send { to: Bytes, message: Message, reply_capacity: Option<u64> } = 4,
+        /// Takes the next message, and waits for one if necessary. `capacity` is the size of the
+        /// client's buffer.
         Get { handle: u64, capacity: u64 } = 5,
         /// Interrupts the waiting `Get`s of a queue.
         Interrupt { handle: u64 } = 6,
@@ -91,7 +96,7 @@ wire! {
 wire! {
     pub struct QueueStatus {
         pub attributes: QueueAttributes,
-        /// `None` while the queue is open.
+        /// When the queue was closed. `None` while it is open.
         pub closed: Option<Stamp>,
         pub used: [u64; 4],
         pub messages: [u64; 4],

@@ -1,4 +1,5 @@
-//! Selects the state with which a quorate round begins.
+//! Selects the state with which the daemons continue after a membership change, if they have
+//! quorum.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +14,7 @@ pub(super) type Statuses = BTreeMap<Process, Status>;
 /// The version of the state to continue with. `None` if no daemon has a state.
 ///
 /// A state that no client has changed never wins against one with data: daemons that start together
-/// can have quorum before they meet the node with the data.
+/// can gain quorum before the node with the data joins them.
 pub(super) fn elect(statuses: &Statuses) -> Option<Version> {
     let holders = |version| statuses.values().filter(|status| status.version == version).count();
     let candidates = statuses.iter().filter(|(_, status)| status.version.is_some());

@@ -1,4 +1,5 @@
-//! Follows the CPG group and the ring, and gives each round a name that all members agree on.
+//! Follows the CPG group and the ring, and gives each round an id that all members agree on. A
+//! *round* lasts from one change of the membership or of quorum to the next.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +21,10 @@ wire! {
 pub(super) struct Group {
     ring: Option<Ring>,
     processes: BTreeSet<Process>,
+    /// The processes that are still in the CPG group, but are ignored because they did not respond.
     excluded: BTreeSet<Process>,
-    /// The rounds since the last join or new ring. Every member has seen that event.
+    /// The number of rounds since the last join or new ring. Every member has seen that event, so
+    /// all have the same count.
     rounds: u64,
 }
 
@@ -62,7 +65,7 @@ impl Group {
         self.excluded.extend(excluded);
     }
 
-    /// The name of the current round, once `process` can take part in it.
+    /// The id of the current round. `None` until there is a ring and `process` is a member.
     pub fn round(&self, process: Process) -> Option<u64> {
         let ring = self.ring.clone().filter(|_| self.is_member(process))?;
         Some(wire::hash(self.rounds, &wire::encode(&(ring, self.processes.clone()))))

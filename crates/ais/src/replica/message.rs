@@ -1,4 +1,5 @@
-//! The messages among the daemons.
+//! The CPG messages among the daemons. Each belongs to one *round*, which lasts from one change of
+//! the membership or of quorum to the next.
 
 use std::collections::BTreeSet;
 
@@ -17,9 +18,10 @@ wire! {
     pub struct Version {
         /// The number of the ring in which it last had quorum.
         ring: u64,
-        /// The number of rounds and messages.
+        /// The number of steps so far: quorate rounds, operations and pieces of snapshots.
         position: u64,
-        /// Distinguishes partitions that have received different messages.
+        /// A hash of these steps. It distinguishes partitions that have received different
+        /// messages.
         history: u64,
     }
 }
@@ -43,19 +45,23 @@ impl Version {
 wire! {
     /// What each daemon sends at the start of a round.
     pub(super) struct Status {
+        /// When the daemon started.
         pub started: Stamp,
         pub now: Stamp,
         pub is_quorate: bool,
         pub has_quorum_provider: bool,
         /// The version of its state, if it has one.
         pub version: Option<Version>,
-        /// Greater than `version` if a state transfer to it was interrupted.
+        /// The version after the last message that it received. Greater than `version` if a state
+        /// transfer to this daemon was interrupted.
         pub received: Version,
         /// Whether a client has ever changed its state.
         pub is_used: bool,
-        /// Whether it has discarded results for its clients.
+        /// Whether it has just started or has discarded results, and has yet to report what its
+        /// clients hold.
         pub was_reset: bool,
         pub fencing: Fencing,
+        /// The nodes in the engine's node list.
         pub configured: BTreeSet<NodeId>,
         pub presence: Presence,
     }
@@ -64,10 +70,10 @@ wire! {
 wire! {
     pub(super) enum Message {
         Status(Box<Status>) = 0,
-        /// The sender's quorum or identity has changed, so a new round begins.
+        /// The sender's quorum, node list or identity has changed, so a new round begins.
         Restart = 1,
         Operation { stamp: Stamp, operation: Operation } = 2,
-        /// A part of the state at the start of the round.
+        /// A piece of a snapshot: the encoded state as it was at the start of the round.
         Piece { data: Bytes, is_last: bool } = 3,
         /// The sender has received everything up to this position.
         Received { position: u64 } = 4,

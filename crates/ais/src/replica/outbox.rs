@@ -10,7 +10,7 @@ use crate::wire;
 const WINDOW: usize = 256 << 10;
 /// The bytes of a snapshot in one message.
 const PIECE: usize = 64 << 10;
-/// What a message counts in addition to its length.
+/// The bytes that a message counts towards `WINDOW` in addition to its length.
 const OVERHEAD: usize = 256;
 
 #[derive(Default)]
@@ -24,9 +24,12 @@ pub(super) struct Outbox {
     backlog: usize,
     /// A snapshot to send, and how much of it is sent.
     snapshot: Option<(Vec<u8>, usize)>,
+    /// Whether a piece of the snapshot goes before the next operation.
     is_snapshot_next: bool,
-    /// The cost of each unconfirmed message, and its position once it was delivered.
+    /// For each unconfirmed message: the bytes that it counts towards `WINDOW`, and its position in
+    /// the group's order once it was delivered.
     unconfirmed: VecDeque<(usize, Option<u64>)>,
+    /// The sum of the bytes in `unconfirmed`.
     in_flight: usize,
 }
 
@@ -60,7 +63,7 @@ impl Outbox {
         (self.sent, self.backlog) = (0, 0);
     }
 
-    /// Records the delivery of this daemon's next operation or piece.
+    /// Records the delivery of this daemon's next operation or piece of a snapshot.
     pub fn delivered(&mut self, position: u64, is_operation: bool) {
         let next = self.unconfirmed.partition_point(|(_, position)| position.is_some());
         if let Some(entry) = self.unconfirmed.get_mut(next) {
@@ -72,6 +75,7 @@ impl Outbox {
         }
     }
 
+    /// Records that all members have received the messages up to the position `stable`.
     pub fn confirmed(&mut self, stable: u64) {
         while let Some((cost, _)) =
             self.unconfirmed.pop_front_if(|(_, position)| position.is_some_and(|at| at <= stable))

@@ -1,7 +1,9 @@
-//! Tracks which messages all members have received.
+//! Tracks which messages all members have received. A *position* is a message's sequence number in
+//! the order of delivery.
 //!
-//! The engine delivers a message to its sender before the other nodes have it. If the sender is then
-//! cut off, they never get it. A result is therefore released only after all members confirm it.
+//! The engine delivers a message to its sender before the other nodes have it. If the sender is
+//! then cut off, they never get it. A result is therefore released only after all members confirm
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +32,7 @@ impl Receipts {
         others.map(|(_, position)| *position).fold(received, u64::min)
     }
 
-    /// Whether this daemon has to confirm `received` now.
+    /// Whether this daemon has to confirm `received` now. Records it as confirmed.
     pub fn take_due(&mut self, received: u64) -> bool {
         self.confirmed.len() > 1 && std::mem::replace(&mut self.reported, received) < received
     }

@@ -1,7 +1,8 @@
 //! Decides when to exclude daemons that do not respond.
 //!
-//! While the ring is broken, no daemon can respond. So this one first sends a probe, and gives the
-//! others more time once that probe has been delivered.
+//! While the ring is broken, no daemon can respond. So after half of the timeout this daemon sends
+//! a probe message to the group. The second half starts only once the probe has been delivered back
+//! to it.
 
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ enum Stage {
     ExcludeAt(Time),
 }
 
-/// The wait for the other daemons to reach a position. Position 0 is their status.
+/// The wait for the other daemons to confirm the messages up to `position`. With position 0, it is
+/// the wait for their statuses after a membership change.
 pub(super) struct ResponseTimer {
     pub position: u64,
     stage: Stage,

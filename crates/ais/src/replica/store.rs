@@ -1,4 +1,5 @@
-//! This daemon's copy of the state, and the results that it has not released yet.
+//! This daemon's copy of the state, and the results that it withholds from its clients until all
+//! members have confirmed the operations that caused them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -19,7 +20,8 @@ struct Transfer {
 }
 
 pub(super) struct Store {
-    /// During a transfer this is the previous state, which is needed if all senders are lost.
+    /// During a transfer this is the previous state, which is needed if all daemons with the newer
+    /// state are lost.
     copy: Option<(Version, State)>,
     received: Version,
     transfer: Option<Transfer>,
@@ -95,7 +97,8 @@ impl Store {
         for (stamp, from, operation) in transfer.backlog {
             state.apply(&mut self.observer, stamp, from, operation);
         }
-        // The clients have missed earlier results, too. They are notified of the gap.
+        // Drop the results of these operations. The clients have missed earlier results, too, and
+        // are notified of the whole gap.
         self.observer.effects.clear();
         self.copy = Some((self.received, state));
         true
@@ -120,6 +123,8 @@ impl Store {
         self.state().is_some_and(|state| !state.may_grant()) && self.held.iter().any(is_grant)
     }
 
+    /// Takes the next held result, if its position is at most `stable`, the position that all
+    /// members have confirmed.
     pub fn release(&mut self, stable: u64) -> Option<Effect> {
         self.held.pop_front_if(|(position, _)| *position <= stable).map(|(_, effect)| effect)
     }

@@ -1,4 +1,4 @@
-//! The invariants of the services.
+//! Checks the invariants of the services during a simulation run.
 
 use std::collections::BTreeMap;
 
@@ -36,9 +36,10 @@ pub(super) struct Checker {
     pub violations: BTreeMap<&'static str, String>,
     /// The encoding of each version that a daemon has had.
     states: BTreeMap<Version, Vec<u8>>,
-    /// The version and availability with which each node was last checked.
+    /// By host index: the daemon's version at the last check, and whether it was up to date.
     checked: BTreeMap<usize, (Option<Version>, bool)>,
-    /// Each node's acknowledged value, while the cluster has to keep it.
+    /// By host index: the last value whose write was acknowledged, while the cluster has to keep
+    /// it.
     acknowledged: BTreeMap<usize, u64>,
     /// The token of each resource's last exclusive grant.
     tokens: BTreeMap<u64, Id>,
@@ -51,7 +52,8 @@ impl Checker {
         self.violations.entry(rule).or_insert(what);
     }
 
-    /// Records a reply. One from a daemon that is behind belongs to an earlier membership.
+    /// Records a reply. One from a daemon that is not up to date belongs to an earlier membership,
+    /// so it counts only if it is invalid.
     pub fn observe(
         &mut self,
         node: usize,
@@ -76,7 +78,8 @@ impl Checker {
         }
     }
 
-    /// Stops tracking the values that a quorate partition has no copy of.
+    /// Stops tracking the values that the cluster may lose: those that one of the `quorate`
+    /// partitions has no copy of, and all values if no partition has quorum.
     pub fn review(&mut self, quorate: &[usize], daemons: &[Seen<'_>]) {
         self.acknowledged.retain(|node, value| {
             let has_copy = |partition: &usize| {

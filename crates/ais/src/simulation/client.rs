@@ -1,4 +1,5 @@
-//! A simulated program that uses all services.
+//! A simulated client that uses locks, checkpoints, events and queues. Its methods return requests,
+//! each with its call number, for the caller to pass to the daemon.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ const CHECKPOINT: u64 = 2;
 const CHANNEL: u64 = 3;
 const QUEUE: u64 = 4;
 
-/// The store in which each node counts up its own key.
+/// The key-value store in which each node writes rising values to its own key.
 pub(super) const STORE: &str = "store";
 
 const SECOND: Nanos = 1_000_000_000;
@@ -42,7 +43,7 @@ pub(crate) enum Observation {
 
 pub(crate) struct Client {
     pub serial: u64,
-    /// The locks that it may use, by id.
+    /// The locks that it holds, by id.
     pub locks: BTreeMap<u64, Terms>,
     calls: BTreeMap<u64, Purpose>,
     last_number: u64,

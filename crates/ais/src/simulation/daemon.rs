@@ -26,7 +26,7 @@ pub(super) fn node_id(at: usize) -> NodeId {
     NodeId(at as u32 + 1)
 }
 
-/// A queue in which each entry has its own delay.
+/// A FIFO queue that delays each entry at random: usually by up to 0.5 ms, sometimes up to 50 ms.
 pub(super) struct Delayed<T>(VecDeque<(Time, T)>);
 
 impl<T> Delayed<T> {
@@ -48,12 +48,14 @@ pub(super) struct Daemon {
     pub process: Process,
     pub core: Node,
     pub inbox: Delayed<Delivery>,
-    /// Quorum has its own connection, so it is not ordered with the inbox.
+    /// Quorum notifications: the ring's number, and whether it is quorate. They have their own
+    /// connection, so they are not ordered with the inbox.
     pub quorum: Delayed<(u64, bool)>,
+    /// The messages that it has sent and the engine has not ordered yet.
     pub sent: Delayed<Rc<[u8]>>,
-    /// The group members that it was last sent. Empty until it has joined.
+    /// The CPG membership that was last put into its inbox. Empty until it has joined.
     pub group: BTreeSet<Process>,
-    /// The membership changes in its inbox.
+    /// The number of membership changes in its inbox.
     pub unseen_changes: usize,
     pub clients: [Client; 2],
     pub observations: Vec<Result<Observation, String>>,
@@ -122,7 +124,8 @@ impl Daemon {
         self.core.handle_input(now, Input::Request { client, call, request });
     }
 
-    /// Ends a client and starts another in its place.
+    /// Ends a client and starts another in its place. Serials rise by 2, so that `serial % 2`
+    /// remains the index in `clients`.
     pub fn replace_client(&mut self, now: Clock, at: usize) {
         let serial = self.clients[at].serial;
         self.core.handle_input(now, Input::Disconnected(serial));
@@ -130,6 +133,7 @@ impl Daemon {
         self.core.handle_input(now, Input::Connected(serial + 2));
     }
 
+    /// Handles all outputs of the core, and lets the clients fetch all their notices.
     pub fn drain(&mut self, now: Clock, random: &mut Random) {
         let mut has_notices = [false; 2];
         loop {

@@ -16,7 +16,7 @@ use crate::protocol::checkpoints::{
 };
 use crate::protocol::{Notice, Outcome, Reply};
 
-/// A page of a list ends once it has this many bytes.
+/// A reply to `CheckpointQuery::List` ends once it has this many bytes.
 const PAGE_BYTES: u64 = 256 << 10;
 
 wire! {
@@ -43,8 +43,10 @@ fn cost(id: &[u8], len: usize) -> u64 {
 wire! {
     struct Checkpoint {
         attributes: Attributes,
+        /// False until `Activate` if the attributes require that command.
         is_usable: bool,
-        /// The default section has the empty id.
+        /// By section id. A checkpoint with `max_sections` 1 has only the *default section*, whose
+        /// id is empty.
         sections: BTreeMap<Bytes, Section>,
     }
 }
@@ -80,7 +82,9 @@ wire! {
     #[derive(Default)]
     pub(super) struct Checkpoints {
         registry: Registry<Checkpoint>,
+        /// The sections that expire: the time, the checkpoint's id and the section's id.
         expiry: BTreeSet<(Stamp, (Id, Bytes))>,
+        /// The sum of `cost` over all sections.
         bytes: u64,
     }
 }
@@ -240,7 +244,8 @@ impl Checkpoints {
         limits::CHECKPOINT_BYTES.saturating_sub(self.bytes)
     }
 
-    /// Only this and [`Self::take`] change single sections, so the total and the timers stay right.
+    /// Only this and [`Self::take`] add or remove single sections, so `bytes` and `expiry` stay
+    /// correct.
     fn insert(&mut self, at: Id, id: Bytes, section: Section) {
         let Ok(object) = self.registry.get_mut(at) else { return };
         self.bytes += cost(&id, section.data.len());
@@ -256,6 +261,7 @@ impl Checkpoints {
         Some(section)
     }
 
+    /// Updates `bytes` and `expiry` for a section that was removed.
     fn forget(&mut self, at: Id, id: Bytes, section: &Section) {
         self.bytes = self.bytes.saturating_sub(cost(&id, section.data.len()));
         self.expiry.remove(&(section.expires, (at, id)));
@@ -271,6 +277,8 @@ impl Checkpoints {
         self.take(at, id);
     }
 
+    /// Notifies the clients on this node that watch the checkpoint. `data` is `None` for a
+    /// deletion.
     fn report(&self, context: &mut Context<'_>, at: Id, id: &Bytes, data: Option<&Bytes>) {
         if let Some(name) = self.registry.get(at).ok().and_then(|object| object.name())
             && context.observer.watched.contains_key(name)
@@ -289,6 +297,7 @@ impl Checkpoints {
         self.registry.close(handle).map(|id| self.retire(context, id))
     }
 
+    /// If the checkpoint has no handles, starts its retention timer or removes it.
     fn retire(&mut self, context: &mut Context<'_>, id: Id) {
         let retention = self.registry.get(id).map_or(0, |object| object.value.attributes.retention);
         if self.registry.retire(id, context.now, retention) {

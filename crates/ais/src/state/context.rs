@@ -15,7 +15,8 @@ pub(crate) enum Effect {
     Notice(ClientId, Notice),
     /// A notice for every client that watches its topic.
     Broadcast(Notice),
-    /// The claims of this node are restored, except these locks.
+    /// The state has the [`Claim`]s of this node's clients again, except for the `lost` locks, each
+    /// given by its client and its number.
     Restored {
         lost: Vec<(ClientId, u64)>,
     },
@@ -32,10 +33,12 @@ wire! {
     }
 }
 
-/// The node that applies a change. The resulting state must not depend on it.
+/// The local daemon, which collects the results for its own clients while it applies a change. The
+/// resulting state must not depend on it.
 pub(crate) struct Observer {
     pub session: Session,
-    /// The number of watches on each checkpoint. The data of others is not copied into notices.
+    /// The number of watches on each checkpoint, by name. Unwatched checkpoints cause no notices,
+    /// which saves copying their data.
     pub watched: BTreeMap<Bytes, usize>,
     pub effects: Vec<Effect>,
 }
@@ -71,6 +74,8 @@ impl Context<'_> {
         *self.last_id
     }
 
+    /// Records a result if `session` is the local daemon. Each daemon produces only its own
+    /// results.
     pub fn emit(&mut self, session: Session, effect: Effect) {
         if session == self.observer.session {
             self.observer.effects.push(effect);

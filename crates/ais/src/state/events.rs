@@ -1,4 +1,5 @@
-//! Event channels and their retained events. Each node filters events for its own subscribers.
+//! Event channels and their *retained* events, which are kept for later subscribers. Each node
+//! filters events for its own subscribers.
 //!
 //! Source: `spec/ais.md` §4.
 
@@ -28,7 +29,8 @@ fn pattern_bytes(content: &Content) -> usize {
     content.patterns.iter().map(|pattern| pattern.len()).sum()
 }
 
-/// What a retained event adds to the total.
+/// The bytes that a retained event counts towards [`limits::RETAINED_BYTES`]. Each pattern counts
+/// 24 bytes in addition to its content.
 fn cost(content: &Content) -> u64 {
     let lists = size_of::<u64>() * 3 * content.patterns.len();
     (pattern_bytes(content) + lists + content.publisher.len() + content.data.len()) as u64
@@ -45,7 +47,9 @@ wire! {
         channels: Registry<Channel>,
         /// The lower half of each node's last event id.
         counters: BTreeMap<NodeId, u32>,
+        /// For each retained event: when it expires, its channel's id and its own id.
         expiry: BTreeSet<(Stamp, (Id, u64))>,
+        /// The sum of `cost` over all retained events.
         bytes: u64,
     }
 }
@@ -96,7 +100,8 @@ impl Events {
         self.channels.open(handle, id).map(|()| id)
     }
 
-    /// Opens a channel again, or the one that has its name now.
+    /// Opens the channel `id` again after a partition. If it is gone, opens or creates one with its
+    /// name.
     pub fn reopen(
         &mut self,
         context: &mut Context<'_>,
@@ -142,6 +147,7 @@ impl Events {
         }
         for opener in channel.openers().range(handles_of(&context.observer.session.clients())) {
             let (handle, event) = (opener.number, event.clone());
+            // The client's daemon replaces the 0 with the subscription that matches.
             context.notify(opener.client, Notice::Event { handle, subscription: 0, event });
         }
         Ok(id)
@@ -153,6 +159,7 @@ impl Events {
         Some(())
     }
 
+    /// Updates `bytes` and `expiry` for a retained event that was removed.
     fn forget(&mut self, channel: Id, event: &Event) {
         self.bytes = self.bytes.saturating_sub(cost(&event.content));
         self.expiry.remove(&(expiry(event), (channel, event.id)));
@@ -162,6 +169,7 @@ impl Events {
         self.channels.close(handle).map(|id| self.retire(now, id))
     }
 
+    /// Removes a channel if it is unlinked and has no handles.
     fn retire(&mut self, now: Stamp, id: Id) {
         if self.channels.retire(id, now, i64::MAX)
             && let Some(channel) = self.channels.remove(id)

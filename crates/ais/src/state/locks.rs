@@ -34,13 +34,15 @@ wire! {
     #[derive(Default)]
     struct Resource {
         holders: BTreeMap<Handle, Holder>,
+        /// The modes of the locks that remain after their holders closed the resource or ended.
         orphans: Vec<Mode>,
         queue: VecDeque<Waiter>,
     }
 }
 
 impl Resource {
-    /// An exclusive lock has no other holder, so the first holder represents all of them.
+    /// Whether a held or orphaned lock conflicts with `mode`. All holders have the same mode, so
+    /// checking the first suffices.
     fn is_held_against(&self, mode: Mode) -> bool {
         let held = self.holders.values().next().map(|holder| holder.terms.mode);
         held.is_some_and(|held| held.conflicts_with(mode)) || self.is_orphaned_against(mode)
@@ -78,6 +80,7 @@ wire! {
         locks: BTreeMap<Handle, Id>,
         /// The lock of each waiting request.
         calls: BTreeMap<Call, Handle>,
+        /// The number of orphaned locks of all resources.
         orphans: u64,
         /// All requests wait, because the state may lack locks that another node holds.
         is_paused: bool,
@@ -290,7 +293,8 @@ impl Locks {
         }
     }
 
-    /// Releases a lock that its client does not claim.
+    /// Releases a lock that its client no longer holds, according to its daemon's report after a
+    /// partition.
     pub fn drop_lock(&mut self, context: &mut Context<'_>, lock: Handle) {
         if let Some(id) = self.remove(context, lock) {
             self.grant(context, id);

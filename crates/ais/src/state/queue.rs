@@ -7,7 +7,7 @@ use crate::ids::{Call, Stamp};
 use crate::limits;
 use crate::protocol::queues::{Message, QueueAttributes, QueueStatus, Received, Thresholds};
 
-/// What a queued message adds to the total of all queues.
+/// The bytes that a queued message counts towards [`limits::MESSAGE_BYTES`].
 pub(super) fn cost(message: &Message) -> u64 {
     (message.data.len() + message.sender.len()) as u64 + limits::OVERHEAD
 }
@@ -17,6 +17,7 @@ wire! {
     #[derive(Default)]
     struct Area {
         messages: VecDeque<Received>,
+        /// The bytes of their data.
         used: u64,
         is_above_threshold: bool,
     }
@@ -27,11 +28,11 @@ wire! {
         pub attributes: QueueAttributes,
         thresholds: Thresholds,
         areas: [Area; 4],
-        /// `None` while it is open.
+        /// When the queue was closed. `None` while it is open.
         pub closed: Option<Stamp>,
         /// Whether its reader gets a notice for each message.
         pub notifies: bool,
-        /// The waiting requests for a message, with their capacities.
+        /// The requests that wait for a message, each with the size of its client's buffer.
         pub getters: VecDeque<(Call, u64)>,
     }
 }
@@ -53,7 +54,8 @@ impl Queue {
         let at = usize::from(message.priority);
         let (area, size) = (self.areas.get(at)?, self.attributes.sizes[at]);
         let room = size.saturating_sub(area.used);
-        // Small messages cost more than their data, and must not use up the total of all queues.
+        // Limit the number of messages, too: each one costs `OVERHEAD`, so many small ones could
+        // use up the total of all queues.
         let count: usize = self.areas.iter().map(|area| area.messages.len()).sum();
         let is_full = count >= limits::QUEUE_MESSAGES || area.messages.len() as u64 >= size;
         (message.data.len() as u64 <= room && !is_full).then_some(room)

@@ -30,8 +30,10 @@ wire! {
         registry: Registry<Queue>,
         groups: Groups,
         calls: BTreeMap<Call, Wait>,
-        /// The requests that wait for a reply, with their capacities.
+        /// The senders that wait for a reply, by the id that the receiver replies to. Each has the
+        /// size of its buffer for the reply.
         requesters: BTreeMap<Id, (Call, u64)>,
+        /// The sum of `cost` over all queued messages.
         bytes: u64,
     }
 }
@@ -251,6 +253,7 @@ impl Queues {
         Some(())
     }
 
+    /// If the queue is closed, starts its retention timer or removes it.
     fn retire(&mut self, context: &mut Context<'_>, id: Id) {
         let Ok(attributes) = self.registry.get(id).map(|object| object.value.attributes) else {
             return;
@@ -295,7 +298,8 @@ impl Queues {
     }
 }
 
-/// Takes the next message, if the queue has one and it fits. `total` is the cost of all queues.
+/// Takes the next message and subtracts its cost from `total`. A message with more than `capacity`
+/// bytes stays queued, and the reply is its size. `None` if the queue is empty.
 fn receive(queue: &mut Queue, capacity: u64, total: &mut u64) -> Option<Reply> {
     let len = queue.messages().next()?.data.len() as u64;
     if len > capacity {

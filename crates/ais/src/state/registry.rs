@@ -1,4 +1,8 @@
-//! Named objects with their handles and retention times. Every service has one such registry.
+//! Named objects with their handles and retention times. The services for locks, checkpoints,
+//! events and queues each have one such registry.
+//!
+//! As with files, *unlinking* removes an object's name, and the object remains until its last
+//! handle is closed. An object that has a name remains for its *retention time* after that close.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

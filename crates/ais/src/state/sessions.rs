@@ -1,4 +1,5 @@
-//! Decides when the locks of a lost daemon are released, and when granting locks is safe.
+//! Decides when the locks of a lost daemon are released, and when granting locks is safe. A
+//! *session* is one run of a daemon.
 //!
 //! Source: `spec/ais.md` §9.
 
@@ -8,7 +9,7 @@ use base::NodeId;
 
 use crate::ids::{Nanos, Session, Stamp};
 
-/// The time that the clients of a lost daemon get to stop using their locks.
+/// The time (1 s) that the clients of a lost daemon get to stop using their locks.
 const GRACE: Nanos = 1_000_000_000;
 
 wire! {
@@ -40,6 +41,7 @@ pub(crate) struct Membership {
     pub without_daemon: BTreeSet<NodeId>,
     /// The nodes whose daemon was excluded because it does not respond.
     pub excluded_nodes: BTreeSet<NodeId>,
+    /// The nodes that are in a daemon's node list or in the ring.
     pub configured: BTreeSet<NodeId>,
     /// A daemon has received changes that are missing from the state.
     pub is_state_outdated: bool,
@@ -48,8 +50,10 @@ pub(crate) struct Membership {
 wire! {
     #[derive(Default)]
     pub(crate) struct Sessions {
+        /// The daemons in the membership, each with its last report on fencing.
         present: BTreeMap<Session, Fencing>,
-        /// Lost daemons, with the time at which their locks are released.
+        /// Lost daemons, with the time at which their locks are released. `None` while their
+        /// clients may still use the locks.
         absent: BTreeMap<Session, Option<Stamp>>,
         /// Nodes that may hold locks which are missing from the state.
         unreported_nodes: BTreeSet<NodeId>,
@@ -59,7 +63,8 @@ wire! {
 }
 
 impl Sessions {
-    /// Returns the sessions whose waiting requests are void.
+    /// Starts a new membership. Returns the sessions that have left or missed results; their
+    /// waiting requests must be withdrawn.
     pub fn enter(&mut self, now: Stamp, membership: Membership) -> Vec<Session> {
         let Membership {
             daemons,
@@ -144,6 +149,8 @@ impl Sessions {
                 || reports().any(|report| report.down.contains(&node)))
     }
 
+    /// Stops waiting for the nodes that can no longer use their locks, and schedules the release of
+    /// their lost daemons' locks. The same release is scheduled if the node has a new daemon.
     fn review(&mut self, now: Stamp) {
         let mut unreported_nodes = std::mem::take(&mut self.unreported_nodes);
         unreported_nodes.retain(|node| !self.cannot_use_locks(*node));
