@@ -62,14 +62,15 @@ pub struct Version {
 }
 
 impl Version {
-    /// Replaces the requested version with the offered one.
+    /// Replaces the requested version with the offered one. Fails if they are incompatible.
     pub fn negotiate(&mut self, offered: Version) -> Result<(), Error> {
         let requested = std::mem::replace(self, offered);
         Error::Version.when(requested.release != offered.release || requested.major > offered.major)
     }
 }
 
-/// Copies as much as fits into a zeroed array. Returns it with the length.
+/// Copies as many bytes as fit into a zeroed array. Returns the array and the number of bytes
+/// copied.
 pub fn fixed<const N: usize>(bytes: &[u8]) -> ([u8; N], u16) {
     let (mut array, len) = ([0; N], bytes.len().min(N));
     array[..len].copy_from_slice(&bytes[..len]);
@@ -112,7 +113,8 @@ pub unsafe fn array<'a, T>(items: *const T, count: u64) -> Result<&'a [T], Error
     }
     Error::InvalidParam
         .when(items.is_null() || count > isize::MAX as u64 / size_of::<T>() as u64)?;
-    // SAFETY: it is not NULL, its size is possible, and the caller guarantees the rest.
+    // SAFETY: `items` is not NULL, the array has at most `isize::MAX` bytes, and the caller
+    // guarantees the rest.
     Ok(unsafe { std::slice::from_raw_parts(items, count as usize) })
 }
 

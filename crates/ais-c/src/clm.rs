@@ -13,8 +13,10 @@ use crate::session::{Service, Session, export_life_cycle};
 use crate::table::Table;
 use crate::tracking::{Buffer, Flags, Tracks};
 
+/// `SA_CLM_LOCAL_NODE_ID`
 const LOCAL_NODE: u32 = u32::MAX;
 
+/// `SaClmNodeAddressT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Address {
@@ -23,6 +25,7 @@ struct Address {
     value: [u8; 64],
 }
 
+/// `SaClmClusterNodeT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Node {
@@ -34,6 +37,7 @@ struct Node {
     initial_view: u64,
 }
 
+/// `SaClmClusterNotificationT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Item {
@@ -41,6 +45,7 @@ struct Item {
     change: u32,
 }
 
+/// `SaClmClusterNotificationBufferT`
 #[repr(C)]
 struct Items {
     view: u64,
@@ -48,6 +53,7 @@ struct Items {
     items: *mut Item,
 }
 
+/// `SaClmCallbacksT`
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 struct Callbacks {

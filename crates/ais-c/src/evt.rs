@@ -16,11 +16,14 @@ use crate::boundary::{
 use crate::session::{Service, Session, export_life_cycle, number};
 use crate::table::Table;
 
+// Bits of `SaEvtChannelOpenFlagsT`.
 const PUBLISHER: u8 = 1;
 const SUBSCRIBER: u8 = 2;
 const CREATE: u8 = 4;
+/// `SA_TIME_UNKNOWN`
 const TIME_UNKNOWN: Stamp = Stamp(i64::MIN);
 
+/// `SaEvtEventPatternT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Pattern {
@@ -29,6 +32,7 @@ struct Pattern {
     bytes: *mut u8,
 }
 
+/// `SaEvtEventPatternArrayT`
 #[repr(C)]
 struct Patterns {
     capacity: u64,
@@ -36,18 +40,21 @@ struct Patterns {
     patterns: *mut Pattern,
 }
 
+/// `SaEvtEventFilterT`
 #[repr(C)]
 struct TypedFilter {
     kind: u32,
     pattern: Pattern,
 }
 
+/// `SaEvtEventFilterArrayT`
 #[repr(C)]
 struct Filters {
     count: u64,
     filters: *const TypedFilter,
 }
 
+/// `SaEvtCallbacksT`
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 struct Evt {
@@ -105,8 +112,10 @@ impl Channel {
     }
 }
 
+/// The object behind an event handle.
 struct OwnedEvent {
     channel: Arc<Channel>,
+    /// Whether the program has received the event, as opposed to allocating it for publication.
     is_delivered: bool,
     event: Mutex<Event>,
 }

@@ -14,13 +14,18 @@ use crate::boundary::{
 use crate::session::{Service, Session, export_life_cycle, number};
 use crate::table::Table;
 
+/// `SA_LCK_RESOURCE_CREATE`
 const CREATE: u32 = 1;
+/// `SA_LCK_LOCK_NO_QUEUE`
 const NO_QUEUE: u32 = 1;
+/// `SA_LCK_LOCK_ORPHAN`
 const ORPHAN: u32 = 2;
-/// Orphan locks and deadlock detection.
+/// The supported options: `SA_LCK_OPT_ORPHAN_LOCKS | SA_LCK_OPT_DEADLOCK_DETECTION`.
 const OPTIONS: u32 = 3;
+/// `SA_LCK_MAX_NUM_LOCKS_ID`
 const MAX_LOCKS_ID: u32 = 1;
 
+/// `SaLckCallbacksT`
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 struct Lck {
@@ -128,7 +133,7 @@ extern "C" fn saLckResourceClose(resource: u64) -> Status {
     })
 }
 
-/// The arguments that both ways of locking have.
+/// The arguments that `saLckResourceLock` and `saLckResourceLockAsync` share.
 struct Arguments {
     resource: u64,
     /// A raw pointer, because another thread may read the id while the request waits.
@@ -165,7 +170,8 @@ impl Arguments {
     }
 }
 
-/// Invalidates the id of a lock that was not granted. Returns the `SaLckLockStatusT`.
+/// Returns the `SaLckLockStatusT` for the outcome of a lock request; 1 is `GRANTED` and 3 is
+/// `NOT_QUEUED`. Invalidates the lock's id unless it was granted.
 fn conclude(lock: u64, outcome: &Outcome) -> u32 {
     if let Ok(Reply::Lock(LockStatus::Granted { .. })) = outcome {
         return 1;

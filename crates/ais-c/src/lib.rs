@@ -1,7 +1,8 @@
 //! The C libraries of the application services, compatible with those of OpenAIS.
 //!
-//! The script `link` makes seven shared libraries of this archive. Their headers are in
-//! `share/usr/include/openais`. Each service has one module, and `session` has what they share.
+//! The script `link` builds seven shared libraries from this crate's static library. Their headers
+//! are in `share/usr/include/openais`. Each service has one module, and `session` has what they
+//! share.
 //!
 //! # Safety
 //!

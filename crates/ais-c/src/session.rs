@@ -1,4 +1,6 @@
-//! The life of a service's handle: initialization, dispatch and finalization (`spec/ais.md` §1.4).
+//! Sessions: initialization, dispatch and finalization (`spec/ais.md` §1.4). A session is the
+//! object behind the handle that `sa*Initialize` returns. Each has its own connection to the
+//! daemon.
 
 use std::collections::BTreeMap;
 use std::os::fd::AsRawFd;
@@ -22,6 +24,7 @@ pub enum Dispatch {
 
 impl Dispatch {
     pub fn parse(flags: u32) -> Result<Dispatch, Error> {
+        // Their C values are 1, 2 and 3.
         let modes = [Dispatch::One, Dispatch::All, Dispatch::Blocking];
         required(modes.get(flags.wrapping_sub(1) as usize).copied())
     }
@@ -36,7 +39,8 @@ pub trait Service: Sized + Send + Sync + 'static {
     /// Runs the callback for a notice.
     fn deliver(session: &Arc<Session<Self>>, notice: Notice);
 
-    /// Invalidates the handles that stem from a session. Returns those that the daemon knows.
+    /// Invalidates the handles that were created through a session. Returns those that must be
+    /// closed in the daemon, too.
     fn forget(_session: u64) -> Vec<u64> {
         Vec::new()
     }
@@ -48,7 +52,7 @@ pub struct Session<S> {
     pub handle: u64,
     pub service: S,
     pub connection: Connection,
-    /// What to do when each asynchronous request has ended.
+    /// The function to run when each asynchronous request has completed, by the request's tag.
     completions: Mutex<BTreeMap<u64, Completion<S>>>,
     is_finalized: AtomicBool,
 }
@@ -172,7 +176,8 @@ pub fn dispatch<S: Service>(handle: u64, flags: u32) -> Result<(), Error> {
 pub fn finalize<S: Service>(handle: u64) -> Result<(), Error> {
     let session = S::sessions().remove(handle)?;
     session.is_finalized.store(true, Ordering::SeqCst);
-    // The end of the connection closes them too, but another node could act before that.
+    // Disconnecting closes these handles too, but asynchronously: another node could still find
+    // them open after this function has returned.
     for handle in S::forget(handle) {
         let _ = session.change(Command::Close { handle });
     }

@@ -16,10 +16,13 @@ use crate::session::Dispatch;
 use crate::table::Table;
 
 const VERSION: Version = Version { release: b'A', major: 1, minor: 1 };
+// Values of `SaTmrTimeTypeT`.
 const ABSOLUTE: u32 = 1;
 const DURATION: u32 = 2;
+/// All times in this module are in nanoseconds.
 const SECOND: i64 = 1_000_000_000;
 
+/// `SaTmrTimerAttributesT`. A `period` of 0 makes a timer that expires once.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Attributes {
@@ -28,7 +31,8 @@ struct Attributes {
     period: i64,
 }
 
-/// The second argument is the program's pointer, which this library never follows.
+/// `SaTmrTimerExpiredCallbackT`. Its arguments are the timer's id, the program's data pointer,
+/// which this library never dereferences, and the number of expiries so far.
 type Callback = extern "C" fn(u64, usize, u64);
 
 assert_sizes!(Attributes = 24);
@@ -65,7 +69,7 @@ struct Timer {
     data: usize,
     /// The next expiry that has not been dispatched.
     due: Option<i64>,
-    /// The expiries before that one.
+    /// The number of expiries before that one.
     count: u64,
     /// The expiries after `due` that `saTmrPeriodicTimerSkip` has skipped: they get no callback.
     skipped: BTreeSet<i64>,
@@ -98,7 +102,7 @@ impl Timer {
 #[derive(Default)]
 struct Timers {
     timers: BTreeMap<u64, Timer>,
-    /// Each timer's `due`.
+    /// The `due` time and the id of each pending timer, earliest first.
     agenda: BTreeSet<(i64, u64)>,
     is_finalized: bool,
 }
@@ -148,7 +152,7 @@ struct Session {
 static SESSIONS: Table<Session> = Table::new();
 
 impl Session {
-    /// Runs `work`, and sets the descriptor to the next expiry.
+    /// Runs `work`, then arms the timerfd for the next expiry.
     fn with<T>(&self, work: impl FnOnce(&mut Timers) -> Result<T, Error>) -> Result<T, Error> {
         let mut timers = lock(&self.timers);
         let result = work(&mut timers);

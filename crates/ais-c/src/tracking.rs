@@ -1,4 +1,5 @@
-//! The track flags, which mean the same for members, queue groups and protection groups.
+//! Tracking of changes (the `sa*Track` functions), which works the same for cluster members, queue
+//! groups and protection groups.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -10,8 +11,11 @@ use ais_client::connection::lock;
 use crate::boundary::{allocate, check_flags, copy_out};
 use crate::session::{Service, Session};
 
+/// `SA_TRACK_CURRENT`: report the current members once.
 const CURRENT: u8 = 1;
+/// `SA_TRACK_CHANGES`: after each change, report all members.
 const CHANGES: u8 = 2;
+/// `SA_TRACK_CHANGES_ONLY`: after each change, report only the members that changed.
 const CHANGES_ONLY: u8 = 4;
 
 /// The part of a notification buffer that all three services have.
@@ -67,7 +71,8 @@ impl Flags {
 pub struct Tracks(Mutex<BTreeMap<Topic, Flags>>);
 
 impl Tracks {
-    /// Returns the current value of the topic. `query` reads it without tracking.
+    /// Starts tracking if `flags` ask for changes, and returns the current value of the topic.
+    /// Otherwise it only sends `query`, which reads that value.
     pub fn start<S: Service>(
         &self,
         session: &Session<S>,
@@ -78,7 +83,7 @@ impl Tracks {
         if !flags.wants_changes() {
             return session.call(query);
         }
-        // Another thread can dispatch the first change before this call returns.
+        // Store the flags first: another thread can dispatch a change before this call returns.
         let old = lock(&self.0).insert(topic.clone(), flags);
         session.call(Request::Watch(topic.clone())).inspect_err(|_| {
             if old.is_none() {

@@ -28,6 +28,7 @@ pub struct Key {
     pub len: u16,
 }
 
+/// `SaAmfCSIActiveDescriptorT`.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Active {
@@ -35,6 +36,7 @@ struct Active {
     component: Name,
 }
 
+/// `SaAmfCSIStandbyDescriptorT`.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Standby {
@@ -42,12 +44,14 @@ struct Standby {
     rank: u32,
 }
 
+/// `SaAmfCSIStateDescriptorT`.
 #[repr(C)]
 union StateDescriptor {
     active: Active,
     standby: Standby,
 }
 
+/// `SaAmfCSIAttributeListT`.
 #[repr(C)]
 struct Attributes {
     /// Pairs of a name and a value.
@@ -74,6 +78,7 @@ pub struct Item {
     change: u32,
 }
 
+/// `SaAmfProtectionGroupNotificationBufferT`.
 #[repr(C)]
 pub struct Items {
     pub count: u32,
@@ -82,6 +87,7 @@ pub struct Items {
 
 type ByPointer = extern "C" fn(u64, &Name, u32, &mut Descriptor);
 type ByValue = extern "C" fn(u64, &Name, u32, Descriptor);
+/// A callback whose only arguments are the invocation and the component's name.
 type Plain = Option<extern "C" fn(u64, &Name)>;
 
 /// `SaAmfCallbacksT`. `A` is the type of the callback that assigns a CSI: OpenAIS passes its
@@ -149,6 +155,7 @@ impl Amf {
         }
     }
 
+    /// Runs a callback. Returns `None` if the program has not registered it.
     fn invoke(&self, invocation: u64, component: &Name, callback: Callback) -> Option<()> {
         let callbacks = &self.callbacks;
         match callback {
@@ -228,6 +235,8 @@ impl Service for Amf {
 
 export_life_cycle!(Amf, Callbacks<ByPointer>: saAmfInitialize, saAmfSelectionObjectGet, saAmfDispatch, saAmfFinalize);
 
+/// `saAmf.h` maps `saAmfInitialize` to this function if `SA_AMF_CSI_DESCRIPTOR_BY_VALUE` is
+/// defined.
 #[unsafe(no_mangle)]
 extern "C" fn saAmfInitializeByValue(
     handle: Out<'_, u64>,

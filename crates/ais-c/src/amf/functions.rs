@@ -1,4 +1,4 @@
-//! The functions that a component calls.
+//! The functions of `libSaAmf` that a component calls.
 
 use std::os::unix::ffi::OsStringExt;
 
@@ -37,6 +37,7 @@ fn key(key: Option<&Key>) -> Result<Bytes, Error> {
     required(key.and_then(|key| key.bytes.get(..usize::from(key.len)))).map(Bytes::from)
 }
 
+/// Validates a `SaAmfPmErrorsT`: the ways of ending that count as a failure of a monitored process.
 fn exit_kinds(bits: u32) -> Result<u32, Error> {
     Error::InvalidParam.when(bits == 0 || bits & !exits::ANY != 0).map(|()| bits)
 }
@@ -87,6 +88,7 @@ extern "C" fn saAmfPmStart(
     request(handle, component, || {
         let (exits, recovery) = (exit_kinds(errors)?, enumerated(recovery)?);
         Session::<Amf>::get(handle)?;
+        // A negative depth includes all descendants.
         let depth = usize::try_from(depth).unwrap_or(usize::MAX);
         let pids = u32::try_from(pid).map(|pid| process_tree(pid, depth)).unwrap_or_default();
         Error::NotExist.when(pids.is_empty())?;

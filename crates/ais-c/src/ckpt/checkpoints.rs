@@ -1,4 +1,4 @@
-//! The functions for whole checkpoints.
+//! The functions of `libSaCkpt` for whole checkpoints.
 
 use std::sync::Arc;
 
@@ -11,8 +11,10 @@ use super::handles::{CHECKPOINTS, Checkpoint, Ckpt, ITERATIONS, READ, WRITE};
 use crate::boundary::{Name, Out, Status, answer, assert_sizes, check_flags, guard, name, status};
 use crate::session::{Session, number};
 
+/// `SA_CKPT_CHECKPOINT_CREATE`
 const CREATE: u32 = 4;
 
+/// `SaCkptCheckpointCreationAttributesT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Creation {
@@ -24,6 +26,7 @@ struct Creation {
     max_id_size: u64,
 }
 
+/// `SaCkptCheckpointDescriptorT`
 #[repr(C)]
 struct Descriptor {
     creation: Creation,
@@ -110,6 +113,7 @@ extern "C" fn saCkptCheckpointUnlink(handle: u64, checkpoint: Option<&Name>) -> 
     })
 }
 
+/// Applies a command to a checkpoint that was opened with `rights`: `READ` and `WRITE` bits, or 0.
 fn change(
     handle: u64,
     rights: u32,

@@ -10,9 +10,11 @@ use crate::boundary::{Out, Status, Version, assert_sizes, guard};
 use crate::session::{Service, Session, export_life_cycle};
 use crate::table::Table;
 
+// Bits of `SaCkptCheckpointOpenFlagsT`.
 pub const READ: u32 = 1;
 pub const WRITE: u32 = 2;
 
+/// `SaCkptCallbacksT`
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 pub struct Ckpt {
@@ -51,7 +53,8 @@ impl Checkpoint {
 
 pub struct Iteration {
     pub checkpoint: Arc<Checkpoint>,
-    /// Each has a NUL appended, for programs that print it. The program gets pointers to them.
+    /// The ids of the selected sections. The program gets pointers to them, so each has a NUL
+    /// appended for printing.
     pub ids: Vec<Vec<u8>>,
     pub position: Mutex<usize>,
 }
@@ -67,7 +70,7 @@ impl Service for Ckpt {
         &SESSIONS
     }
 
-    /// Both of its callbacks complete a request.
+    /// Nothing to do: both callbacks of this service complete a request, which `Session` handles.
     fn deliver(_: &Arc<Session<Ckpt>>, _: Notice) {}
 
     fn forget(session: u64) -> Vec<u64> {

@@ -1,4 +1,4 @@
-//! The functions for sections and their data.
+//! The functions of `libSaCkpt` for sections and their data.
 
 use std::ffi::c_void;
 use std::sync::Mutex;
@@ -19,6 +19,7 @@ use crate::boundary::{
 const PIECE: usize = 512 << 10;
 const SECTION_VALID: u32 = 1;
 
+/// `SaCkptSectionIdT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct SectionId {
@@ -36,12 +37,14 @@ impl SectionId {
     }
 }
 
+/// `SaCkptSectionCreationAttributesT`
 #[repr(C)]
 struct Creation {
     id: *mut SectionId,
     expires: i64,
 }
 
+/// `SaCkptSectionDescriptorT`
 #[repr(C)]
 struct Descriptor {
     id: SectionId,
@@ -51,6 +54,7 @@ struct Descriptor {
     updated: i64,
 }
 
+/// `SaCkptIOVectorElementT`
 #[repr(C)]
 struct Element {
     id: SectionId,
@@ -137,7 +141,8 @@ unsafe extern "C" fn saCkptIOVectorElementDataFree(handle: u64, data: *mut c_voi
     unsafe { saCkptSectionIdFree(handle, data) }
 }
 
-/// Transfers each element until one fails.
+/// Calls `transfer` with the index of each element. Stops at the first failure, and stores its
+/// index in `failed`.
 fn each_element(
     (handle, rights): (u64, u32),
     (elements, count): (*const Element, u32),
@@ -216,6 +221,8 @@ extern "C" fn saCkptSectionIterationInitialize(
     out: Out<'_, u64>,
 ) -> Status {
     answer(out, || {
+        // `SaCkptSectionsChosenT`: 1 is `FOREVER`, 2 `LEQ_EXPIRATION_TIME`, 3
+        // `GEQ_EXPIRATION_TIME`, 4 `CORRUPTED` and 5 `ANY`.
         let expiries = match chosen {
             1 => Some(i64::MAX..=i64::MAX),
             2 => Some(i64::MIN..=time),

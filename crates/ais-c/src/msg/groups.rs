@@ -1,4 +1,4 @@
-//! The functions for queue groups.
+//! The functions of `libSaMsg` for queue groups.
 
 use std::ffi::c_void;
 

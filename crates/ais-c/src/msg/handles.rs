@@ -11,10 +11,12 @@ use crate::session::{Service, Session, export_life_cycle};
 use crate::table::Table;
 use crate::tracking::Tracks;
 
+// Values of `SaMsgQueueGroupChangesT`.
 const NO_CHANGE: u32 = 1;
 const ADDED: u32 = 2;
 const REMOVED: u32 = 3;
 
+/// `SaMsgQueueGroupNotificationT`
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct Item {
@@ -22,6 +24,7 @@ pub struct Item {
     change: u32,
 }
 
+/// `SaMsgQueueGroupNotificationBufferT`
 #[repr(C)]
 pub struct Items {
     pub count: u32,
@@ -29,6 +32,7 @@ pub struct Items {
     pub policy: u32,
 }
 
+/// `SaMsgCallbacksT`
 #[repr(C)]
 #[derive(Clone, Copy, Default)]
 pub struct Callbacks {

@@ -1,4 +1,4 @@
-//! The functions that send and receive messages.
+//! The functions of `libSaMsg` that send and receive messages.
 
 use std::ffi::c_void;
 
@@ -15,8 +15,10 @@ use crate::boundary::{
 };
 use crate::session::Session;
 
+/// `SA_MSG_MESSAGE_DELIVERED_ACK`
 const DELIVERED_ACK: u32 = 1;
 
+/// `SaMsgMessageT`
 #[repr(C)]
 struct Envelope {
     kind: u32,
@@ -43,6 +45,7 @@ impl Envelope {
         Ok(Message { kind, version, sender: sender.unwrap_or_default(), priority, data })
     }
 
+    /// The largest message that it can receive. Without a buffer, the library allocates one.
     fn capacity(&self) -> u64 {
         if self.data.is_null() { u64::MAX } else { self.size }
     }
@@ -109,7 +112,7 @@ fn submit(session: u64, invocation: u64, flags: u32, command: QueueCommand) -> R
         let callback = session.service.callbacks.delivered.ok_or(Error::Init)?;
         return session.submit(command, move |_, outcome| callback(invocation, status(&outcome)));
     }
-    // The program has declined to learn whether the message was delivered.
+    // The program has not asked for an acknowledgment, so errors of the delivery are not reported.
     match session.change(command) {
         Err(error @ (Error::Library | Error::TryAgain | Error::BadHandle | Error::NoResources)) => {
             Err(error)
@@ -184,7 +187,7 @@ unsafe extern "C" fn saMsgMessageGet(
     })
 }
 
-/// Both envelopes are raw pointers, because a program may use one for both.
+/// `message` and `reply` are raw pointers, because a program may pass the same struct for both.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saMsgMessageSendReceive(
     session: u64,

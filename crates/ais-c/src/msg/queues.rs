@@ -1,4 +1,4 @@
-//! The functions for queues, and the limits of the service.
+//! The functions of `libSaMsg` for queues, and the limits of the service.
 
 use ais::protocol::queues::{QueueAttributes, QueueCommand, QueueQuery, Thresholds};
 use ais::protocol::{Command, Query, Reply, Request};
@@ -11,7 +11,9 @@ use crate::boundary::{
 };
 use crate::session::Session;
 
+/// `SA_MSG_QUEUE_PERSISTENT`, a creation flag.
 const PERSISTENT: u32 = 1;
+// Bits of `SaMsgQueueOpenFlagsT`.
 const CREATE: u32 = 1;
 const RECEIVE_CALLBACK: u32 = 2;
 const EMPTY: u32 = 4;
@@ -27,6 +29,7 @@ const LIMITS: [u64; 7] = [
     limits::MESSAGE_LEN as u64,
 ];
 
+/// `SaMsgQueueCreationAttributesT`
 #[repr(C)]
 struct Creation {
     flags: u32,
@@ -34,6 +37,7 @@ struct Creation {
     retention: i64,
 }
 
+/// `SaMsgQueueUsageT`
 #[repr(C)]
 struct Usage {
     size: u64,
@@ -41,6 +45,7 @@ struct Usage {
     messages: u32,
 }
 
+/// `SaMsgQueueStatusT`
 #[repr(C)]
 struct Descriptor {
     flags: u32,
@@ -49,7 +54,7 @@ struct Descriptor {
     usage: [Usage; 4],
 }
 
-/// The values for "reached", then those for "available".
+/// `SaMsgQueueThresholdsT`: `capacityReached`, then `capacityAvailable`, each by priority.
 type Levels = [[u64; 4]; 2];
 
 assert_sizes!(Creation = 48, Usage = 24, Descriptor = 120, Levels = 64);
@@ -92,7 +97,8 @@ extern "C" fn saMsgQueueOpen(
     guard(|| {
         let (out, (session, handle, command)) =
             (required(queue)?, open(session, name, creation, flags)?);
-        // Another thread can dispatch a callback for a waiting message before this call returns.
+        // Register the handle first: another thread can dispatch a callback for a queued message
+        // before this call returns.
         QUEUES.insert(*out.write(handle), session.clone());
         session.change(command).map(drop).inspect_err(|_| drop(QUEUES.remove(handle)))
     })
@@ -181,7 +187,7 @@ extern "C" fn saMsgQueueCapacityThresholdsGet(handle: u64, levels: Out<'_, Level
     })
 }
 
-/// Only a message's data counts against the size of its queue.
+/// The size is 0, because only a message's data counts against the size of its queue.
 #[unsafe(no_mangle)]
 extern "C" fn saMsgMetadataSizeGet(session: u64, size: Out<'_, u32>) -> Status {
     answer(size, || Session::<Msg>::get(session).map(|_| 0))
