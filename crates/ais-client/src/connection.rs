@@ -1,5 +1,6 @@
-//! A connection to the daemon, with the whole protocol. The other modules and the C libraries are
-//! built on it.
+//! A connection to the daemon that can send any request of the protocol. The other modules and the
+//! C libraries are built on it. A *notice* is an asynchronous notification, which the daemon keeps
+//! until the client fetches it.
 
 use std::collections::BTreeMap;
 use std::io::{BufReader, ErrorKind, IoSliceMut, Read};
@@ -19,7 +20,7 @@ use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlag
 
 use crate::transport::{HEADER, frame_len, put_frame, socket_path};
 
-/// Locks a mutex whose data stays valid if a thread panics.
+/// Locks a mutex and ignores poisoning. Its data must stay valid if a thread panics.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -50,6 +51,7 @@ pub fn wait_readable(fd: BorrowedFd<'_>, deadline: Option<Instant>) -> Result<bo
 struct Inbox {
     /// `None` while a thread reads.
     reader: Option<BufReader<UnixStream>>,
+    /// By call number.
     outcomes: BTreeMap<u64, Outcome>,
     is_broken: bool,
 }
@@ -60,6 +62,7 @@ pub struct Connection {
     sending: Mutex<()>,
     inbox: Mutex<Inbox>,
     arrival: Condvar,
+    /// Received from the daemon, which makes it readable while notices wait.
     notices: OwnedFd,
 }
 
@@ -114,7 +117,7 @@ impl Connection {
     fn send(&self, mut frame: &[u8]) -> Result<(), Errno> {
         let _sending = lock(&self.sending);
         while !frame.is_empty() {
-            // A C program would be killed by SIGPIPE.
+            // Without `NOSIGNAL`, SIGPIPE would kill a C program once the daemon has ended.
             let sent =
                 retry_on_intr(|| rustix::net::send(&self.socket, frame, SendFlags::NOSIGNAL))?;
             frame = &frame[sent..];
@@ -147,7 +150,8 @@ impl Connection {
         self.notices.as_fd()
     }
 
-    /// The daemon keeps this client's locks until all copies of this descriptor are closed.
+    /// The socket for requests. The daemon keeps this client's locks until all copies of this
+    /// descriptor are closed.
     pub fn socket(&self) -> BorrowedFd<'_> {
         self.socket.as_fd()
     }
@@ -161,6 +165,8 @@ impl Connection {
     }
 }
 
+/// Reads the daemon's first message (see [`crate::transport`]). Returns the descriptor that signals
+/// notices.
 fn receive_greeting(socket: &UnixStream) -> Result<OwnedFd, Error> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let (mut control, mut greeting) = (RecvAncillaryBuffer::new(&mut space), [0; 2]);

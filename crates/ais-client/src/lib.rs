@@ -1,4 +1,5 @@
-//! The client of `quorate-ais`: cluster-wide [`Locks`], a key-value [`Store`] and event [`Channel`]s.
+//! The client of `quorate-ais`: cluster-wide [`Locks`], a key-value [`Store`] and event
+//! [`Channel`]s.
 //!
 //! ```no_run
 //! use std::time::Duration;

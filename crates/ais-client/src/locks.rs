@@ -29,12 +29,14 @@ pub enum Wait {
 #[derive(Default)]
 struct Health {
     lacks_quorum: bool,
+    /// The ids of the locks that the cluster released while this node was cut off.
     lost: BTreeSet<u64>,
 }
 
 struct Shared {
     connection: Connection,
     health: Mutex<Health>,
+    /// The name and handle of each open lock resource without a lock, most recently used first.
     idle: Mutex<VecDeque<(Bytes, u64)>>,
 }
 
@@ -136,8 +138,8 @@ pub struct Held {
 }
 
 impl Held {
-    /// A number that is greater than that of every earlier grant. Storage that rejects requests
-    /// with a lower token than it has seen is safe from an earlier holder.
+    /// The fencing token: a number that is greater than that of every earlier grant. Storage that
+    /// rejects requests with a lower token than it has seen is safe from an earlier holder.
     pub fn token(&self) -> u64 {
         self.token
     }
@@ -160,7 +162,8 @@ impl Held {
         Error::TryAgain.when(health.lacks_quorum)
     }
 
-    /// Readable when [`check`](Self::check) may have another result for a lock of this connection.
+    /// Readable when the result of [`check`](Self::check) may have changed for a lock of this
+    /// connection.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.shared.connection.fd()
     }

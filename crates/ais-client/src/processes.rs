@@ -13,6 +13,7 @@ pub fn stat_field(pid: u32, number: usize) -> Option<String> {
 
 /// A process, followed by its descendants down to `depth` generations. Empty if it does not exist.
 pub fn process_tree(pid: u32, depth: usize) -> Vec<u32> {
+    // The field of `/proc/PID/stat` with the parent's pid.
     const PARENT: usize = 4;
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());

@@ -1,4 +1,5 @@
-//! A replicated key-value store. It is a checkpoint, so C programs can open it by its name.
+//! A replicated key-value store. It is an AIS checkpoint whose section ids are the keys, so C
+//! programs can open it by its name with `libSaCkpt`.
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use ais::wire::Wire;
 
-/// The bytes of a frame's length.
+/// The size of a frame's header, which consists of the length field.
 pub const HEADER: usize = 4;
 
 /// The daemon's socket. The mode of its folder admits only root and the group `haclient`.
