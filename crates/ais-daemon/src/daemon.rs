@@ -1,4 +1,5 @@
-//! The main loop.
+//! The main loop of `quorate-ais`. It passes the input from the engine, the clients and the
+//! resource manager to [`Node`], and carries out its outputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -27,7 +28,7 @@ const LISTENER: u64 = 3;
 const SIGNALS: u64 = 4;
 /// Updates from the resource manager: the state of fencing and the cluster's events.
 const SOURCES: u64 = 5;
-/// The token of a client is its number.
+/// The first client's number. A client's number is also its token.
 const FIRST_CLIENT: u64 = 6;
 
 /// The most requests of one client in one turn of the loop.
@@ -245,7 +246,7 @@ impl Daemon {
         self.perform()?;
         for number in std::mem::take(&mut self.touched) {
             self.handle_requests(number)?;
-            // The next loop must flush this client, too.
+            // The `for` loop below must flush this client, too.
             self.touched.insert(number);
         }
         for number in std::mem::take(&mut self.touched) {

@@ -15,10 +15,12 @@ use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT, retry};
 use rustix::time::{ClockId, clock_gettime};
 
+/// The name of the daemons' CPG group.
 const GROUP: &[u8] = b"ais";
 /// The most messages to read in one turn of the loop.
 const BATCH: usize = 256;
 
+/// The time in nanoseconds.
 pub(crate) fn read_clock(clock: ClockId) -> i64 {
     let time = clock_gettime(clock);
     time.tv_sec.saturating_mul(1_000_000_000).saturating_add(time.tv_nsec)

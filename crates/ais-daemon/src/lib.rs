@@ -1,4 +1,5 @@
-//! `quorate-ais`, the daemon of the application services: the shell around [`ais::node::Node`].
+//! `quorate-ais`, the daemon of the application services. This crate does the I/O for
+//! [`ais::node::Node`], which has the logic.
 //!
 //! One loop (`daemon`) serves the `clients` and the `engine`. Two threads (`sources`) read what
 //! could block it: the state of fencing from the CIB, and the journal of cluster events.

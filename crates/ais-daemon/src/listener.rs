@@ -10,6 +10,7 @@ use pacemaker_client::account;
 
 pub(crate) struct Listener {
     pub socket: UnixListener,
+    /// The socket's folder, which stays locked while this file is open.
     _lock: File,
 }
 

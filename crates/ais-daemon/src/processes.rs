@@ -1,4 +1,4 @@
-//! Watches the processes that components have asked to monitor.
+//! Watches the processes that AMF components have asked the daemon to monitor (`saAmfPmStart`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::fd::OwnedFd;
@@ -11,6 +11,7 @@ use rustix::process::Pid;
 /// Added to a process id to form its token in the main loop.
 pub(crate) const TOKENS: u64 = 1 << 62;
 
+/// By process id, a descriptor that becomes readable when the process ends.
 #[derive(Default)]
 pub(crate) struct Processes(BTreeMap<u32, OwnedFd>);
 
@@ -35,8 +36,10 @@ impl Processes {
     }
 }
 
-/// How a process has ended. That is unknown once its parent has reaped it.
+/// How a process has ended, as bits of [`exits`]. Once its parent has reaped it, that is unknown,
+/// and all bits are set.
 pub(crate) fn exit_kind(pid: u32) -> u32 {
+    // The field of `/proc/PID/stat` with the wait status.
     const EXIT_CODE: usize = 52;
     match stat_field(pid, EXIT_CODE).and_then(|code| code.parse().ok()) {
         None => exits::ANY,

@@ -1,4 +1,5 @@
-//! The threads that follow the resource manager. They may block, so they are not in the main loop.
+//! Two threads that follow the resource manager: one reads the state of fencing from the CIB, the
+//! other the journal of cluster events. They may block, so they are not in the main loop.
 
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -38,7 +39,7 @@ struct Sender {
 
 impl Sender {
     fn send(&self, update: Update) {
-        // The first fails only while the daemon exits, the second if a wakeup is pending anyway.
+        // `send` fails only while the daemon exits, and `write` only if a wakeup is pending anyway.
         let _ = self.updates.send(update);
         let _ = (&*self.wake).write(&[1]);
     }
@@ -60,7 +61,8 @@ impl Sources {
         thread::Builder::new().name("fencing".into()).spawn(move || follow_fencing(&other))?;
         let fencing = match receiver.recv_timeout(FIRST_READ) {
             Ok(Update::Fencing(fencing)) => fencing,
-            // The CIB manager runs but does not answer, so assume the safe case.
+            // The CIB manager runs but does not answer. Assume that fencing is enabled, so that no
+            // lock is released too early.
             _ => Fencing { is_enabled: true, ..Fencing::default() },
         };
         thread::Builder::new().name("journal".into()).spawn(move || follow_journal(&sender))?;
@@ -116,7 +118,7 @@ fn follow_cib(mut report: impl FnMut(Fencing)) -> Option<()> {
                 && state.get("join").is_none_or(|join| join == "down")
         });
         let down = down.filter_map(|state| state.id()?.parse::<NodeId>().ok()).collect();
-        // Only the options matter, and the rest is costly to unpack.
+        // Only the cluster options are needed from here on, and the rest is costly to unpack.
         document.child_mut("status").into_iter().for_each(|status| status.clear_children());
         let resources =
             document.child_mut("configuration").and_then(|it| it.child_mut("resources"));
