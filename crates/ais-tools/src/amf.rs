@@ -42,6 +42,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
     COMMAND.run(options::parse(COMMAND.options, &args[1..]), |parsed| run(parsed).map(|()| 0))
 }
 
+/// Parses `KEY:PERIOD:DURATION`. The key may contain colons.
 fn healthcheck(word: &str) -> Option<Healthcheck> {
     let mut parts = word.rsplitn(3, ':');
     let mut next_span = || base::interval::parse(parts.next()?).ok().map(|span| nanos(Some(span)));
@@ -96,7 +97,8 @@ fn run(parsed: &Parsed) -> Result<(), Failure> {
         request: ComponentRequest::Control(control),
     };
     let (sender, outcome) = mpsc::channel();
-    // The thread ends with the process if the component does not respond.
+    // The call has no timeout, so it runs in a thread. If the component does not respond, that
+    // thread ends with the process.
     std::thread::spawn(move || {
         sender.send(Connection::open().and_then(|it| it.call(&request))).is_ok()
     });

@@ -96,7 +96,8 @@ fn run(parsed: &Parsed) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Reads at most one byte more than a request can have, which the client then rejects.
+/// Reads the value from standard input. It stops one byte past the limit for a request, so that an
+/// oversized value is rejected instead of truncated.
 fn read_value() -> Result<Vec<u8>, Failure> {
     let mut value = Vec::new();
     io::stdin().take(REQUEST_LEN as u64 + 1).read_to_end(&mut value).map_err(io_failure)?;

@@ -52,7 +52,7 @@ after it is fenced.",
 /// release the locks of a lost daemon, so that the command has ended by then.
 const KILL_DELAY: Duration = Duration::from_millis(500);
 
-/// Parses the words up to the command's name. The rest belong to the command.
+/// Parses options only up to COMMAND, the program to run. The remaining words are its arguments.
 fn parse(words: &[String]) -> Result<Parsed, UsageError> {
     for end in 1..words.len() {
         if let Ok(mut parsed) = options::parse(COMMAND.options, &words[..end])
@@ -102,7 +102,7 @@ fn run(parsed: &Parsed) -> Result<i32, Failure> {
     let mut command = std::process::Command::new(program);
     let child = command.args(arguments).env("QUORATE_LOCK_TOKEN", held.token().to_string()).spawn();
     let child = child.map_err(|error| Failure {
-        // As in a shell.
+        // The exit statuses that a shell uses.
         status: if error.kind() == ErrorKind::NotFound { 127 } else { 126 },
         message: format!("cannot run {program}: {}", base::text::strerror(&error)),
     })?;
@@ -136,7 +136,8 @@ fn supervise(pid: u32, held: &Held) -> io::Result<Result<i32, Error>> {
             stop(&child);
             return Ok(Err(error));
         }
-        // A signal without a sender comes from the terminal, which sends it to the command, too.
+        // Forward signals, except those with the sender pid 0: they come from the terminal, which
+        // sends them to the command, too.
         if let Some((signal, 1..)) = signals.read()
             && let Some(signal) = Signal::from_named_raw(signal)
         {

@@ -2,7 +2,8 @@
 
 use serde_json::{Map, Value};
 
-/// One field of a line: without tabs, line ends and control characters.
+/// Formats bytes as one field of a tab-separated line. Tabs, line ends, other control characters
+/// and invalid UTF-8 are escaped.
 pub(crate) fn field(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     match std::str::from_utf8(bytes) {
@@ -13,7 +14,8 @@ pub(crate) fn field(bytes: &[u8]) -> String {
     }
 }
 
-/// A JSON object. Bytes that are not UTF-8 become a member `NAME_hex`.
+/// A JSON object from names and values. A value that is not UTF-8 is written in hexadecimal, as the
+/// member `NAME_hex`.
 pub(crate) fn object(members: &[(&str, &[u8])]) -> Map<String, Value> {
     let member = |(name, bytes): &(&str, &[u8])| match std::str::from_utf8(bytes) {
         Ok(text) => ((*name).to_owned(), text.into()),
