@@ -150,7 +150,7 @@ pub fn set(
 ) -> Result<(), AttributeError> {
     match section {
         Section::Status { node } if source.is_live() => {
-            through_attrd(tool, selector, &node.name, Some(value))
+            update_through_attrd(tool, selector, &node.name, Some(value))
         }
         _ => nvpairs::set(source, section, selector, value, options),
     }
@@ -172,7 +172,7 @@ pub fn delete(
                 None => selector.name.as_deref() == Some(name),
             };
             stale::remove(source, tool, node, &is_selected)?;
-            through_attrd(tool, selector, &node.name, None).map(|()| Vec::new())
+            update_through_attrd(tool, selector, &node.name, None).map(|()| Vec::new())
         }
         _ => nvpairs::delete(source, section, selector),
     }
@@ -194,7 +194,7 @@ pub fn delete_stale(
 }
 
 /// Sets an attribute through the attribute manager, or deletes it if `value` is `None`.
-fn through_attrd(
+fn update_through_attrd(
     tool: &'static str,
     selector: &Selector,
     node: &str,

@@ -46,10 +46,10 @@ pub fn clear_history(
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let node = selection.node.map(|name| cluster.node(name)).transpose()?;
-    let records = FailureAttributes::of(cluster, selection, node)?;
-    records.remove_unknown(cluster)?;
+    let attributes = FailureAttributes::of(cluster, selection, node)?;
+    attributes.remove_unknown(cluster)?;
     request_cleanup(cluster, selection, node, on_progress)?;
-    records.wait_until_gone(cluster)
+    attributes.wait_until_gone(cluster)
 }
 
 /// Sends the requests to the attribute manager and the controllers, and waits for the controllers'
@@ -64,15 +64,15 @@ fn request_cleanup(
     let Some(name) = selection.resource else {
         return clear_all(cluster, selection, node, requests, on_progress);
     };
-    let resolve_resource = resolve_resource(cluster, name, selection.force)?;
+    let rsc = resolve_resource(cluster, name, selection.force)?;
     let sched = &cluster.view.sched;
     let nodes = node.map_or_else(|| sched.node_order.clone(), |node| vec![node]);
-    for leaf in targets(cluster, resolve_resource) {
+    for leaf in targets(cluster, rsc) {
         for node in &nodes {
             // If the node runs an instance of this resource, name that instance.
-            let shared = sched.rscs[leaf].xml.id();
+            let config_id = sched.rscs[leaf].xml.id();
             let is_match = |rsc: &RscIx| {
-                sched.rscs[*rsc].xml.id() == shared
+                sched.rscs[*rsc].xml.id() == config_id
                     && sched.top_below_bundle(*rsc) == sched.top_below_bundle(leaf)
             };
             let here = sched.nodes[*node].running.iter().copied().find(is_match);
@@ -109,9 +109,9 @@ impl FailureAttributes {
         }
         let resources: Option<Vec<String>> = match selection.resource {
             Some(name) => {
-                let resolve_resource = resolve_resource(cluster, name, selection.force)?;
-                let targets = targets(cluster, resolve_resource).into_iter();
-                Some(targets.map(|leaf| names(cluster, leaf).0).collect())
+                let rsc = resolve_resource(cluster, name, selection.force)?;
+                let targets = targets(cluster, rsc).into_iter();
+                Some(targets.map(|leaf| resource_ids(cluster, leaf).0).collect())
             }
             None => None,
         };
@@ -188,13 +188,13 @@ fn is_failure_attribute(
 ) -> bool {
     let rest = name.strip_prefix("fail-count-").or_else(|| name.strip_prefix("last-failure-"));
     let Some(rest) = rest else { return false };
-    let (resource, done) = match rest.rsplit_once('#') {
-        Some((resource, done)) => (resource, Some(done)),
+    let (resource, operation_key) = match rest.rsplit_once('#') {
+        Some((resource, operation_key)) => (resource, Some(operation_key)),
         None => (rest, None),
     };
     let is_wanted = |(task, interval): (&str, &str)| {
         let interval = base::interval::parse_ms(interval).unwrap_or(0);
-        done == Some(format!("{task}_{interval}").as_str())
+        operation_key == Some(format!("{task}_{interval}").as_str())
     };
     resources.is_none_or(|all| all.iter().any(|one| one == resource))
         && operation.is_none_or(is_wanted)
@@ -219,12 +219,12 @@ pub fn fail(
 struct Requests {
     tool: &'static str,
     controller: Option<Controld>,
-    open: usize,
+    outstanding: usize,
 }
 
 impl Requests {
     fn new(tool: &'static str) -> Requests {
-        Requests { tool, controller: None, open: 0 }
+        Requests { tool, controller: None, outstanding: 0 }
     }
 
     /// Sends `task` to the subsystem `to` (`crmd` or `lrmd`) of the controller on `host`.
@@ -245,7 +245,7 @@ impl Requests {
         controller
             .send(task, to, host, Some(data))
             .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?;
-        self.open += 1;
+        self.outstanding += 1;
         Ok(())
     }
 
@@ -259,7 +259,7 @@ impl Requests {
     ) -> Result<(), AdminError> {
         let sched = &cluster.view.sched;
         let n = &sched.nodes[node];
-        let (known, own) = names(cluster, rsc);
+        let (executor_id, scheduler_id) = resource_ids(cluster, rsc);
         let (class, provider, kind) = sched.agent(rsc);
         // A remote node has no controller. Route through the node that hosts its connection.
         let router = match n.kind {
@@ -279,9 +279,9 @@ impl Requests {
         if !n.online {
             data.set("mode", "cib");
         }
-        let mut primitive = Element::new("primitive").with("id", known.as_str());
-        if known != own {
-            primitive.set("long-id", own);
+        let mut primitive = Element::new("primitive").with("id", executor_id.as_str());
+        if executor_id != scheduler_id {
+            primitive.set("long-id", scheduler_id);
         }
         primitive.set("class", class);
         if let Some(provider) = provider {
@@ -302,14 +302,14 @@ impl Requests {
 
     fn wait(mut self, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
         let Some(mut controller) = self.controller else { return Ok(()) };
-        on_progress(Progress::Waiting { replies: self.open });
+        on_progress(Progress::Waiting { replies: self.outstanding });
         let deadline = Instant::now() + REPLY_TIMEOUT;
-        while self.open > 0 {
+        while self.outstanding > 0 {
             let left = deadline.saturating_duration_since(Instant::now());
             match controller.next_reply(left) {
                 Ok(Some(_)) => {
-                    self.open -= 1;
-                    on_progress(Progress::Answered { left: self.open });
+                    self.outstanding -= 1;
+                    on_progress(Progress::Answered { left: self.outstanding });
                 }
                 Ok(None) => return Err(AdminError::NoReply(REPLY_TIMEOUT.as_secs())),
                 Err(error) => return Err(AdminError::ControllerRequestFailed(result_code(error))),
@@ -321,14 +321,17 @@ impl Requests {
 
 /// The resource's id in the executor, and its id in the scheduler. They differ for an instance of
 /// an anonymous clone: `x` and `x:0`.
-fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
+fn resource_ids(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     let sched = &cluster.view.sched;
-    let own = sched.rscs[rsc].id.to_string();
+    let scheduler_id = sched.rscs[rsc].id.to_string();
     let anonymous =
         sched.rscs[rsc].parent.is_some() && sched.is_anonymous_clone(sched.top_below_bundle(rsc));
-    let known =
-        if anonymous { sched.rscs[rsc].xml.id().unwrap_or(&own).to_owned() } else { own.clone() };
-    (known, own)
+    let executor_id = if anonymous {
+        sched.rscs[rsc].xml.id().unwrap_or(&scheduler_id).to_owned()
+    } else {
+        scheduler_id.clone()
+    };
+    (executor_id, scheduler_id)
 }
 
 /// The resource to clean up: the group or clone containing `name`, or with `force` the
@@ -349,10 +352,10 @@ fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let sched = &cluster.view.sched;
     let mut chosen: Vec<RscIx> = Vec::new();
     for leaf in cluster.view.parts_of(rsc) {
-        let shared = sched.rscs[leaf].xml.id();
+        let config_id = sched.rscs[leaf].xml.id();
         let anonymous = sched.rscs[leaf].parent.is_some()
             && sched.is_anonymous_clone(sched.top_below_bundle(leaf));
-        if anonymous && chosen.iter().any(|other| sched.rscs[*other].xml.id() == shared) {
+        if anonymous && chosen.iter().any(|other| sched.rscs[*other].xml.id() == config_id) {
             continue;
         }
         chosen.push(leaf);
@@ -364,12 +367,12 @@ fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
 fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
     let sched = &cluster.view.sched;
     let (count, last) = sched.raw_failcount(rsc, node);
-    let (known, own) = names(cluster, rsc);
+    let (executor_id, scheduler_id) = resource_ids(cluster, rsc);
     count > 0
         || last > 0
         || sched.failed_ops.iter().any(|failed| {
             failed.node == sched.nodes[node].name
-                && (failed.rsc == own.as_str() || failed.rsc == known.as_str())
+                && (failed.rsc == scheduler_id.as_str() || failed.rsc == executor_id.as_str())
         })
 }
 
@@ -395,17 +398,17 @@ fn clear_resource(
     node: NodeIx,
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let (known, own) = names(cluster, rsc);
+    let (executor_id, scheduler_id) = resource_ids(cluster, rsc);
     let name = cluster.name_of(node);
     if !cluster.source.is_live() {
-        on_progress(Progress::DryRun { what: format!("{own} on {name}") });
+        on_progress(Progress::DryRun { what: format!("{scheduler_id} on {name}") });
         return Ok(());
     }
-    clear_fail_counts(cluster, selection, Some(&name), Some(&known))?;
+    clear_fail_counts(cluster, selection, Some(&name), Some(&executor_id))?;
     if !selection.failures_only || has_failures(cluster, rsc, node) {
         requests.ask(cluster, "lrm_delete", rsc, node)?;
     }
-    on_progress(Progress::Cleaned { resource: own, node: name });
+    on_progress(Progress::Cleaned { resource: scheduler_id, node: name });
     Ok(())
 }
 

@@ -60,16 +60,16 @@ impl FileCib {
     pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Reply, ResultCode> {
         let Some(op) = Op::parse(call.op) else { return Err(ResultCode::EOPNOTSUPP) };
         let is_read_only = !op.modifies() || call.options & call::DRYRUN != 0;
-        let mut open = match &self.path {
-            Some(path) if !is_read_only && !is_live(path) => {
+        let mut locked = match &self.path {
+            Some(path) if !is_read_only && !is_manager_file(path) => {
                 Some(LockedFile::new(path).map_err(|error| unwritable(path, &error))?)
             }
             _ => None,
         };
-        if let (Some(open), Some(path)) = (&open, &self.path)
-            && !open.is_unchanged(self.version)
+        if let (Some(locked), Some(path)) = (&locked, &self.path)
+            && !locked.is_unchanged(self.version)
         {
-            let (bytes, version) = open.read().map_err(|error| unreadable(path, &error))?;
+            let (bytes, version) = locked.read().map_err(|error| unreadable(path, &error))?;
             (self.document, self.version) = (parsed(path, bytes)?, version);
         }
         let user = user.unwrap_or("");
@@ -92,8 +92,8 @@ impl FileCib {
                 source::order_counters(Arc::make_mut(&mut document));
             }
             if let Some(path) = &self.path {
-                match &mut open {
-                    Some(open) => write_into(open, path, &document)?,
+                match &mut locked {
+                    Some(locked) => write_into(locked, path, &document)?,
                     None => save(path, &document)?,
                 }
                 // The default matches no file, so the next change reads the file again.
@@ -134,15 +134,15 @@ fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, ResultCode> {
 }
 
 fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, ResultCode> {
-    let no_document = |why: String| {
+    let invalid = |why: String| {
         print_error(&format!("{}: {why}", path.display()));
         ResultCode::SCHEMA_VALIDATION
     };
     let mut document =
-        xml::parse(text).map_err(|error| no_document(format!("not well-formed: {error}")))?;
+        xml::parse(text).map_err(|error| invalid(format!("not well-formed: {error}")))?;
     if document.name() != "cib" {
         let why = format!("the root element is <{}>, not <cib>", document.name());
-        return Err(no_document(why));
+        return Err(invalid(why));
     }
     // A file may omit the status section, but operations on the status need it.
     document.child_or_new("status");
@@ -150,7 +150,7 @@ fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, ResultCode> {
 }
 
 /// Whether `path` is the local CIB manager's own `cib.xml`.
-fn is_live(path: &Path) -> bool {
+fn is_manager_file(path: &Path) -> bool {
     let live = cib::store::DIRECTORY.path().join("cib.xml");
     path.canonicalize().is_ok_and(|path| live.canonicalize().is_ok_and(|live| path == live))
 }
@@ -158,12 +158,12 @@ fn is_live(path: &Path) -> bool {
 /// Saves a CIB so that a crash leaves either the old or the new content. Updates the signature file
 /// if one exists. Errors are also printed to stderr.
 pub fn save(path: &Path, document: &Element) -> Result<(), ResultCode> {
-    if is_live(path) {
-        return save_live(path, document);
+    if is_manager_file(path) {
+        return save_manager_file(path, document);
     }
-    let open = LockedFile::new(path);
-    match open {
-        Ok(mut open) => write_into(&mut open, path, document),
+    let locked = LockedFile::new(path);
+    match locked {
+        Ok(mut locked) => write_into(&mut locked, path, document),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let bytes = source::encode_file(path, document.to_pretty());
             bytes
@@ -174,9 +174,9 @@ pub fn save(path: &Path, document: &Element) -> Result<(), ResultCode> {
     }
 }
 
-fn write_into(open: &mut LockedFile, path: &Path, document: &Element) -> Result<(), ResultCode> {
+fn write_into(locked: &mut LockedFile, path: &Path, document: &Element) -> Result<(), ResultCode> {
     source::encode_file(path, document.to_pretty())
-        .and_then(|bytes| open.replace(&bytes))
+        .and_then(|bytes| locked.replace(&bytes))
         .and_then(|()| sign(path, document))
         .map_err(|error| unwritable(path, &error))
 }
@@ -187,9 +187,9 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
     let mut signature = path.as_os_str().to_owned();
     signature.push(".sig");
     match LockedFile::new(Path::new(&signature)) {
-        Ok(mut open) => {
+        Ok(mut locked) => {
             let escaping = cib::digest::Escaping::of_writer(document);
-            open.replace(cib::digest::v1(document, escaping).as_bytes())
+            locked.replace(cib::digest::v1(document, escaping).as_bytes())
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
@@ -198,7 +198,7 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
 
 /// Writes the CIB manager's own file in the same way as the CIB manager: signed, owned by the
 /// daemon user, and with a backup of the previous version.
-fn save_live(path: &Path, document: &Element) -> Result<(), ResultCode> {
+fn save_manager_file(path: &Path, document: &Element) -> Result<(), ResultCode> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|error| {
         print_error(&format!("Cannot write {}: {error}", path.display()));

@@ -212,8 +212,8 @@ impl FileStamp {
         );
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let age = now.unwrap_or_default().checked_sub(since);
-        let times = FileStamp { inode: meta.ino(), length: meta.len(), changed };
-        Ok(age.is_some_and(|age| age > CTIME_MIN_AGE).then_some(times))
+        let stamp = FileStamp { inode: meta.ino(), length: meta.len(), changed };
+        Ok(age.is_some_and(|age| age > CTIME_MIN_AGE).then_some(stamp))
     }
 }
 
@@ -257,7 +257,7 @@ impl LockedFile {
     }
 
     pub(crate) fn is_unchanged(&self, version: FileVersion) -> bool {
-        version.0.is_some() && FileStamp::of(&self.0.file).is_ok_and(|times| times == version.0)
+        version.0.is_some() && FileStamp::of(&self.0.file).is_ok_and(|stamp| stamp == version.0)
     }
 
     pub(crate) fn read(&self) -> io::Result<(Vec<u8>, FileVersion)> {
@@ -299,16 +299,16 @@ pub(crate) fn create(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(format!(".{}", std::process::id()));
     let temporary = path.with_file_name(name);
-    let made = File::create_new(&temporary).and_then(|file| {
+    let result = File::create_new(&temporary).and_then(|file| {
         file.write_all_at(content, 0)?;
         file.sync_all()?;
         std::fs::rename(&temporary, path)
     });
-    if made.is_err() {
+    if result.is_err() {
         // Report the original error even if the cleanup fails.
         let _ = std::fs::remove_file(&temporary);
     }
-    made
+    result
 }
 
 /// Reads a file without moving the descriptor's offset.

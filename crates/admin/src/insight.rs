@@ -16,16 +16,16 @@ use xml::Element;
 /// The resources that ran and should still run, but do not, each with the reason.
 fn stopped_resources(
     before: &ClusterState,
-    was: &Placement,
+    old_placement: &Placement,
     end: &Settled,
-    is: &Placement,
+    new_placement: &Placement,
 ) -> Vec<(EcoString, String)> {
-    let missing: Vec<EcoString> = was
+    let missing: Vec<EcoString> = old_placement
         .0
         .iter()
-        .filter(|(unit, places)| !places.is_empty() && is.of(unit).is_empty())
-        .filter(|(unit, _)| end.state.should_run(unit) && before.should_run(unit))
-        .map(|(unit, _)| unit.clone())
+        .filter(|(rsc_id, places)| !places.is_empty() && new_placement.of(rsc_id).is_empty())
+        .filter(|(rsc_id, _)| end.state.should_run(rsc_id) && before.should_run(rsc_id))
+        .map(|(rsc_id, _)| rsc_id.clone())
         .collect();
     end.reasons(&missing).into_iter().collect()
 }
@@ -55,12 +55,12 @@ impl Report {
         op_fail: &[OpSpec],
     ) -> Report {
         let end = settle(cib, SettleOptions { input, op_fail, stop_when_placed: false });
-        let (was, is) = (before.placement(), end.placement());
+        let (old_placement, new_placement) = (before.placement(), end.placement());
         Report {
             events,
-            changes: was.changes(&is),
-            stopped: stopped_resources(before, &was, &end, &is),
-            placement: is,
+            changes: old_placement.changes(&new_placement),
+            stopped: stopped_resources(before, &old_placement, &end, &new_placement),
+            placement: new_placement,
             end,
         }
     }
@@ -117,14 +117,14 @@ fn placement_json(placement: &Placement) -> Json {
 
 /// The output of `quorate survive --json`. `failures` is the value of `--failures`, and `verdicts`
 /// has one entry per simulated set of failed nodes.
-pub fn survival_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
+pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
     let texts =
         |names: &[EcoString]| Json::List(names.iter().map(|name| name.as_str().into()).collect());
-    let exempt = study.exempt.iter().map(|(rsc, why)| {
+    let exempt = baseline.exempt.iter().map(|(rsc, why)| {
         Json::Object(vec![
             ("resource", rsc.as_str().into()),
             ("reason", why.word().into()),
-            ("text", study.idle.get(rsc).map_or(why.text(), String::as_str).into()),
+            ("text", baseline.idle.get(rsc).map_or(why.text(), String::as_str).into()),
         ])
     });
     let verdict = |v: &Verdict| {
@@ -151,13 +151,13 @@ pub fn survival_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) ->
     };
     json::document(
         "survive",
-        study.notes.clone(),
+        baseline.notes.clone(),
         vec![
             ("failures", failures.into()),
-            ("survived", study.survives(verdicts).into()),
+            ("survived", baseline.survives(verdicts).into()),
             ("exempt", Json::List(exempt.collect())),
-            ("cloned", texts(&study.cloned)),
-            ("placement", placement_json(&study.placement)),
+            ("cloned", texts(&baseline.cloned)),
+            ("placement", placement_json(&baseline.placement)),
             ("sets", Json::List(verdicts.iter().map(verdict).collect())),
         ],
     )

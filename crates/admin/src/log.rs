@@ -60,11 +60,11 @@ pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
     };
     for step in steps {
         for message in &step.messages {
-            let enough = match message.level {
+            let shown_from = match message.level {
                 Level::Warning | Level::Info => Priority::Error,
                 Level::Debug => Priority::Warning,
             };
-            if base::log::enabled(enough, "") {
+            if base::log::enabled(shown_from, "") {
                 print_error(&message.to_string());
             }
         }

@@ -73,12 +73,12 @@ pub fn relocate(
     let node = cluster.node(node)?;
     let name = request.resource;
     let sched = &cluster.view.sched;
-    let here = cluster.places(rsc, false);
+    let active_on = cluster.places(rsc, false);
     let promotable = sched.rscs[rsc].promotable;
-    let there = if request.promoted && promotable {
+    let is_already_there = if request.promoted && promotable {
         cluster.places(rsc, true).contains(&node)
     } else {
-        here.contains(&node) && here.len() == 1
+        active_on.contains(&node) && active_on.len() == 1
     };
     if request.promoted && !promotable {
         on_progress(Progress::NotPromotable { resource: name.to_owned() });
@@ -92,18 +92,19 @@ pub fn relocate(
         return Err(AdminError::MultipleActive(name.to_owned()));
     }
     // Moving a promotable clone means moving its promoted instance.
-    let primaries = if promotable { cluster.places(rsc, true) } else { Vec::new() };
-    let from = match (primaries.as_slice(), here.as_slice()) {
+    let promoted_on = if promotable { cluster.places(rsc, true) } else { Vec::new() };
+    let from = match (promoted_on.as_slice(), active_on.as_slice()) {
         ([from], _) | (_, [from]) => Some(*from),
         _ => None,
     };
     let to = cluster.name_of(node);
-    if there && !request.force {
+    if is_already_there && !request.force {
         return Err(AdminError::AlreadyOnNode(name.to_owned(), to));
     }
     // Remove earlier preferences, and any ban on the destination node.
-    let about = |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
-    remove(cluster, Some(name), false, &about, &mut |_| {})?;
+    let is_selected =
+        |id: &str, node: Option<&str>| id.starts_with(PREFER) || node == Some(to.as_str());
+    remove(cluster, Some(name), false, &is_selected, &mut |_| {})?;
     add_preference(cluster, request, &to, promotable, on_progress)?;
     if request.force
         && let Some(from) = from.filter(|from| *from != node)
@@ -124,10 +125,10 @@ pub fn clear(
     }
     let node = which.node.map(|name| cluster.node(name)).transpose()?;
     let node = node.map(|node| cluster.name_of(node));
-    let about = |id: &str, of: Option<&str>| {
+    let is_selected = |id: &str, of: Option<&str>| {
         node.is_none() || of == node.as_deref() || which.force && id.starts_with(PREFER)
     };
-    remove(cluster, which.resource, which.expired, &about, on_progress)
+    remove(cluster, which.resource, which.expired, &is_selected, on_progress)
 }
 
 /// Bans a resource from a node until [`lift_temporary_ban`] is called. The constraint has a
@@ -146,7 +147,7 @@ pub(crate) fn ban_temporarily(
         .with("role", "Started")
         .with("node", node)
         .with("score", "-INFINITY");
-    put(cluster, "cib_modify", &constraint)?;
+    change_constraint(cluster, "cib_modify", &constraint)?;
     on_progress(Progress::TemporarilyBanned {
         constraint: id,
         resource: resource.to_owned(),
@@ -162,7 +163,11 @@ pub(crate) fn lift_temporary_ban(
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let id = temporary_ban_id(resource, node);
-    put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
+    change_constraint(
+        cluster,
+        "cib_delete",
+        &Element::new("rsc_location").with("id", id.as_str()),
+    )?;
     on_progress(Progress::Removed { constraint: id });
     Ok(())
 }
@@ -185,7 +190,7 @@ fn resolve_resource(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> 
 
 /// Applies `cib_modify` or `cib_delete` to a constraint. A missing constraint is created by the
 /// former and ignored by the latter.
-fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError> {
+fn change_constraint(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError> {
     let options = if op == "cib_modify" { call::CAN_CREATE } else { 0 };
     let call = Call { op, section: Some("constraints"), data: Some(data), options, host: None };
     match cluster.change(&call) {
@@ -275,7 +280,7 @@ fn add_ban(
         score: "-INFINITY",
         promoted: request.promoted,
     };
-    put(cluster, "cib_modify", &location.element(end.as_deref()))
+    change_constraint(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
 fn add_preference(
@@ -289,7 +294,11 @@ fn add_preference(
     let end = expiry_time(request.lifetime, on_progress)?;
     let id = format!("{PREFER}{name}");
     // Delete the old constraint first, so that forms with and without a rule are not merged.
-    put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id.as_str()))?;
+    change_constraint(
+        cluster,
+        "cib_delete",
+        &Element::new("rsc_location").with("id", id.as_str()),
+    )?;
     let location = Location {
         id: &id,
         rule: format!("{PREFER}rule-{name}"),
@@ -300,7 +309,7 @@ fn add_preference(
         score: "INFINITY",
         promoted: request.promoted && is_promotable,
     };
-    put(cluster, "cib_modify", &location.element(end.as_deref()))
+    change_constraint(cluster, "cib_modify", &location.element(end.as_deref()))
 }
 
 /// Fails unless the resource is active on exactly one node or promoted on exactly one.
@@ -346,7 +355,7 @@ fn remove(
         {
             continue;
         }
-        put(cluster, "cib_delete", &Element::new("rsc_location").with("id", id))?;
+        change_constraint(cluster, "cib_delete", &Element::new("rsc_location").with("id", id))?;
         on_progress(Progress::Removed { constraint: id.to_owned() });
     }
     Ok(())

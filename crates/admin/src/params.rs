@@ -103,9 +103,9 @@ pub fn set(
         at += 1;
         set_one(cluster, next, parameter, value, on_progress)?;
         if parameter.recursive && parameter.kind == Kind::Meta {
-            for follower in colocated_resources(cluster, next) {
-                if !queue.contains(&follower) {
-                    queue.push(follower);
+            for dependent in colocated_resources(cluster, next) {
+                if !queue.contains(&dependent) {
+                    queue.push(dependent);
                 }
             }
         }

@@ -35,14 +35,14 @@ pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, R
         Err(rc) => return Err(rc),
     };
     let node = node.or_else(|| nodes::local_name().ok());
-    let repeated = repeated(tool);
-    let repeated_reason = repeated.as_ref().and_then(|notice| repeated_reason(tool, notice));
+    let repeated = retry_notice(tool);
+    let repeated_reason = repeated.as_ref().and_then(|notice| retry_reason(tool, notice));
     Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated, repeated_reason })
 }
 
 /// The DC's notice that it is delaying retries of an action that fails repeatedly. Upstream's
 /// controller publishes none.
-fn repeated(tool: &'static str) -> Option<Notice> {
+fn retry_notice(tool: &'static str) -> Option<Notice> {
     let values = Attrd::connect(tool).ok()?.query(retry_delay::ATTRIBUTE, None).ok()??;
     let notices = values.into_iter().filter_map(|(_, value)| Notice::parse(&value?));
     let now = now();
@@ -50,7 +50,7 @@ fn repeated(tool: &'static str) -> Option<Notice> {
 }
 
 /// The failure reason that the DC published with `notice`.
-fn repeated_reason(tool: &'static str, notice: &Notice) -> Option<String> {
+fn retry_reason(tool: &'static str, notice: &Notice) -> Option<String> {
     let values = Attrd::connect(tool).ok()?.query(retry_delay::REASON_ATTRIBUTE, None).ok()??;
     values.into_iter().find_map(|(_, value)| notice.decode_reason(&value?).map(str::to_owned))
 }

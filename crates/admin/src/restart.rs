@@ -73,7 +73,7 @@ pub fn affected(cluster: &Cluster, resource: &str) -> Result<Vec<(String, String
     let request =
         Restart { resource, node: None, deadline: Instant::now(), is_interrupted: &|| false };
     let stops = Plan::of(cluster, &request)?.stops;
-    Ok(stops.iter().map(|(unit, node)| (unit.to_string(), node.to_string())).collect())
+    Ok(stops.iter().map(|(rsc_id, node)| (rsc_id.to_string(), node.to_string())).collect())
 }
 
 /// One warning for each resource that will restart because of the configuration changes made since
@@ -131,10 +131,10 @@ impl Plan {
         let (temporary_stop, parts) = TemporaryStop::for_restart(cluster, request)?;
         let before = InstanceCounts::of(&cluster.view.sched.placement());
         let mut copy = cluster.in_memory()?;
-        let baseline = outcome(&copy);
+        let baseline = settled_counts(&copy);
         temporary_stop.begin(&mut copy, &mut |_| {})?;
         copy.refresh()?;
-        let while_stopped = outcome(&copy);
+        let while_stopped = settled_counts(&copy);
         let stops = before.lost_in(&while_stopped);
         if !stops.iter().any(|(rsc_id, _)| parts.contains(rsc_id)) {
             return Err(AdminError::Unstoppable(request.resource.to_owned()));
@@ -179,7 +179,7 @@ impl InstanceCounts {
 }
 
 /// The placement after all scheduled actions have completed.
-fn outcome(cluster: &Cluster) -> InstanceCounts {
+fn settled_counts(cluster: &Cluster) -> InstanceCounts {
     let input = scheduler_input(&cluster.view);
     let settled = whatif::settle(
         &cluster.view.cib,
@@ -466,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forced_move_of_a_promotable_clone_takes_its_primary_along() {
+    fn a_forced_move_of_a_promotable_clone_bans_the_promoted_node() {
         let mut cluster = cluster();
         let request = Move { resource: "m", node: Some("n2"), force: true, ..Move::default() };
         relocate(&mut cluster, &request, &mut |_| {}).unwrap();

@@ -239,12 +239,12 @@ mod tests {
         assert_eq!(describe(&cib(80), &cib(81)), ["  server: port=81 (was 80)"]);
     }
 
-    struct Memory {
+    struct MemoryStore {
         cib: Element,
         journal: Journal,
     }
 
-    impl CibStore for Memory {
+    impl CibStore for MemoryStore {
         fn read(&mut self) -> Result<Element, String> {
             Ok(self.cib.clone())
         }
@@ -254,22 +254,22 @@ mod tests {
                 patch::apply(&self.cib, patch).map_err(|rc| PatchError::Other(rc.to_string()))?;
             // The CIB manager increments the epoch for every configuration change.
             new.set("epoch", (CibVersion::of(&self.cib).epoch + 1).to_string());
-            self.becomes(new);
+            self.record_and_replace(new);
             Ok(())
         }
     }
 
-    impl Memory {
-        fn new(resources: &str) -> Memory {
+    impl MemoryStore {
+        fn new(resources: &str) -> MemoryStore {
             let text = format!(
                 "<cib admin_epoch='0' epoch='1' num_updates='0' validate-with='pacemaker-3.9' \
                  crm_feature_set='3.16.1'><configuration><crm_config/><nodes/><resources>{resources}\
                  </resources><constraints/></configuration><status/></cib>"
             );
-            Memory { cib: xml::parse(&text).unwrap(), journal: Journal::default() }
+            MemoryStore { cib: xml::parse(&text).unwrap(), journal: Journal::default() }
         }
 
-        fn becomes(&mut self, new: Element) {
+        fn record_and_replace(&mut self, new: Element) {
             self.journal.record(&self.cib, &new);
             self.cib = new;
         }
@@ -281,7 +281,7 @@ mod tests {
             new.set("epoch", epoch.to_string());
             let resources = xml::parse(&format!("<resources>{resources}</resources>")).unwrap();
             *new.at_mut(&["configuration", "resources"]).unwrap() = resources;
-            self.becomes(new);
+            self.record_and_replace(new);
             CibVersion::of(&self.cib)
         }
 
@@ -302,7 +302,7 @@ mod tests {
 
     #[test]
     fn undo_preserves_later_changes() {
-        let mut cluster = Memory::new(&dummy("a", "1"));
+        let mut cluster = MemoryStore::new(&dummy("a", "1"));
         let second = cluster.change(&(dummy("a", "1") + &dummy("b", "1")));
         let third = cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
         let journal = cluster.journal.clone();
@@ -323,7 +323,7 @@ mod tests {
 
     #[test]
     fn conflicting_later_changes_prevent_undo() {
-        let mut cluster = Memory::new(&dummy("a", "1"));
+        let mut cluster = MemoryStore::new(&dummy("a", "1"));
         let second = cluster.change(&dummy("a", "2"));
         cluster.change(&dummy("a", "3"));
         let (journal, before) = (cluster.journal.clone(), cluster.cib.clone());
@@ -334,17 +334,17 @@ mod tests {
 
     #[test]
     fn descriptions_mask_passwords() {
-        let mut cluster = Memory::new(&dummy("a", "1"));
+        let mut cluster = MemoryStore::new(&dummy("a", "1"));
         cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
         cluster.change(&dummy("b", "1"));
-        let summarize: Vec<Vec<String>> = cluster
+        let descriptions: Vec<Vec<String>> = cluster
             .journal
             .walk(&cluster.cib)
             .unwrap()
             .map(|step| describe(&step.before, &step.after))
             .collect();
         assert_eq!(
-            summarize,
+            descriptions,
             [vec!["- primitive a"], vec!["  a: fake=2 (was 1)", "+ primitive b"]]
         );
         cluster.change(&dummy("b", "2"));
@@ -355,7 +355,7 @@ mod tests {
 
     #[test]
     fn changes_by_controllers_and_agents_are_not_manual() {
-        let mut cluster = Memory::new("");
+        let mut cluster = MemoryStore::new("");
         assert_eq!(last_manual_change(&cluster.journal), None);
         let mine = cluster.change(&dummy("a", "1"));
         for (n, client) in ["crmd", "crm_attribute@db"].iter().enumerate() {
@@ -369,16 +369,16 @@ mod tests {
     fn values_are_escaped_and_truncated() {
         let forged = "x\n999  Wed Dec 23 03:00:00 2026  crm by alice on n9";
         let long = "y".repeat(100_000);
-        let mut cluster = Memory::new(&dummy("a", "1"));
+        let mut cluster = MemoryStore::new(&dummy("a", "1"));
         for value in [forged, &long, &(long.clone() + "z")] {
             cluster.change(&dummy("a", value).replace('\n', "&#10;"));
         }
         for step in cluster.journal.walk(&cluster.cib).unwrap() {
-            let summarize = summarize(&step.before, &step.after);
-            assert!(summarize.iter().any(|line| line.contains("a: fake=")), "{summarize:?}");
+            let summary = summarize(&step.before, &step.after);
+            assert!(summary.iter().any(|line| line.contains("a: fake=")), "{summary:?}");
             assert!(
-                summarize.iter().all(|line| !line.contains('\n') && line.len() < 1000),
-                "{summarize:?}"
+                summary.iter().all(|line| !line.contains('\n') && line.len() < 1000),
+                "{summary:?}"
             );
         }
     }

@@ -54,15 +54,15 @@ pub fn verify(
     // the DC. Otherwise the scheduler uses the newest behaviour.
     let input = if wording == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
-    let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
+    let acl_errors = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
         kind: MessageKind::Other,
         severity: Severity::ConfigError,
         source: "acl",
         text: permission.to_string(),
     });
-    let broken: Vec<Message> = broken.collect();
+    let acl_errors: Vec<Message> = acl_errors.collect();
     let mut found = scheduler::schedule(&Arc::new(cib), options).messages;
-    found.extend(broken);
+    found.extend(acl_errors);
     let messages = match wording {
         Wording::Pacemaker2 => found,
         Wording::Newest => messages::in_newest_wording(&found, feature_set),

@@ -53,7 +53,7 @@ pub(crate) struct IdleWatcher {
     /// `None` if the CIB is a file.
     controller: Option<Controld>,
     /// The number of consecutive polls at which the DC was idle.
-    idle: u32,
+    idle_polls: u32,
     idle_polls_max: u32,
     /// The pending actions at the last poll.
     pub(crate) pending: Vec<String>,
@@ -74,7 +74,7 @@ impl IdleWatcher {
             ),
             false => None,
         };
-        Ok(IdleWatcher { controller, idle: 0, idle_polls_max, pending: Vec::new() })
+        Ok(IdleWatcher { controller, idle_polls: 0, idle_polls_max, pending: Vec::new() })
     }
 
     /// Polls once. Returns whether the cluster has finished all actions that it is going to
@@ -93,9 +93,9 @@ impl IdleWatcher {
             Some(Err(ResultCode::ETIMEDOUT)) => false,
             Some(Err(rc)) => return Err(AdminError::ControllerRequestFailed(rc)),
         };
-        self.idle = if is_idle { self.idle + 1 } else { 0 };
+        self.idle_polls = if is_idle { self.idle_polls + 1 } else { 0 };
         self.pending = pending_actions(source.document().map_err(AdminError::ReadFailed)?);
-        let has_given_up = source.is_live() && self.idle >= self.idle_polls_max;
+        let has_given_up = source.is_live() && self.idle_polls >= self.idle_polls_max;
         Ok(is_idle && (self.pending.is_empty() || has_given_up))
     }
 }

@@ -26,11 +26,11 @@ pub fn pack(dir: &Path, top: &str, archive: &Path) -> io::Result<()> {
 pub fn pack_to<W: Write>(dir: &Path, top: &str, out: W) -> io::Result<W> {
     let out = bzip2::write::BzEncoder::new(out, bzip2::Compression::best());
     let mut out = Builder::new(out);
-    tree(&mut out, dir, Path::new(top))?;
+    append_tree(&mut out, dir, Path::new(top))?;
     out.into_inner()?.finish()
 }
 
-fn tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::Result<()> {
+fn append_tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::Result<()> {
     let meta = fs::symlink_metadata(path)?;
     let mut header = Header::new_gnu();
     header.set_mtime(u64::try_from(meta.mtime()).unwrap_or(0));
@@ -44,7 +44,7 @@ fn tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::Result<(
         let mut entries = fs::read_dir(path)?.collect::<io::Result<Vec<_>>>()?;
         entries.sort_by_key(fs::DirEntry::file_name);
         for entry in entries {
-            tree(out, &entry.path(), &name.join(entry.file_name()))?;
+            append_tree(out, &entry.path(), &name.join(entry.file_name()))?;
         }
     } else if meta.is_file() {
         // The file may still be growing, so take the size from the content read.

@@ -238,9 +238,9 @@ fn authoritative<'a>(
 ) -> Vec<&'a Transition> {
     let saved: Vec<&Transition> =
         transitions.iter().filter(|transition| transition.file.is_some()).collect();
-    let mut known: BTreeMap<String, bool> = BTreeMap::new();
+    let mut quorum_by_title: BTreeMap<String, bool> = BTreeMap::new();
     let mut has_quorum = |transition: &Transition| {
-        *known.entry(transition.title()).or_insert_with(|| {
+        *quorum_by_title.entry(transition.title()).or_insert_with(|| {
             let input = evidence.input(transition);
             input.is_none_or(|input| scheduler::text::is_true(input.get("have-quorum")))
         })
@@ -253,10 +253,10 @@ fn authoritative<'a>(
         let others = before.chain(saved[at + 1..].iter().take_while(is_near));
         let others: Vec<&&Transition> =
             others.filter(|other| other.node != transition.node).collect();
-        let counts = others.is_empty()
+        let is_authoritative = others.is_empty()
             || has_quorum(transition)
             || !others.into_iter().any(|other| has_quorum(other));
-        if counts {
+        if is_authoritative {
             authoritative.push(*transition);
         }
     }
@@ -305,24 +305,24 @@ fn build_incident(
     }
     incident.failure_time_unknown = failure_time_unknown;
     changes.sort_by_key(|change| change.at);
-    let gone = changes.iter().filter(|change| !change.is_up).map(|change| change.at).min();
-    incident.begun = incident.begun.min(gone.unwrap_or(i64::MAX));
+    let first_down = changes.iter().filter(|change| !change.is_up).map(|change| change.at).min();
+    incident.begun = incident.begun.min(first_down.unwrap_or(i64::MAX));
     incident.ended = changes.last().map_or(ended, |change| ended.max(change.at));
     // A service first started during the incident may also have failed. Earlier events do not count
     // toward its downtime.
     let mut was: BTreeMap<EcoString, (Locations, i64)> = BTreeMap::new();
     let mut since = i64::MIN;
-    let mut note = |placement: Placement, since: i64| {
-        for (unit, places) in placement.0.into_iter().filter(|(_, places)| !places.is_empty()) {
-            was.entry(unit).or_insert((places, since));
+    let mut add_placement = |placement: Placement, since: i64| {
+        for (rsc_id, places) in placement.0.into_iter().filter(|(_, places)| !places.is_empty()) {
+            was.entry(rsc_id).or_insert((places, since));
         }
     };
     if let Some(snapshot) = before {
-        note(snapshot.view.sched.placement(), since);
+        add_placement(snapshot.view.sched.placement(), since);
     }
     for (at, transition) in saved.iter().enumerate().take(end + 1).skip(first) {
         if let Some(snapshot) = snapshots.get(&at) {
-            note(snapshot.placement_before(&incident.problems), since);
+            add_placement(snapshot.placement_before(&incident.problems), since);
         }
         since = transition.begun;
     }
@@ -478,19 +478,20 @@ fn unresolved(snapshot: Snapshot) -> Vec<String> {
     let mut unresolved: Vec<String> = nodes.collect();
     unresolved.extend(missing_instances(&snapshot));
     let placement = sched.placement();
-    let units: Vec<EcoString> = placement
+    let stopped_ids: Vec<EcoString> = placement
         .0
         .iter()
-        .filter(|(unit, places)| places.is_empty() && sched.should_run(unit))
-        .map(|(unit, _)| unit.clone())
+        .filter(|(rsc_id, places)| places.is_empty() && sched.should_run(rsc_id))
+        .map(|(rsc_id, _)| rsc_id.clone())
         .collect();
     let input = Input {
         now: snapshot.view.now,
         local_offset: clock::local_offset(snapshot.view.now),
         ..Input::default()
     };
-    let reasons = scheduler::survive::reasons(&snapshot.view.cib, input, &units);
-    unresolved.extend(reasons.into_iter().map(|(unit, why)| format!("{unit} does not run: {why}")));
+    let reasons = scheduler::survive::reasons(&snapshot.view.cib, input, &stopped_ids);
+    unresolved
+        .extend(reasons.into_iter().map(|(rsc_id, why)| format!("{rsc_id} does not run: {why}")));
     unresolved
 }
 

@@ -1,7 +1,7 @@
 //! Fetches another node's logs and scheduler inputs. The CIB managers relay the requests, so ssh is
 //! not needed.
 
-use std::fs::{self, File as Local};
+use std::fs::{self, File as LocalFile};
 use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
@@ -34,8 +34,9 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
         .map_err(|error| format!("cannot connect to the local CIB manager: {error}"))?;
     let mut peer = Peer { manager, name: node };
     let files = kept::read_list(&peer.ask(&Question::List)?);
-    let written = |error: std::io::Error| format!("cannot write {}: {error}", folder.display());
-    fs::create_dir_all(folder.join("pengine")).map_err(written)?;
+    let write_failed =
+        |error: std::io::Error| format!("cannot write {}: {error}", folder.display());
+    fs::create_dir_all(folder.join("pengine")).map_err(write_failed)?;
     let mut omissions = Vec::new();
     let (mut inputs, logs): (Vec<&File>, Vec<&File>) =
         files.iter().partition(|file| file.name.starts_with("pe-"));
@@ -50,7 +51,7 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
     }
     for input in &inputs[start..end] {
         let bytes = peer.read(input, 0)?;
-        save(&folder.join("pengine").join(&input.name), input, &bytes).map_err(written)?;
+        save(&folder.join("pengine").join(&input.name), input, &bytes).map_err(write_failed)?;
     }
     for log in logs {
         // Skip logs that were rotated before the span began.
@@ -63,14 +64,14 @@ pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec
         if !is_compressed && bytes.len() as u64 >= LOG_MAX {
             omissions.push(format!("the last {} MiB of {} on {node}", LOG_MAX >> 20, log.name));
         }
-        save(&folder.join(&log.name), log, &bytes).map_err(written)?;
+        save(&folder.join(&log.name), log, &bytes).map_err(write_failed)?;
     }
     Ok(omissions)
 }
 
 /// Preserves the modification time, which is used to date transitions.
 fn save(path: &Path, file: &File, bytes: &[u8]) -> std::io::Result<()> {
-    let mut local = Local::create(path)?;
+    let mut local = LocalFile::create(path)?;
     local.write_all(bytes)?;
     local.set_modified(UNIX_EPOCH + Duration::from_secs(u64::try_from(file.written).unwrap_or(0)))
 }

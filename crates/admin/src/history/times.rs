@@ -23,7 +23,7 @@ pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     if let [month, day, time] = *text.split_whitespace().collect::<Vec<_>>()
         && let Some(month) = month_of(month)
     {
-        return latest(month, day.parse().ok()?, clock(time)?, now, zone);
+        return latest(month, day.parse().ok()?, parse_time_of_day(time)?, now, zone);
     }
     let (date, time) = match text.split_once([' ', 'T']) {
         Some((date, time)) => (Some(date), Some(time.trim())),
@@ -47,7 +47,7 @@ pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
         None => today,
     };
     let time = match time {
-        Some(text) => clock(text)?,
+        Some(text) => parse_time_of_day(text)?,
         None => Time::midnight(),
     };
     stamp(date.to_datetime(time), zone).map(Timestamp::as_second)
@@ -69,21 +69,21 @@ fn seconds_of(text: &str) -> Option<i64> {
 }
 
 /// Parses `H:M`, `H:M:S` with an optional fraction, or a 12-hour time such as `2:30pm`.
-fn clock(text: &str) -> Option<Time> {
-    let (text, later) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
+fn parse_time_of_day(text: &str) -> Option<Time> {
+    let (text, am_pm_hours) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
         (Some(text), _) => (text, Some(0)),
         (_, Some(text)) => (text, Some(12)),
         _ => (text, None),
     };
     let mut parts = text.trim().split(':');
     let mut hour: i8 = parts.next()?.parse().ok()?;
-    let minute = match (parts.next(), later) {
+    let minute = match (parts.next(), am_pm_hours) {
         (Some(minute), _) => minute.parse().ok()?,
         (None, Some(_)) => 0,
         (None, None) => return None,
     };
-    if let Some(later) = later {
-        hour = (1..=12).contains(&hour).then_some(hour % 12 + later)?;
+    if let Some(am_pm_hours) = am_pm_hours {
+        hour = (1..=12).contains(&hour).then_some(hour % 12 + am_pm_hours)?;
     }
     let (second, fraction) = match parts.next() {
         Some(text) => {
@@ -135,7 +135,7 @@ pub fn timestamp_ms(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     let first = words.next()?;
     if let Some(month) = month_of(first) {
         let day: i8 = words.next()?.parse().ok()?;
-        let time = clock(words.next()?)?;
+        let time = parse_time_of_day(words.next()?)?;
         return latest_stamp(month, day, time, now, zone).map(Timestamp::as_millisecond);
     }
     let (date, rest) = (line.get(..10)?, line.get(11..)?);
@@ -149,9 +149,9 @@ pub fn timestamp_ms(line: &str, now: i64, zone: &TimeZone) -> Option<i64> {
         return Some(stamp.as_millisecond());
     }
     let date: Date = date.parse().ok()?;
-    let is_clock = |c: char| c.is_ascii_digit() || matches!(c, ':' | '.' | ',');
-    let time = rest.split(|c: char| !is_clock(c)).next()?;
-    stamp(date.to_datetime(clock(time)?), zone).map(Timestamp::as_millisecond)
+    let is_time_char = |c: char| c.is_ascii_digit() || matches!(c, ':' | '.' | ',');
+    let time = rest.split(|c: char| !is_time_char(c)).next()?;
+    stamp(date.to_datetime(parse_time_of_day(time)?), zone).map(Timestamp::as_millisecond)
 }
 
 /// The log lines written between `from` and `to`, with their continuation lines.

@@ -50,19 +50,23 @@ pub fn of_node(node: &Node, span: Span, clock: &Clock) -> Vec<Transition> {
                 });
             }
             Some(Event::Ended { number, counts, how }) => {
-                if let Some(of) = open.remove(&number).and_then(|at| found.get_mut(at)) {
-                    of.ended = Some(at);
-                    of.outcome = Some((counts, how.to_owned()));
+                if let Some(transition) = open.remove(&number).and_then(|at| found.get_mut(at)) {
+                    transition.ended = Some(at);
+                    transition.outcome = Some((counts, how.to_owned()));
                 }
             }
             Some(Event::Operation { resource, task, node, expected, .. }) => {
-                if let Some(of) = found.last_mut().filter(|_| task != "monitor" || !expected) {
-                    of.tags.extend([resource.to_owned(), node.to_owned()]);
+                if let Some(transition) =
+                    found.last_mut().filter(|_| task != "monitor" || !expected)
+                {
+                    transition.tags.extend([resource.to_owned(), node.to_owned()]);
                 }
             }
             Some(Event::Node { name, state: "lost" } | Event::Fenced { target: name, .. }) => {
-                if let Some(of) = found.last_mut().filter(|of| of.ended.is_none()) {
-                    of.tags.insert(name.to_owned());
+                if let Some(transition) =
+                    found.last_mut().filter(|transition| transition.ended.is_none())
+                {
+                    transition.tags.insert(name.to_owned());
                 }
             }
             _ => {}
@@ -122,8 +126,8 @@ pub fn named<'a>(all: &'a [Transition], word: &str) -> Result<&'a Transition, No
     }
     let number: Option<i64> = word.parse().ok();
     if let Some(back) = number.filter(|number| *number <= 0) {
-        let back_of = usize::try_from(back.unsigned_abs()).unwrap_or(usize::MAX);
-        return all.iter().rev().nth(back_of).ok_or(NotFound::Index(back));
+        let steps_back = usize::try_from(back.unsigned_abs()).unwrap_or(usize::MAX);
+        return all.iter().rev().nth(steps_back).ok_or(NotFound::Index(back));
     }
     let wanted = name_of(word);
     let fits = |transition: &&Transition| match number {
@@ -147,18 +151,18 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("history-moves-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let log = dir.join("pacemaker.log");
-        let of = |second: u32, text: &str| {
+        let line = |second: u32, text: &str| {
             format!("Nov 21 08:00:{second:02}.500 n1 pacemaker-controld[1] notice: {text}\n")
         };
-        let text = of(1, "Calculated transition 0, saving inputs in /p/pe-input-1.bz2")
-            + &of(2, "Transition 0 action 3 (web_start_0 on n2): expected 'ok' and got 'ok'")
-            + &of(2, "Transition 0 action 4 (web_monitor_9 on n1): expected 'ok' and got 'ok'")
-            + &of(
+        let text = line(1, "Calculated transition 0, saving inputs in /p/pe-input-1.bz2")
+            + &line(2, "Transition 0 action 3 (web_start_0 on n2): expected 'ok' and got 'ok'")
+            + &line(2, "Transition 0 action 4 (web_monitor_9 on n1): expected 'ok' and got 'ok'")
+            + &line(
                 3,
                 "Transition 0 (Complete=2, Pending=0, Fired=0, Skipped=0, Incomplete=0, \
                       Source=/p/pe-input-1.bz2): Complete",
             )
-            + &of(7, "Calculated transition 1, saving inputs in /p/pe-warn-1.bz2");
+            + &line(7, "Calculated transition 1, saving inputs in /p/pe-warn-1.bz2");
         std::fs::write(&log, text).unwrap();
         // 2026-11-21 08:00:00 UTC
         let now = 1_795_248_000;

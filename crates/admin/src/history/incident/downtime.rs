@@ -202,9 +202,9 @@ pub fn measure(from: &[String], changes: &[&Change]) -> Option<(Downtime, Vec<St
         }
     }
     let last = changes.last().map_or(0, |change| change.at);
-    let measure =
+    let downtime =
         Downtime { ms: ms + since.map_or(0, |since| last - since), is_over: since.is_none() };
-    was_down.then(|| (measure, running.into_iter().map(str::to_owned).collect()))
+    was_down.then(|| (downtime, running.into_iter().map(str::to_owned).collect()))
 }
 
 #[cfg(test)]
