@@ -221,10 +221,10 @@ mod tests {
 
     #[test]
     fn nothing_changes_unless_all_nodes_have_measurements() {
-        let young =
+        let barely_observed =
             NodeReport::Measured(Measurements { observed_ms: 9000, ..measurements(3000, 1) });
         for (second, chosen, expected) in [
-            (young, None, "too few measurements"),
+            (barely_observed, None, "too few measurements"),
             (NodeReport::Offline, Some(1000), "not in the ring: n2"),
             (NodeReport::OtherEngine, Some(1500), "set `token: 1500` and `token_coefficient: 0`"),
             (NodeReport::NoReply, None, "systemctl enable --now quorate-member"),

@@ -56,7 +56,7 @@ pub fn machine(facts: &Facts) -> Vec<Finding> {
 /// Settings of the configuration that must be the same on all nodes: `(key, value)`.
 pub fn common_settings(facts: &Facts) -> Vec<(String, String)> {
     let Some(map) = facts.map() else { return Vec::new() };
-    let own = |key: &str| {
+    let is_skipped = |key: &str| {
         // Skip keys that are per node, derived or secret.
         key.ends_with(".bindnetaddr")
             || key.starts_with("totem.key")
@@ -65,7 +65,7 @@ pub fn common_settings(facts: &Facts) -> Vec<(String, String)> {
     ["totem.", "nodelist.", "quorum."]
         .iter()
         .flat_map(|prefix| map.iter(prefix))
-        .filter(|(key, _)| !own(key))
+        .filter(|(key, _)| !is_skipped(key))
         .map(|(key, value)| (key.to_owned(), value.to_string()))
         .collect()
 }

@@ -114,10 +114,10 @@ fn read_config(config: &Path, facts: &mut Facts) {
     if let Some(map) = facts.map() {
         let mut warnings = Vec::new();
         // `totem::read` adds derived keys, which the checks must not see.
-        let view = totem::read(&mut map.clone(), &Machine, &mut warnings);
-        let group = view.as_ref().ok().and_then(|config| config.mcast);
+        let validated = totem::read(&mut map.clone(), &Machine, &mut warnings);
+        let group = validated.as_ref().ok().and_then(|config| config.mcast);
         facts.group = group.filter(std::net::IpAddr::is_multicast);
-        facts.validated_node_id = Some(view.map(|config| config.node_id));
+        facts.validated_node_id = Some(validated.map(|config| config.node_id));
         facts.config_warnings.extend(warnings);
     }
 }
@@ -126,7 +126,7 @@ fn read_config(config: &Path, facts: &mut Facts) {
 fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
     let Some(map) = facts.map() else { return Vec::new() };
     let state = map.get_text("system.state_dir");
-    let state = state.map_or_else(|| paths::COROSYNC_STATE.to_owned(), |path| named(&path));
+    let state = state.map_or_else(|| paths::COROSYNC_STATE.to_owned(), |path| resolve_path(&path));
     let is_on = |key| map.get_text(key).is_some_and(|word| matches!(&*word, "yes" | "on"));
     let to_files = is_on("logging.to_logfile") || is_on("logging.to_file");
     let logs = map.iter("logging.").filter(|(key, _)| to_files && key.ends_with(".logfile"));
@@ -151,12 +151,14 @@ fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
 }
 
 /// Resolves a configured path under the host's root, which `QUORATE_ROOT` can relocate.
-fn named(path: &str) -> String {
+fn resolve_path(path: &str) -> String {
     paths::resolve(path).display().to_string()
 }
 
 fn key_path(facts: &Facts) -> String {
-    facts.text("totem.keyfile").map_or_else(|| paths::COROSYNC_KEY.to_owned(), |path| named(&path))
+    facts
+        .text("totem.keyfile")
+        .map_or_else(|| paths::COROSYNC_KEY.to_owned(), |path| resolve_path(&path))
 }
 
 /// The folders that the cluster writes to, and what it stores there.

@@ -87,7 +87,7 @@ pub fn hash(text: &str) -> u32 {
     digest.as_ref().first_chunk().map_or(0, |first| u32::from_le_bytes(*first))
 }
 
-fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+fn bytes_at<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
     bytes.get(at..at + N)?.try_into().ok()
 }
 
@@ -132,7 +132,7 @@ impl Packet {
             return None;
         }
         let (version, kind, flags) = (bytes[4], bytes[5], bytes[6]);
-        let length = usize::from(u16::from_le_bytes(number(bytes, 70)?));
+        let length = usize::from(u16::from_le_bytes(bytes_at(bytes, 70)?));
         if version != VERSION || kind > 1 || length != bytes.len() {
             return None;
         }
@@ -149,8 +149,8 @@ impl Packet {
         let settings = settings
             .chunks_exact(8)
             .filter_map(|pair| {
-                let key = u32::from_le_bytes(number(pair, 0)?);
-                Some((key, u32::from_le_bytes(number(pair, 4)?)))
+                let key = u32::from_le_bytes(bytes_at(pair, 0)?);
+                Some((key, u32::from_le_bytes(bytes_at(pair, 4)?)))
             })
             .collect();
         let verified = if flags & 8 == 0 {
@@ -165,10 +165,10 @@ impl Packet {
             got_replies: flags & 1 != 0,
             multicast: flags & 2 != 0,
             engine: flags & 4 != 0,
-            nonce: u64::from_le_bytes(number(bytes, 8)?),
-            sent: u64::from_le_bytes(number(bytes, 16)?),
-            echoed: u64::from_le_bytes(number(bytes, 24)?),
-            node: u32::from_le_bytes(number(bytes, 32)?),
+            nonce: u64::from_le_bytes(bytes_at(bytes, 8)?),
+            sent: u64::from_le_bytes(bytes_at(bytes, 16)?),
+            echoed: u64::from_le_bytes(bytes_at(bytes, 24)?),
+            node: u32::from_le_bytes(bytes_at(bytes, 32)?),
             name,
             settings,
             length,

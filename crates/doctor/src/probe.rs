@@ -139,7 +139,7 @@ impl Probe {
             node: facts
                 .validated_node_id
                 .as_ref()
-                .and_then(|view| view.clone().ok())
+                .and_then(|validated| validated.clone().ok())
                 .unwrap_or_default(),
             name: facts.node.clone(),
             engine: facts.engine.is_some(),

@@ -139,7 +139,7 @@ pub struct Session {
 impl Session {
     /// `peers` has the id, name and address of each peer. `seed` makes the nonces hard to guess.
     pub fn new(mut local: LocalNode, peers: &[(NodeId, String, IpAddr)], seed: u64) -> Session {
-        local.settings = fold(local.settings);
+        local.settings = merge_excess_settings(local.settings);
         let hashes = local.settings.iter().map(|(key, value)| (hash(key), hash(value))).collect();
         let max_length = local.max_length.clamp(MIN_LENGTH, MAX_LENGTH);
         let mut session = Session {
@@ -252,15 +252,15 @@ impl Session {
             let search = &mut self.searches[at];
             search.tries += 1;
             search.uses_ring_port = !search.uses_ring_port;
-            let other = if search.uses_ring_port { 0 } else { FALLBACK_PORT_OFFSET };
-            let port = search.port.unwrap_or(self.local.port.saturating_add(other));
+            let offset = if search.uses_ring_port { 0 } else { FALLBACK_PORT_OFFSET };
+            let port = search.port.unwrap_or(self.local.port.saturating_add(offset));
             let to = SocketAddr::new(self.peers[at].address, port);
             let bytes = self.request(now, Some(at), length);
             self.outputs.push_back(Output { to, bytes });
         }
         // Send as few multicasts as possible: upstream corosync receives and logs each one.
-        let is_known = self.local.engine || self.peers.iter().all(|peer| peer.multicast);
-        if let Some(group) = self.local.group.filter(|_| self.local.discover || !is_known) {
+        let skip_multicast = self.local.engine || self.peers.iter().all(|peer| peer.multicast);
+        if let Some(group) = self.local.group.filter(|_| self.local.discover || !skip_multicast) {
             let bytes = self.request(now, None, MIN_LENGTH);
             self.outputs.push_back(Output { to: SocketAddr::new(group, self.local.port), bytes });
         }
@@ -392,7 +392,7 @@ fn from_micros(micros: u64) -> Time {
 }
 
 /// Merges the settings that do not fit into a packet into one last entry.
-fn fold(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
+fn merge_excess_settings(mut settings: Vec<(String, String)>) -> Vec<(String, String)> {
     if settings.len() > MAX_SETTINGS {
         let rest = settings.split_off(MAX_SETTINGS - 1);
         let rest = rest.iter().map(|(key, value)| format!("{key}: {value}\n")).collect();
@@ -479,11 +479,11 @@ mod tests {
 
     #[test]
     fn a_good_network() {
-        let (fact, _, done) = exchange(local(1), local(2), |_, _, _| true);
-        assert!(done && fact.multicast && fact.replies > 20);
-        assert_eq!((fact.largest, fact.too_long), (1472, None));
-        assert_eq!((fact.clock_offset, fact.round_trip), (3_600_000_000, 200));
-        assert_eq!((fact.differing, fact.only_local, fact.unnamed), (vec![], vec![], 0));
+        let (result, _, done) = exchange(local(1), local(2), |_, _, _| true);
+        assert!(done && result.multicast && result.replies > 20);
+        assert_eq!((result.largest, result.too_long), (1472, None));
+        assert_eq!((result.clock_offset, result.round_trip), (3_600_000_000, 200));
+        assert_eq!((result.differing, result.only_local, result.unnamed), (vec![], vec![], 0));
     }
 
     #[test]
@@ -496,24 +496,24 @@ mod tests {
 
     #[test]
     fn the_largest_packet_is_found() {
-        let (fact, _, done) = exchange(local(1), local(2), |_, length, _| length <= 1300);
+        let (result, _, done) = exchange(local(1), local(2), |_, length, _| length <= 1300);
         assert!(done);
-        assert!((1300 - MTU_PRECISION..=1300).contains(&fact.largest), "{fact:?}");
+        assert!((1300 - MTU_PRECISION..=1300).contains(&result.largest), "{result:?}");
         assert!(
-            fact.too_long.is_some_and(|n| (1301..=1300 + MTU_PRECISION).contains(&n)),
-            "{fact:?}"
+            result.too_long.is_some_and(|n| (1301..=1300 + MTU_PRECISION).contains(&n)),
+            "{result:?}"
         );
     }
 
     #[test]
     fn multicast_key_and_settings() {
-        let (fact, _, _) = exchange(local(1), local(2), |_, _, multicast| !multicast);
-        assert!(!fact.multicast && fact.replies > 0);
+        let (result, _, _) = exchange(local(1), local(2), |_, _, multicast| !multicast);
+        assert!(!result.multicast && result.replies > 0);
         let keyed = |number, key: &[u8]| LocalNode { key: Some(key.to_vec()), ..local(number) };
-        let (fact, _, _) = exchange(keyed(1, b"a"), keyed(2, b"a"), |_, _, _| true);
-        assert_eq!(fact.signature, Signature::SameKey);
-        let (fact, _, _) = exchange(keyed(1, b"a"), keyed(2, b"b"), |_, _, _| true);
-        assert_eq!(fact.signature, Signature::DifferentKey);
+        let (result, _, _) = exchange(keyed(1, b"a"), keyed(2, b"a"), |_, _, _| true);
+        assert_eq!(result.signature, Signature::SameKey);
+        let (result, _, _) = exchange(keyed(1, b"a"), keyed(2, b"b"), |_, _, _| true);
+        assert_eq!(result.signature, Signature::DifferentKey);
         let setting = |key: &str, value: &str| (key.to_owned(), value.to_owned());
         let other = LocalNode {
             settings: vec![
@@ -523,12 +523,12 @@ mod tests {
             ],
             ..local(2)
         };
-        let (fact, back, _) = exchange(local(1), other, |_, _, _| true);
+        let (result, back, _) = exchange(local(1), other, |_, _, _| true);
         assert_eq!(
-            (fact.differing, fact.only_on_peer),
+            (result.differing, result.only_on_peer),
             (vec!["totem.token".to_owned()], vec!["totem.join".to_owned()])
         );
-        assert_eq!((fact.unnamed, back.only_local.len()), (1, 2));
+        assert_eq!((result.unnamed, back.only_local.len()), (1, 2));
     }
 
     #[test]
@@ -539,10 +539,10 @@ mod tests {
             settings.push(("totem.token".into(), last.into()));
             LocalNode { settings, ..local(number) }
         };
-        let (fact, _, _) = exchange(many(1, "1000"), many(2, "1000"), |_, _, _| true);
-        assert_eq!((fact.differing, fact.only_local, fact.unnamed), (vec![], vec![], 0));
-        let (fact, _, _) = exchange(many(1, "1000"), many(2, "3000"), |_, _, _| true);
-        assert_eq!(fact.differing, ["further settings"]);
+        let (result, _, _) = exchange(many(1, "1000"), many(2, "1000"), |_, _, _| true);
+        assert_eq!((result.differing, result.only_local, result.unnamed), (vec![], vec![], 0));
+        let (result, _, _) = exchange(many(1, "1000"), many(2, "3000"), |_, _, _| true);
+        assert_eq!(result.differing, ["further settings"]);
     }
 
     #[test]

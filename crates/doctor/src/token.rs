@@ -161,7 +161,7 @@ pub(crate) mod tests {
 
     #[test]
     fn the_timeout_is_four_times_the_longest_delay() {
-        let young = |measurements| Measurements { observed_ms: 59_999, ..measurements };
+        let barely_observed = |measurements| Measurements { observed_ms: 59_999, ..measurements };
         for (measurements, nodes, advice) in [
             (measurements(3650, 12), 3, Advice::Shorten(1000)),
             (measurements(22_500, 40), 32, Advice::Shorten(1000)),
@@ -176,8 +176,8 @@ pub(crate) mod tests {
                 8,
                 Advice::Raise(2000),
             ),
-            (young(measurements(3650, 12)), 3, Advice::TooFewMeasurements),
-            (young(measurements(1000, 300)), 3, Advice::Raise(1500)),
+            (barely_observed(measurements(3650, 12)), 3, Advice::TooFewMeasurements),
+            (barely_observed(measurements(1000, 300)), 3, Advice::Raise(1500)),
             (measurements(1000, 7501), 3, Advice::FixDelay),
             (measurements(1000, u64::MAX), usize::MAX, Advice::FixDelay),
         ] {

@@ -14,8 +14,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let nodes = cluster.nodes.len().max(facts.listed().len());
     let mut found = Vec::new();
     let options = &cluster.options;
-    let fencing = !cluster.fencing_devices.is_empty() || options.watchdog;
-    if options.fencing && !fencing {
+    let can_fence = !cluster.fencing_devices.is_empty() || options.watchdog;
+    if options.fencing && !can_fence {
         found.push(Finding::problem(
             CHECK,
             "stonith-enabled is true, but there is no fencing device: no resource will start",
@@ -24,15 +24,15 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         ));
     }
     if !options.fencing && nodes > 1 {
-        let two = nodes == 2;
-        let what = if two {
+        let is_two_node = nodes == 2;
+        let what = if is_two_node {
             "two nodes without fencing: if they lose contact, both run all resources"
         } else {
             "fencing is off: an unresponsive node may keep running resources and corrupt shared \
              data"
         };
         let advice = "configure fencing devices and set stonith-enabled=true before production use";
-        found.push(if two {
+        found.push(if is_two_node {
             Finding::problem(CHECK, what, advice)
         } else {
             Finding::warning(CHECK, what, advice)

@@ -10,7 +10,7 @@ const CHECK: &str = "names";
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
     let listed = facts.listed();
-    own_name(facts, &mut found);
+    check_host_name(facts, &mut found);
     if listed.is_empty() {
         return found;
     }
@@ -18,8 +18,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let mut local = None;
     for node in &listed {
         for (link, address) in &node.addresses {
-            let found_here = resolve(facts, address);
-            match found_here.first() {
+            let resolved = resolve(facts, address);
+            match resolved.first() {
                 None => found.push(Finding::problem(
                     CHECK,
                     format!("`{address}` (link {link} of node {}) cannot be resolved", node.name),
@@ -49,9 +49,9 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                     }
                 }
             }
-            let families =
-                found_here.iter().any(IpAddr::is_ipv4) && found_here.iter().any(IpAddr::is_ipv6);
-            if families {
+            let has_both_families =
+                resolved.iter().any(IpAddr::is_ipv4) && resolved.iter().any(IpAddr::is_ipv6);
+            if has_both_families {
                 found.push(Finding::note(
                     CHECK,
                     format!(
@@ -62,8 +62,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             }
         }
     }
-    ids(&listed, &mut found);
-    links(&listed, &mut found);
+    check_ids_and_names(&listed, &mut found);
+    check_links(&listed, &mut found);
     match local {
         None => found.push(Finding::problem(
             CHECK,
@@ -92,7 +92,7 @@ fn resolve(facts: &Facts, address: &str) -> Vec<IpAddr> {
     )
 }
 
-fn own_name(facts: &Facts, found: &mut Vec<Finding>) {
+fn check_host_name(facts: &Facts, found: &mut Vec<Finding>) {
     match facts.names.get(&facts.node).map(Vec::as_slice) {
         None | Some([]) => found.push(Finding::warning(
             CHECK,
@@ -110,7 +110,7 @@ fn own_name(facts: &Facts, found: &mut Vec<Finding>) {
     }
 }
 
-fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
+fn check_ids_and_names(listed: &[ListedNode], found: &mut Vec<Finding>) {
     let mut seen = BTreeMap::new();
     for node in listed {
         if node.id.0 == 0 {
@@ -137,7 +137,7 @@ fn ids(listed: &[ListedNode], found: &mut Vec<Finding>) {
     }
 }
 
-fn links(listed: &[ListedNode], found: &mut Vec<Finding>) {
+fn check_links(listed: &[ListedNode], found: &mut Vec<Finding>) {
     let numbers = |node: &ListedNode| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
     let Some(first) = listed.first() else { return };
     for node in listed.iter().filter(|node| numbers(node) != numbers(first)) {

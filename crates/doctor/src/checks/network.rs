@@ -21,7 +21,7 @@ pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
         })
         .collect();
     // Without a nodelist, `bindnetaddr` selects the interface for each of the up to 8 links.
-    let wanted: Vec<IpAddr> = (0..8)
+    let bind_networks: Vec<IpAddr> = (0..8)
         .filter_map(|link| facts.text(&format!("totem.interface.{link}.bindnetaddr")))
         .filter_map(|text| text.parse().ok())
         .collect();
@@ -30,7 +30,7 @@ pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
         .iter()
         .filter(|own| {
             if listed.is_empty() {
-                wanted.iter().any(|ip| same_network(own.ip, *ip, own.netmask))
+                bind_networks.iter().any(|ip| same_network(own.ip, *ip, own.netmask))
             } else {
                 listed.contains(&own.ip)
             }
@@ -107,7 +107,7 @@ pub(crate) fn port(facts: &Facts) -> u16 {
 
 /// Whether link 0 uses SCTP. The doctor can only test UDP.
 pub(crate) fn is_sctp(facts: &Facts) -> bool {
-    facts.text("totem.interface.0.knet_transport").is_some_and(|carrier| carrier == "sctp")
+    facts.text("totem.interface.0.knet_transport").is_some_and(|transport| transport == "sctp")
 }
 
 #[cfg(test)]

@@ -79,8 +79,8 @@ fn link_fault(facts: &Facts, engine: &Engine, status: &str) -> Option<String> {
         let lost: Vec<&str> = lost.map(|(node, _)| node.name.as_str()).collect();
         return (!lost.is_empty()).then(|| format!("no connection to {}", lost.join(", ")));
     }
-    let low = status.to_lowercase();
-    (low.contains("fault") && !low.contains("no faults")).then(|| status.to_owned())
+    let lowercase = status.to_lowercase();
+    (lowercase.contains("fault") && !lowercase.contains("no faults")).then(|| status.to_owned())
 }
 
 #[cfg(test)]

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reserve_and_the_recommendation_are_reported() {
+    fn the_margin_and_the_recommendation_are_reported() {
         let found = check(&running(Some(measurements(3650, 12))));
         assert_eq!(
             messages(&found),
@@ -187,8 +187,10 @@ mod tests {
 
     #[test]
     fn missing_measurements_are_reported() {
-        let young = Measurements { observed_ms: 5000, ..measurements(3650, 1) };
-        assert!(messages(&check(&running(Some(young))))[0].contains("too few measurements"));
+        let barely_observed = Measurements { observed_ms: 5000, ..measurements(3650, 1) };
+        assert!(
+            messages(&check(&running(Some(barely_observed))))[0].contains("too few measurements")
+        );
         assert!(messages(&check(&running(None)))[0].contains("was not checked"));
         assert_eq!(check(&facts(&conf(3, ""))), []);
     }
