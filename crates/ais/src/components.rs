@@ -91,7 +91,7 @@ impl Components {
         let outcome = match request {
             ComponentRequest::Control(control) => self.control(caller, name, control, state),
             ComponentRequest::Register { proxy } => self.register(caller.0, name, proxy).map(Some),
-            request => self.serve(now, caller.0, &name, request).map(Some),
+            request => self.handle_library_request(now, caller.0, &name, request).map(Some),
         };
         self.actions.extend(outcome.transpose().map(|outcome| Action::Reply(caller, outcome)));
     }
@@ -127,7 +127,7 @@ impl Components {
     }
 
     /// Handles a request from `libSaAmf` about an existing component.
-    fn serve(
+    fn handle_library_request(
         &mut self,
         now: Time,
         client: u64,
@@ -282,9 +282,11 @@ impl Components {
 
     /// Drops the matching callbacks, which will get no response, and fails the requests of the
     /// resource agent that wait for them.
-    fn abandon(&mut self, is_void: impl Fn(&Invocation) -> bool) {
-        let agents =
-            self.invocations.extract_if(.., |_, it| is_void(it)).filter_map(|(_, it)| it.agent);
+    fn abandon(&mut self, is_abandoned: impl Fn(&Invocation) -> bool) {
+        let agents = self
+            .invocations
+            .extract_if(.., |_, it| is_abandoned(it))
+            .filter_map(|(_, it)| it.agent);
         self.actions.extend(agents.map(|agent| Action::Reply(agent, Err(Error::NotExist))));
     }
 

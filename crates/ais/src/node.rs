@@ -82,7 +82,7 @@ pub struct Node {
     /// The clients whose requests are postponed until a membership change is complete.
     postponed: BTreeSet<u64>,
     /// The counter in the id of the last event on the cluster's own channel.
-    cluster_events: u32,
+    cluster_event_counter: u32,
     /// The nodes for which "Waiting for the fencing" has been logged, and that still delay locks.
     awaited: BTreeSet<NodeId>,
     outputs: VecDeque<Output>,
@@ -106,7 +106,7 @@ impl Node {
             max_locks,
             timers: Timers::default(),
             postponed: BTreeSet::new(),
-            cluster_events: 0,
+            cluster_event_counter: 0,
             awaited: BTreeSet::new(),
             outputs: VecDeque::new(),
         }
@@ -225,8 +225,10 @@ impl Node {
     }
 
     fn on_cluster_event(&mut self, content: Content) {
-        self.cluster_events = self.cluster_events.wrapping_add(1).max(RESERVED_IDS + 1);
-        let id = u64::from(self.replica.session().node.0) << 32 | u64::from(self.cluster_events);
+        self.cluster_event_counter =
+            self.cluster_event_counter.wrapping_add(1).max(RESERVED_IDS + 1);
+        let id =
+            u64::from(self.replica.session().node.0) << 32 | u64::from(self.cluster_event_counter);
         let now = self.now.wall;
         let event = Arc::new(Event { id, serial: id, published: now, content });
         self.for_all(|Client { ledger, interests, .. }| {

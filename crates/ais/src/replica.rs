@@ -47,7 +47,7 @@ use store::Store;
 
 /// The longest wait before the next expiration time is checked again. That time refers to the wall
 /// clock, which can be set meanwhile.
-const CLOCK_CHECK: Duration = Duration::from_secs(60);
+const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// This node and the cluster, according to the engine's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -337,7 +337,7 @@ impl Replica {
                 statuses.insert(from, *status);
                 if self.group.members().all(|member| statuses.contains_key(&member)) {
                     let statuses = std::mem::take(statuses);
-                    self.conclude(round, &statuses);
+                    self.end_exchange(round, &statuses);
                 }
             }
             (Message::Probe, _) if from == self.process => {
@@ -409,7 +409,7 @@ impl Replica {
     }
 
     /// Ends the exchange of statuses.
-    fn conclude(&mut self, round: u64, statuses: &Statuses) {
+    fn end_exchange(&mut self, round: u64, statuses: &Statuses) {
         self.response_timer = None;
         let is_quorate = statuses.values().all(|status| status.is_quorate);
         self.update_view(statuses, is_quorate);
@@ -490,7 +490,7 @@ impl Replica {
             return None;
         }
         let left = self.state()?.next_expiry()?.0.saturating_sub(self.now.wall.0);
-        Some(Duration::from_nanos(left.max(0).unsigned_abs()).min(CLOCK_CHECK))
+        Some(Duration::from_nanos(left.max(0).unsigned_abs()).min(EXPIRY_WAIT_MAX))
     }
 
     pub fn next_deadline(&self) -> Option<Time> {

@@ -24,12 +24,12 @@ use crate::ids::{Clock, Process, Stamp};
 use crate::protocol::locks::{Mode, Terms};
 use crate::replica::{ClusterInput, RESPONSE_TIMEOUT, Ring};
 use crate::state::sessions::Fencing;
-use check::{Checker, Seen};
+use check::{Checker, PlacedDaemon};
 use daemon::{Daemon, Delivery, node_id};
 use random::Random;
 
 /// A time after all others, for draining a queue.
-const ALL: Time = Time::from_nanos(u64::MAX);
+const END_OF_TIME: Time = Time::from_nanos(u64::MAX);
 
 /// The network partition of a powered-on host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +127,7 @@ impl World {
         let is_long = host.frozen_until + Duration::from_secs(1) > self.now
             || until.since(self.now) > RESPONSE_TIMEOUT * 9 / 10;
         (host.frozen_until, host.is_unresponsive) = (until, host.is_unresponsive || is_long);
-        self.review();
+        self.untrack_losable_values();
     }
 
     /// Whether a host is off and its fencing is not confirmed.
@@ -215,10 +215,10 @@ impl World {
         let place = self.hosts[at].place;
         if !frozen {
             self.with_daemon(at, |daemon, clock, random| {
-                while let Some(bytes) = daemon.sent.pop(ALL) {
+                while let Some(bytes) = daemon.sent.pop(END_OF_TIME) {
                     daemon.inbox.push(now, random, Delivery::Message(daemon.process, bytes));
                 }
-                daemon.run(clock, ALL, random);
+                daemon.run(clock, END_OF_TIME, random);
                 daemon.clients.iter_mut().for_each(|client| client.locks.clear());
             });
         }
@@ -230,7 +230,7 @@ impl World {
         let host = &mut self.hosts[at];
         (host.daemon, host.start, host.is_unresponsive) = (None, start, false);
         self.update_groups();
-        self.review();
+        self.untrack_losable_values();
     }
 
     fn start_daemon(&mut self, at: usize) {
@@ -254,7 +254,7 @@ impl World {
     }
 
     /// The hosts in the same partition as this one, including itself. Empty if it is powered off.
-    fn neighbours(&self, at: usize) -> impl Iterator<Item = usize> + use<'_> {
+    fn hosts_in_partition(&self, at: usize) -> impl Iterator<Item = usize> + use<'_> {
         let partition = |at: usize| self.hosts[at].place.map(|place| place.partition);
         (0..self.hosts.len())
             .filter(move |it| partition(at).is_some() && partition(*it) == partition(at))
@@ -263,17 +263,17 @@ impl World {
     fn form_rings(&mut self) {
         // Each side orders some more messages before it notices the change.
         for at in 0..self.hosts.len() {
-            while self.random.one_in(2) && self.order(at, ALL) {}
+            while self.random.one_in(2) && self.deliver_next(at, END_OF_TIME) {}
         }
         self.update_groups();
         let mut rings: BTreeMap<usize, Option<Ring>> = BTreeMap::new();
         for at in 0..self.hosts.len() {
             let Some(place) = self.hosts[at].place else { continue };
-            let members: BTreeSet<_> = self.neighbours(at).map(node_id).collect();
+            let members: BTreeSet<_> = self.hosts_in_partition(at).map(node_id).collect();
             let is_member = |it: usize| {
                 self.hosts[it].ring.as_ref().is_some_and(|ring| ring.members == members)
             };
-            let is_unchanged = self.neighbours(at).all(is_member);
+            let is_unchanged = self.hosts_in_partition(at).all(is_member);
             let number = self.next_number().into();
             let ring = rings.entry(place.partition);
             if let Some(ring) = ring.or_insert((!is_unchanged).then_some(Ring { number, members }))
@@ -282,7 +282,7 @@ impl World {
                 self.announce_ring(at);
             }
         }
-        self.review();
+        self.untrack_losable_values();
     }
 
     fn announce_ring(&mut self, at: usize) {
@@ -300,7 +300,8 @@ impl World {
     /// joins.
     fn update_groups(&mut self) {
         for at in 0..self.hosts.len() {
-            let daemons = self.neighbours(at).filter_map(|it| self.hosts[it].daemon.as_ref());
+            let daemons =
+                self.hosts_in_partition(at).filter_map(|it| self.hosts[it].daemon.as_ref());
             let members: BTreeSet<Process> = daemons.map(|daemon| daemon.process).collect();
             let Some(daemon) = &mut self.hosts[at].daemon else { continue };
             for group in [&daemon.group & &members, members] {
@@ -315,7 +316,7 @@ impl World {
 
     /// Delivers a daemon's next message to the members of its group that it can reach. Returns
     /// false if no message is due by `until`.
-    fn order(&mut self, at: usize, until: Time) -> bool {
+    fn deliver_next(&mut self, at: usize, until: Time) -> bool {
         let Some(daemon) = &mut self.hosts[at].daemon else { return false };
         let Some(bytes) = daemon.sent.pop(until) else { return false };
         let from = daemon.process;
@@ -364,7 +365,7 @@ impl World {
         self.checker.check_state(at, daemon);
         if !observations.is_empty() {
             observations.into_iter().for_each(|it| self.checker.observe(at, is_up_to_date, it));
-            self.review();
+            self.untrack_losable_values();
         }
         if has_failed && !self.hosts[at].is_unresponsive {
             self.checker.report("DaemonFailed", format!("the daemon on n{} exits", at + 1));
@@ -382,14 +383,14 @@ impl World {
         }
     }
 
-    fn review(&mut self) {
+    fn untrack_losable_values(&mut self) {
         let quorate_in = |host: &Host| host.place.filter(|it| it.is_quorate).map(|it| it.partition);
         let quorate: Vec<usize> = self.hosts.iter().filter_map(quorate_in).collect();
         let responsive = self.hosts.iter().filter(|host| !host.is_unresponsive);
-        let seen = responsive.filter_map(|host| {
-            Some(Seen { daemon: host.daemon.as_ref()?, quorate_in: quorate_in(host) })
+        let placed = responsive.filter_map(|host| {
+            Some(PlacedDaemon { daemon: host.daemon.as_ref()?, quorate_in: quorate_in(host) })
         });
-        self.checker.review(&quorate, &seen.collect::<Vec<_>>());
+        self.checker.untrack_losable_values(&quorate, &placed.collect::<Vec<_>>());
     }
 
     fn run_until(&mut self, until: Time) {
@@ -408,7 +409,7 @@ impl World {
             self.now = self.now.max(time);
             if self.hosts[at].daemon.is_none() {
                 self.start_daemon(at);
-            } else if !self.order(at, self.now) {
+            } else if !self.deliver_next(at, self.now) {
                 self.with_daemon(at, |daemon, clock, random| daemon.run(clock, clock.mono, random));
             }
         }

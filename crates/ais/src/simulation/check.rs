@@ -25,7 +25,7 @@ fn stored(daemon: &Daemon, node: usize) -> u64 {
 }
 
 /// A daemon and its host's partition, if that partition has quorum.
-pub(super) struct Seen<'a> {
+pub(super) struct PlacedDaemon<'a> {
     pub daemon: &'a Daemon,
     pub quorate_in: Option<usize>,
 }
@@ -80,11 +80,12 @@ impl Checker {
 
     /// Stops tracking the values that the cluster may lose: those that one of the `quorate`
     /// partitions has no copy of, and all values if no partition has quorum.
-    pub fn review(&mut self, quorate: &[usize], daemons: &[Seen<'_>]) {
+    pub fn untrack_losable_values(&mut self, quorate: &[usize], daemons: &[PlacedDaemon<'_>]) {
         self.acknowledged.retain(|node, value| {
             let has_copy = |partition: &usize| {
-                let mut members = daemons.iter().filter(|seen| seen.quorate_in == Some(*partition));
-                members.any(|seen| stored(seen.daemon, *node) >= *value)
+                let mut members =
+                    daemons.iter().filter(|placed| placed.quorate_in == Some(*partition));
+                members.any(|placed| stored(placed.daemon, *node) >= *value)
             };
             !quorate.is_empty() && quorate.iter().all(has_copy)
         });

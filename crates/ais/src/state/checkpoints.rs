@@ -133,16 +133,26 @@ impl Checkpoints {
             }
             CheckpointCommand::Put { name, id, data, lifetime } => {
                 Error::InvalidParam.when(id.is_empty())?;
-                let at = match self.registry.find(&name) {
-                    Ok(at) => at,
+                let checkpoint_id = match self.registry.find(&name) {
+                    Ok(checkpoint_id) => checkpoint_id,
                     Err(_) => self.create(context, name, Attributes::STORE)?,
                 };
                 let expires = context.now.after(lifetime);
-                if !self.registry.get(at)?.value.sections.contains_key(&id) {
-                    self.change(context, at, id, SectionChange::Create { data, expires })?;
+                if !self.registry.get(checkpoint_id)?.value.sections.contains_key(&id) {
+                    self.change(
+                        context,
+                        checkpoint_id,
+                        id,
+                        SectionChange::Create { data, expires },
+                    )?;
                 } else {
-                    self.change(context, at, id.clone(), SectionChange::Overwrite(data))?;
-                    self.change(context, at, id, SectionChange::Expire(expires))?;
+                    self.change(
+                        context,
+                        checkpoint_id,
+                        id.clone(),
+                        SectionChange::Overwrite(data),
+                    )?;
+                    self.change(context, checkpoint_id, id, SectionChange::Expire(expires))?;
                 }
             }
         }
@@ -188,11 +198,11 @@ impl Checkpoints {
     fn change(
         &mut self,
         context: &mut Context<'_>,
-        at: Id,
+        checkpoint_id: Id,
         mut id: Bytes,
         change: SectionChange,
     ) -> Outcome {
-        let checkpoint = &self.registry.get(at)?.value;
+        let checkpoint = &self.registry.get(checkpoint_id)?.value;
         let updated = context.now;
         let reserve = |old: u64, new: u64| {
             Error::NoResources.when(new > old && new - old > self.free_bytes())
@@ -205,36 +215,36 @@ impl Checkpoints {
                 checkpoint.check_new(&id)?;
                 checkpoint.check_size(data.len() as u64)?;
                 reserve(0, cost(&id, data.len()))?;
-                self.store(context, at, id.clone(), Section { data, expires, updated });
+                self.store(context, checkpoint_id, id.clone(), Section { data, expires, updated });
                 return Ok(Reply::Data(id));
             }
             SectionChange::Delete => {
                 Error::InvalidParam.when(id.is_empty())?;
                 checkpoint.section(&id)?;
-                self.delete(context, at, &id);
+                self.delete(context, checkpoint_id, &id);
             }
             SectionChange::Expire(expires) => {
                 Error::InvalidParam.when(id.is_empty())?;
                 checkpoint.section(&id)?;
-                let section = self.take(at, &id).ok_or(Error::NotExist)?;
-                self.insert(at, id, Section { expires, ..section });
+                let section = self.take(checkpoint_id, &id).ok_or(Error::NotExist)?;
+                self.insert(checkpoint_id, id, Section { expires, ..section });
             }
             SectionChange::Write { offset, data } => {
                 let old = checkpoint.section(&id)?.data.len();
                 let end = offset.saturating_add(data.len() as u64);
                 checkpoint.check_size(end)?;
                 reserve(old as u64, end)?;
-                let mut section = self.take(at, &id).ok_or(Error::NotExist)?;
+                let mut section = self.take(checkpoint_id, &id).ok_or(Error::NotExist)?;
                 section.data.0.resize(old.max(end as usize), 0);
                 section.data.0[offset as usize..end as usize].copy_from_slice(&data);
-                self.store(context, at, id, Section { updated, ..section });
+                self.store(context, checkpoint_id, id, Section { updated, ..section });
             }
             SectionChange::Overwrite(data) => {
                 let old = checkpoint.section(&id)?.data.len();
                 checkpoint.check_size(data.len() as u64)?;
                 reserve(old as u64, data.len() as u64)?;
-                let section = self.take(at, &id).ok_or(Error::NotExist)?;
-                self.store(context, at, id, Section { data, updated, ..section });
+                let section = self.take(checkpoint_id, &id).ok_or(Error::NotExist)?;
+                self.store(context, checkpoint_id, id, Section { data, updated, ..section });
             }
         }
         Ok(Reply::Done)
@@ -246,41 +256,47 @@ impl Checkpoints {
 
     /// Only this and [`Self::take`] add or remove single sections, so `bytes` and `expiry` stay
     /// correct.
-    fn insert(&mut self, at: Id, id: Bytes, section: Section) {
-        let Ok(object) = self.registry.get_mut(at) else { return };
+    fn insert(&mut self, checkpoint_id: Id, id: Bytes, section: Section) {
+        let Ok(object) = self.registry.get_mut(checkpoint_id) else { return };
         self.bytes += cost(&id, section.data.len());
         if section.expires != Stamp::NEVER {
-            self.expiry.insert((section.expires, (at, id.clone())));
+            self.expiry.insert((section.expires, (checkpoint_id, id.clone())));
         }
         object.value.sections.insert(id, section);
     }
 
-    fn take(&mut self, at: Id, id: &Bytes) -> Option<Section> {
-        let section = self.registry.get_mut(at).ok()?.value.sections.remove(id)?;
-        self.forget(at, id.clone(), &section);
+    fn take(&mut self, checkpoint_id: Id, id: &Bytes) -> Option<Section> {
+        let section = self.registry.get_mut(checkpoint_id).ok()?.value.sections.remove(id)?;
+        self.forget(checkpoint_id, id.clone(), &section);
         Some(section)
     }
 
     /// Updates `bytes` and `expiry` for a section that was removed.
-    fn forget(&mut self, at: Id, id: Bytes, section: &Section) {
+    fn forget(&mut self, checkpoint_id: Id, id: Bytes, section: &Section) {
         self.bytes = self.bytes.saturating_sub(cost(&id, section.data.len()));
-        self.expiry.remove(&(section.expires, (at, id)));
+        self.expiry.remove(&(section.expires, (checkpoint_id, id)));
     }
 
-    fn store(&mut self, context: &mut Context<'_>, at: Id, id: Bytes, section: Section) {
-        self.report(context, at, &id, Some(&section.data));
-        self.insert(at, id, section);
+    fn store(&mut self, context: &mut Context<'_>, checkpoint_id: Id, id: Bytes, section: Section) {
+        self.report(context, checkpoint_id, &id, Some(&section.data));
+        self.insert(checkpoint_id, id, section);
     }
 
-    fn delete(&mut self, context: &mut Context<'_>, at: Id, id: &Bytes) {
-        self.report(context, at, id, None);
-        self.take(at, id);
+    fn delete(&mut self, context: &mut Context<'_>, checkpoint_id: Id, id: &Bytes) {
+        self.report(context, checkpoint_id, id, None);
+        self.take(checkpoint_id, id);
     }
 
     /// Notifies the clients on this node that watch the checkpoint. `data` is `None` for a
     /// deletion.
-    fn report(&self, context: &mut Context<'_>, at: Id, id: &Bytes, data: Option<&Bytes>) {
-        if let Some(name) = self.registry.get(at).ok().and_then(|object| object.name())
+    fn report(
+        &self,
+        context: &mut Context<'_>,
+        checkpoint_id: Id,
+        id: &Bytes,
+        data: Option<&Bytes>,
+    ) {
+        if let Some(name) = self.registry.get(checkpoint_id).ok().and_then(|object| object.name())
             && context.observer.watched.contains_key(name)
         {
             let (name, id, data) = (name.clone(), id.clone(), data.cloned());
@@ -288,9 +304,13 @@ impl Checkpoints {
         }
     }
 
-    fn report_deletion(&self, context: &mut Context<'_>, at: Id) {
-        let ids = self.registry.get(at).into_iter().flat_map(|object| object.value.sections.keys());
-        ids.for_each(|id| self.report(context, at, id, None));
+    fn report_deletion(&self, context: &mut Context<'_>, checkpoint_id: Id) {
+        let ids = self
+            .registry
+            .get(checkpoint_id)
+            .into_iter()
+            .flat_map(|object| object.value.sections.keys());
+        ids.for_each(|id| self.report(context, checkpoint_id, id, None));
     }
 
     pub fn close(&mut self, context: &mut Context<'_>, handle: Handle) -> Option<()> {
@@ -305,10 +325,14 @@ impl Checkpoints {
         }
     }
 
-    fn remove(&mut self, context: &mut Context<'_>, at: Id) {
-        self.report_deletion(context, at);
-        let Some(object) = self.registry.remove(at) else { return };
-        object.value.sections.into_iter().for_each(|(id, section)| self.forget(at, id, &section));
+    fn remove(&mut self, context: &mut Context<'_>, checkpoint_id: Id) {
+        self.report_deletion(context, checkpoint_id);
+        let Some(object) = self.registry.remove(checkpoint_id) else { return };
+        object
+            .value
+            .sections
+            .into_iter()
+            .for_each(|(id, section)| self.forget(checkpoint_id, id, &section));
     }
 
     pub fn next_expiry(&self) -> Option<Stamp> {
@@ -317,9 +341,9 @@ impl Checkpoints {
 
     pub fn expire(&mut self, context: &mut Context<'_>) {
         while self.expiry.first().is_some_and(|(at, _)| *at <= context.now)
-            && let Some((_, (at, id))) = self.expiry.pop_first()
+            && let Some((_, (checkpoint_id, id))) = self.expiry.pop_first()
         {
-            self.delete(context, at, &id);
+            self.delete(context, checkpoint_id, &id);
         }
         self.registry.expired(context.now).into_iter().for_each(|id| self.remove(context, id));
     }

@@ -88,8 +88,9 @@ impl Sessions {
             };
             self.unreported_nodes.extend(configured.into_iter().filter(|node| !continues(node)));
         }
-        let void = |session: &Session| arrival(session) != Some(Arrival::Continues);
-        let interrupted: Vec<Session> = self.present.keys().copied().filter(void).collect();
+        let is_interrupted = |session: &Session| arrival(session) != Some(Arrival::Continues);
+        let interrupted: Vec<Session> =
+            self.present.keys().copied().filter(is_interrupted).collect();
         self.absent.extend(interrupted.iter().map(|session| (*session, None)));
         self.absent.retain(|session, _| !daemons.contains_key(session));
         for (session, _) in daemons.iter().filter(|(_, (arrival, _))| *arrival == Arrival::New) {
@@ -98,13 +99,13 @@ impl Sessions {
         self.present =
             daemons.into_iter().map(|(session, (_, report))| (session, report)).collect();
         (self.without_daemon, self.excluded_nodes) = (without_daemon, excluded_nodes);
-        self.review(now);
+        self.schedule_releases(now);
         interrupted
     }
 
     pub fn report(&mut self, now: Stamp, session: Session, fencing: Fencing) {
         self.present.insert(session, fencing);
-        self.review(now);
+        self.schedule_releases(now);
     }
 
     /// Records that a daemon has reported its clients' locks. Returns true if granting was paused
@@ -151,7 +152,7 @@ impl Sessions {
 
     /// Stops waiting for the nodes that can no longer use their locks, and schedules the release of
     /// their lost daemons' locks. The same release is scheduled if the node has a new daemon.
-    fn review(&mut self, now: Stamp) {
+    fn schedule_releases(&mut self, now: Stamp) {
         let mut unreported_nodes = std::mem::take(&mut self.unreported_nodes);
         unreported_nodes.retain(|node| !self.cannot_use_locks(*node));
         self.unreported_nodes = unreported_nodes;
