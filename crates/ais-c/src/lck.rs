@@ -172,7 +172,7 @@ impl Arguments {
 
 /// Returns the `SaLckLockStatusT` for the outcome of a lock request; 1 is `GRANTED` and 3 is
 /// `NOT_QUEUED`. Invalidates the lock's id unless it was granted.
-fn conclude(lock: u64, outcome: &Outcome) -> u32 {
+fn finish_lock_request(lock: u64, outcome: &Outcome) -> u32 {
     if let Ok(Reply::Lock(LockStatus::Granted { .. })) = outcome {
         return 1;
     }
@@ -201,7 +201,7 @@ unsafe extern "C" fn saLckResourceLock(
         // SAFETY: the contract in `lib.rs` covers these pointers.
         let (session, lock, command) = unsafe { arguments.register(Queueing::Blocking) }?;
         let outcome = session.call(Request::Change { command, timeout });
-        out.write(conclude(lock, &outcome));
+        out.write(finish_lock_request(lock, &outcome));
         outcome.map(drop)
     })
 }
@@ -220,10 +220,10 @@ unsafe extern "C" fn saLckResourceLockAsync(
         // SAFETY: the contract in `lib.rs` covers these pointers.
         let (session, lock, command) = unsafe { arguments.register(Queueing::Asynchronous) }?;
         let submitted = session.submit(command, move |session, outcome| {
-            let lock_status = conclude(lock, &outcome);
-            let is_void = outcome == Ok(Reply::Lock(LockStatus::Withdrawn))
+            let lock_status = finish_lock_request(lock, &outcome);
+            let is_cancelled = outcome == Ok(Reply::Lock(LockStatus::Withdrawn))
                 || RESOURCES.get(resource).is_err();
-            if let Some(callback) = session.service.grant.filter(|_| !is_void) {
+            if let Some(callback) = session.service.grant.filter(|_| !is_cancelled) {
                 callback(invocation, lock_status, status(&outcome));
             }
         });

@@ -103,19 +103,19 @@ impl Timer {
 struct Timers {
     timers: BTreeMap<u64, Timer>,
     /// The `due` time and the id of each pending timer, earliest first.
-    agenda: BTreeSet<(i64, u64)>,
+    deadlines: BTreeSet<(i64, u64)>,
     is_finalized: bool,
 }
 
 impl Timers {
     fn insert(&mut self, id: u64, timer: Timer) {
-        self.agenda.extend(timer.due.map(|due| (due, id)));
+        self.deadlines.extend(timer.due.map(|due| (due, id)));
         self.timers.insert(id, timer);
     }
 
     fn remove(&mut self, id: u64) -> Result<Timer, Error> {
         let timer = self.timers.remove(&id).ok_or(Error::NotExist)?;
-        self.agenda.remove(&(timer.due.unwrap_or_default(), id));
+        self.deadlines.remove(&(timer.due.unwrap_or_default(), id));
         Ok(timer)
     }
 
@@ -132,7 +132,7 @@ impl Timers {
 
     /// The arguments of the next callback that is due by `now`.
     fn take_due(&mut self, now: i64) -> Option<(u64, usize, u64)> {
-        let (_, id) = *self.agenda.first().filter(|(due, _)| *due <= now)?;
+        let (_, id) = *self.deadlines.first().filter(|(due, _)| *due <= now)?;
         let expire = |timer: &mut Timer| {
             let count = timer.count + 1;
             timer.advance();
@@ -157,7 +157,7 @@ impl Session {
         let mut timers = lock(&self.timers);
         let result = work(&mut timers);
         // A time of 0 would disarm the timerfd, so it is used only when no timer is pending.
-        let next = timers.agenda.first().map_or(0, |(due, _)| (*due).max(1));
+        let next = timers.deadlines.first().map_or(0, |(due, _)| (*due).max(1));
         let next = if timers.is_finalized { 1 } else { next };
         let it_value = Timespec { tv_sec: next / SECOND, tv_nsec: (next % SECOND) as _ };
         let setting = Itimerspec { it_interval: Timespec::default(), it_value };

@@ -88,7 +88,7 @@ pub struct Items {
 type ByPointer = extern "C" fn(u64, &Name, u32, &mut Descriptor);
 type ByValue = extern "C" fn(u64, &Name, u32, Descriptor);
 /// A callback whose only arguments are the invocation and the component's name.
-type Plain = Option<extern "C" fn(u64, &Name)>;
+type ComponentCallback = Option<extern "C" fn(u64, &Name)>;
 
 /// `SaAmfCallbacksT`. `A` is the type of the callback that assigns a CSI: OpenAIS passes its
 /// descriptor by pointer ([`ByPointer`]), and the standard by value ([`ByValue`]).
@@ -96,12 +96,12 @@ type Plain = Option<extern "C" fn(u64, &Name)>;
 #[derive(Clone, Copy)]
 pub struct Callbacks<A> {
     pub healthcheck: Option<extern "C" fn(u64, &Name, &mut Key)>,
-    pub terminate: Plain,
+    pub terminate: ComponentCallback,
     pub assign: Option<A>,
     pub unassign: Option<extern "C" fn(u64, &Name, &Name, u32)>,
     pub track: Option<extern "C" fn(&Name, &mut Items, u32, Status)>,
-    pub instantiate: Plain,
-    pub clean_up: Plain,
+    pub instantiate: ComponentCallback,
+    pub clean_up: ComponentCallback,
 }
 
 assert_sizes!(Key = 34, StateDescriptor = 264, Descriptor = 544, Item = 272, Items = 16, Callbacks<ByValue> = 56);
