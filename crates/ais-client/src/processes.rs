@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_child_belongs_to_the_family_from_depth_one() {
+    fn the_tree_includes_a_child_from_depth_one() {
         let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let own = std::process::id();
         let found = [0, 1].map(|depth| process_tree(own, depth));
