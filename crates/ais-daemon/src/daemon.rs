@@ -243,7 +243,7 @@ impl Daemon {
     }
 
     fn serve_clients(&mut self) -> Result<(), String> {
-        self.perform()?;
+        self.handle_outputs()?;
         for number in std::mem::take(&mut self.touched) {
             self.handle_requests(number)?;
             // The `for` loop below must flush this client, too.
@@ -254,7 +254,7 @@ impl Daemon {
                 self.disconnect(number);
             }
         }
-        self.perform()
+        self.handle_outputs()
     }
 
     fn may_serve(&self, number: u64) -> bool {
@@ -287,7 +287,7 @@ impl Daemon {
                     }
                 }
             }
-            self.perform()?;
+            self.handle_outputs()?;
         }
         Ok(())
     }
@@ -309,7 +309,7 @@ impl Daemon {
     }
 
     /// Carries out the pending outputs of `node`.
-    fn perform(&mut self) -> Result<(), String> {
+    fn handle_outputs(&mut self) -> Result<(), String> {
         while let Some(output) = self.node.poll_output() {
             match output {
                 Output::Send(message) => self.engine.send(message),
