@@ -23,6 +23,7 @@ pub(crate) fn median(values: &[f64]) -> Option<f64> {
     Some(f64::midpoint(*lower, *upper))
 }
 
+/// Formats a table cell, with fewer decimals for larger values.
 pub(crate) fn show(value: Option<f64>) -> String {
     match value {
         None => "–".into(),
@@ -32,7 +33,8 @@ pub(crate) fn show(value: Option<f64>) -> String {
     }
 }
 
-/// A tree with the measuring program and our demo agents, for hosts that run Debian's stack.
+/// Builds a tree (an overlay for `/usr`) for hosts that run Debian's stack. It has only `quorate`,
+/// for the measurements, and our demo agents.
 pub(crate) fn bare_tree(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     let bare = lab.shared().join("bare");
     let agents = "usr/lib/ocf/resource.d/quorate";

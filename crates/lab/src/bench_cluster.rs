@@ -31,10 +31,12 @@ use table::Table;
 const IDLE_MIN: Duration = Duration::from_millis(1500);
 /// Time limit for one step.
 const TIMEOUT: Duration = Duration::from_secs(600);
+/// How long the cost of an idle cluster is measured.
 const IDLE_PERIOD: Duration = Duration::from_secs(10);
 /// Above this number of hosts, the token timeout is raised.
 const MANY: usize = 16;
 
+/// The quantity that a benchmark scales.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Load {
     /// Number of running resources.
@@ -52,7 +54,8 @@ enum Only {
     Web,
 }
 
-/// `RESOURCESxNODES`, `<SIZE>MBxNODES` or `<COUNT>remotexNODES`.
+/// A cluster's size, written like `200x3` (resources), `10MBx3` (CIB size) or `100remotex3` (remote
+/// nodes). The last number counts the cluster nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Size {
     load: Load,
@@ -75,7 +78,7 @@ impl Size {
             Load::Remote(remote) => (1..=100).contains(&remote),
         };
         let nodes = nodes.parse().ok()?;
-        // Two of three hosts must be left when one is lost; addresses end at 99 hosts.
+        // At least three nodes, so that quorum survives the loss of one.
         (is_in_range && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
     }
 
@@ -87,7 +90,8 @@ impl Size {
         }
     }
 
-    /// Environment setting that makes IPC buffers large enough for the uncompressed CIB.
+    /// Environment setting that makes IPC buffers large enough for the uncompressed CIB: 1.5 times
+    /// its size, and at least the default of 128 KiB.
     fn ipc_buffer_env(self) -> String {
         let megabytes = match self.load {
             Load::Resources(_) | Load::Remote(_) => 0,
@@ -120,7 +124,8 @@ fn rounds(word: &str) -> Option<usize> {
 }
 
 /// Measures each size in `args` (default: 200 resources on 3 nodes). A number sets the rounds;
-/// `commands` measures only crm shell commands, and `web` only the web server. Must run inside a sandbox.
+/// `commands` measures only crm shell commands, and `web` only the web server. Must run inside a
+/// sandbox. Returns whether all measurements completed.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let only = args.iter().find_map(|word| match word.as_str() {
         "commands" => Some(Only::Commands),
@@ -338,7 +343,8 @@ impl Cluster<'_> {
             .ok_or_else(|| io::Error::other(format!("no DC: {output}")))
     }
 
-    /// Waits until host `n` sees the DC stay idle, and returns when it became idle.
+    /// Polls from host `n` until the DC has been idle for [`IDLE_MIN`]. Returns the time at which
+    /// it became idle.
     fn idle(&self, n: usize) -> io::Result<Instant> {
         const LINE: &str =
             "timeout 5 crmadmin -S $(timeout 5 crmadmin -D 2>/dev/null | sed 's/.*: //')";
@@ -395,6 +401,7 @@ impl Cluster<'_> {
     /// Replaces all resources and constraints with those of a generated CIB, and sets options.
     fn replace(&self, generated: &str, options: &[(&str, &str)]) -> io::Result<()> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
+        // The generator names its nodes `node…`; the lab's hosts are `pacemaker…`.
         let generated = xml::parse(&generated.replace("\"node", "\"pacemaker")).map_err(invalid)?;
         let now = self.run_checked(1, "cibadmin -Q -o configuration")?;
         let mut configuration = xml::parse(&now).map_err(invalid)?;

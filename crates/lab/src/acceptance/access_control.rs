@@ -5,15 +5,15 @@ use std::io;
 
 use super::Runner;
 
-/// Accounts of the host: name, user, primary group.
+/// Creates the test users. The arguments of `add` are name, user ID and primary group ID.
 const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
                         echo $1:x:$2:$3::/tmp/$1:/bin/sh >>/etc/passwd; }; \
                         add member 1501 $(getent group haclient | cut -d: -f3); \
                         add helper 1502 1500; add stranger 1503 1500; \
                         id -un 1501 1502 1503";
 
-/// Shell functions that run a command as each user. `helper` has `haclient` as a supplementary
-/// group.
+/// Shell functions that run a command as each user. `cluster` is `hacluster`. `member` has
+/// `haclient` as its primary group, `helper` as a supplementary group, and `stranger` not at all.
 const USER_WRAPPERS: &str = "root() { \"$@\"; }; \
     as() { u=$1; g=$2; shift 2; setpriv --reuid $u --regid $g \"$@\"; }; \
     cluster() { as hacluster haclient --clear-groups \"$@\"; }; \
@@ -22,7 +22,7 @@ const USER_WRAPPERS: &str = "root() { \"$@\"; }; \
     stranger() { as 1503 1500 --clear-groups \"$@\"; }; ";
 
 /// A command and its exit status for root, `hacluster`, a primary member of `haclient`, a
-/// supplementary member, and a non-member.
+/// supplementary member, and a non-member. 4 is "insufficient privileges", 102 is "not connected".
 const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("corosync-cmapctl -g totem.version", [0, 0, 0, 1, 1]),
     ("corosync-cfgtool -s", [0, 0, 0, 1, 1]),
@@ -115,6 +115,7 @@ const ROLE: &str = "<configuration><acls><acl_role id=\"operator\">\
     <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;marker&apos;]\"/>\
     </acl_role><acl_target id=\"helper\"><role id=\"operator\"/></acl_target></acls></configuration>";
 
+/// ACLs limit what a member of `haclient` may read and change.
 fn roles(runner: &mut Runner) {
     let line = format!(
         "cibadmin -M -c -X '{ROLE}' && crm_attribute -n marker -i marker -v open && \
@@ -173,6 +174,7 @@ fn roles(runner: &mut Runner) {
     runner.step("access control is off again", 1, "crm_attribute -n enable-acl -D").check();
 }
 
+/// Checks the owners and modes of the daemons' files.
 fn files(runner: &mut Runner) {
     let dc = runner.dc(1).unwrap_or(1);
     runner

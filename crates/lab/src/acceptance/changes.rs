@@ -79,7 +79,8 @@ fn concurrent_changes(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// A shell with pending changes, while another administrator does `meanwhile`.
+/// A command line in which a crm shell makes the change `pending`, but commits it only after the
+/// command `meanwhile` has run, as if by another administrator.
 pub(super) fn slow_shell(pending: &str, meanwhile: &str) -> String {
     format!(
         "rm -f /tmp/seen; {{ echo configure; echo '{pending}'; echo 'save /tmp/seen'; \

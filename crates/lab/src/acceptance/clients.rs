@@ -29,7 +29,8 @@ const SOURCES: &[(&str, &str)] = &[
     ("sam.c", include_str!("../../c/sam.c")),
 ];
 
-/// The order matters: each part leaves the engine in the state that the next one needs.
+/// The parts of the C program; its argument selects one. The order matters: each part leaves the
+/// engine in the state that the next one needs.
 const PARTS: &[&str] = &[
     "keys",
     "stats",
@@ -46,6 +47,7 @@ const PARTS: &[&str] = &[
     "live",
 ];
 
+/// The parts that depend on the transport, and so run again on knet.
 const KNET_PARTS: &[&str] = &["keys", "stats", "cfg"];
 
 /// The program's path on the hosts.
@@ -69,6 +71,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     stalled(runner)?;
     let is_asked = std::env::var_os("QUORATE_CLIENTS_DEBIAN").is_none_or(|word| word != "0");
     if is_asked && Path::new("/usr/sbin/corosync").exists() {
+        // With an empty tree in place of our installation, the hosts run Debian's engine.
         let bare = runner.lab.shared().join("bare");
         fs::create_dir_all(bare.join("usr/bin"))?;
         let debian = run_all_parts(runner, &bare, false)?;
@@ -121,7 +124,8 @@ fn compile(dir: &Path) -> Result<(), String> {
     Err(String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
-/// Two hosts with this configuration, their engines up and quorate.
+/// Starts the engines of two hosts with this configuration, and waits until they form a ring.
+/// `tree` is overlaid on `/usr`; `hide` hides the upstream commands that it does not replace.
 fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
     for n in 1..=2 {
         runner.lab.reset(n, conf)?;
@@ -142,6 +146,7 @@ fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> 
     Ok(())
 }
 
+/// Returns the name and the output of each part. See [`start_two_nodes`] for `tree` and `hide`.
 fn run_all_parts(
     runner: &mut Runner,
     tree: &Path,
@@ -150,6 +155,7 @@ fn run_all_parts(
     let mut all = Vec::new();
     start_two_nodes(runner, CONF, tree, hide)?;
     runner.lab.start(2, &[PROGRAM, "echo"], "/var/log/echo.out")?;
+    // A user namespace that was created without root maps only one user ID.
     let is_single_user = fs::read_to_string("/proc/self/uid_map")?
         .lines()
         .any(|line| line.split_whitespace().nth(2) == Some("1"));
@@ -187,7 +193,7 @@ fn run_all_parts(
     Ok(all)
 }
 
-/// The part of the expected text that begins with its heading.
+/// The expected output of a part, from its heading `=== PART` to the next heading.
 fn expected(part: &str) -> Option<&'static str> {
     let heading = format!("=== {part}\n");
     let start = EXPECTED.find(&heading)?;

@@ -1,5 +1,6 @@
 //! Tests the network checks of `quorate doctor`, both before the engine starts and while it runs,
-//! and its advice on the token timeout.
+//! and its advice on the token timeout. That advice depends on *silences*: the times for which a
+//! node waits for the token to return.
 
 use std::io;
 
@@ -18,6 +19,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     with_another_engine(runner)
 }
 
+/// Starts `quorate doctor --answer` on these hosts, which replies to the checks of `--peers`.
 fn answer_on(runner: &Runner, hosts: &[usize]) -> io::Result<()> {
     for n in hosts {
         runner.lab.start(*n, &["quorate", "doctor", "--answer"], "/var/log/doctor.log")?;
@@ -105,7 +107,8 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// A shell test of a key below `stats.quorate.`, such as `-lt 700`. It prints all of these keys.
+/// A command line that prints all keys below `stats.quorate.`, and succeeds if the value of `key`
+/// passes the shell comparison `test`, such as `-lt 700`.
 fn measured(key: &str, test: &str) -> String {
     format!(
         "corosync-cmapctl -m stats stats.quorate. && \
@@ -132,7 +135,7 @@ fn start_member_service(runner: &Runner, n: usize) -> io::Result<()> {
     runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")
 }
 
-/// Starts three engines with two links, a timeout of 3000 ms and an explicit `consensus`.
+/// Starts three engines with two links, a token timeout of 3000 ms and an explicit `consensus`.
 fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
@@ -168,13 +171,15 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// The token is silent for at least 750 ms, until knet switches to the other link.
+/// When a link fails, the token is delayed by at least 750 ms, until knet switches to the other
+/// link. That must not be recorded as a silence.
 fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     // A new link has a longer timeout for nine seconds.
     runner
         .step("the token is observed", 3, &measured("token.observed_ms", "-gt 8000"))
         .within(30)
         .check();
+    // Disconnect link 0 of host 3.
     runner.lab.plug_link(3, 0, false)?;
     for n in 1..=3 {
         let step = runner.step("the link is down", n, "corosync-cfgtool -s");
@@ -245,6 +250,7 @@ fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
 fn with_another_engine(runner: &mut Runner) -> io::Result<()> {
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(3).to_owned();
+    // Switch host 3 to Debian's engine.
     runner.lab.set_tree(3, &debian, false);
     knet::power_on(runner, 3, &knet::KEY)?;
     runner.lab.start_engine(3)?;

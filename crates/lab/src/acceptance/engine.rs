@@ -5,6 +5,7 @@ use std::io;
 use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    // The first four are named after their files in `crates/lab/conf`.
     for (name, conf) in [
         ("the handbook's (2.x)", HANDBOOK_CONF),
         ("the details' (2.x, secauth)", include_str!("../../conf/details.conf")),
@@ -57,6 +58,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .any_status()
         .within(20)
         .check();
+    // Without a node list, IDs are derived from addresses: 1084777482 is 192.168.100.10.
     runner
         .step("handbook: quorumtool -l", 1, "corosync-quorumtool -l")
         .has(&[

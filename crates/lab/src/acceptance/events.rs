@@ -25,6 +25,7 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     let ready = "until crmadmin -t 1 -S pacemaker01 >/dev/null 2>&1; do sleep 0.05; done";
     runner.step("one of three nodes is running", 1, ready).check();
     let begun = Instant::now();
+    // Fields 14 to 17 are the CPU time of the shell and its children, in clock ticks.
     let cpu = "s=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat)";
     let more = "e=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat); echo ticks $((e - s))";
     let line = format!("{cpu}; crmadmin -t 3s -D; r=$?; {more}; exit $r");
@@ -49,7 +50,8 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// Logs each alert as one line with a single write, because concurrent agents share the file.
+/// An alert agent. It logs each alert with a single write, because concurrent agents share the
+/// file.
 const ALERT: &str = "#!/bin/sh\n\
     facts=$(set | grep '^CRM_alert_' | sort | tr '\\n' ' ')\n\
     echo \"$facts who=$who user=$(id -un)\" >>/var/lib/alerts/received\n";
@@ -219,7 +221,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
 fn suicide(runner: &mut Runner) -> io::Result<()> {
     for line in [
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",
-        // The shell does not commit a configuration in which crm_verify finds errors.
+        // Not with `crm`, which does not commit a configuration in which crm_verify finds errors.
         "crm_attribute -n no-quorum-policy -v suicide",
         "crm_resource --wait",
     ] {

@@ -47,6 +47,7 @@ fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
          [ -e /run/connected ] && exit; done; exit 1"
     );
     runner.step("a TCP connection between two hosts is opened", 2, &line).check();
+    // Disconnect host 1, so that it cannot acknowledge the data.
     runner.lab.plug_link(1, 0, false)?;
     let line = "touch /run/speak; until [ -e /run/spoken ]; do sleep 0.1; done";
     runner.step("  data is sent to the powered-off host", 2, line).check();
@@ -60,7 +61,8 @@ fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()
 }
 
-/// The state file of a Dummy resource. Removing it makes the monitor report "not running".
+/// Expands to the path of the state file of `d`. Removing it makes the monitor report "not
+/// running".
 const STATE: &str = "$(find /run /var/run /tmp -name 'Dummy-d.state' 2>/dev/null | head -1)";
 
 fn failures(runner: &mut Runner) -> io::Result<()> {
@@ -184,6 +186,7 @@ fn engine(runner: &mut Runner, host: usize) -> io::Result<()> {
 /// Kills each daemon in turn on the node that runs `d`. It must respawn without interrupting `d`.
 fn daemons(runner: &mut Runner) -> io::Result<()> {
     let host = runner.host_of(1, "d").unwrap_or(1);
+    // A restart would create a new state file, with other times and another inode.
     let stamp = format!("stat -c %Y.%Z.%i {STATE}");
     let before = runner.lab.sh(host, &stamp)?.text;
     for daemon in ["based", "fenced", "execd", "attrd", "schedulerd", "controld"] {

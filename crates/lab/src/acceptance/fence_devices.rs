@@ -13,13 +13,13 @@ use super::Runner;
 use super::report::{PATH, ssh};
 use crate::lab::{name, wait_until};
 
-/// The lab's agents, installed in each host's `/usr`.
+/// The lab's agents: the path below each host's `/usr`, and the content.
 const AGENTS: &[(&str, &str)] = &[
     ("sbin/fence_switch", include_str!("../../agents/fence_switch")),
     ("lib/stonith/plugins/external/switch", include_str!("../../agents/external-switch")),
 ];
 
-/// Used if cluster-glue is not installed.
+/// Substitutes for the files of cluster-glue, if that is not installed.
 const STAND_IN: &[(&str, &str)] = &[
     ("sbin/stonith", include_str!("../../agents/stonith")),
     ("lib/stonith/plugins/stonith2/external.so", ""),
@@ -83,7 +83,7 @@ fn agents(runner: &Runner, n: usize) -> io::Result<()> {
     AGENTS.iter().chain(stand_in).try_for_each(|(path, text)| runner.lab.add_to_usr(n, path, text))
 }
 
-/// Every node registers the devices it may use, wherever they are started.
+/// Every node registers the devices that it may use, regardless of where their resources run.
 fn registered_devices(runner: &mut Runner) {
     for (n, has, lacks) in [
         (1, &["templated", "sealed", "plugged"][..], &["grouped"][..]),
@@ -150,7 +150,8 @@ fn secrets(runner: &mut Runner) {
         .check();
 }
 
-/// Requests fencing of `target` on `asker`, and carries out the agent's power request.
+/// Requests fencing of `target` on host `requester`, and powers the target off when the agent
+/// requests it. Restarts the target once the other nodes have the result.
 fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> Result<(), String> {
     let output = |error: io::Error| error.to_string();
     let shared = runner.lab.shared();
@@ -211,6 +212,7 @@ fn with_debian_node(runner: &mut Runner, debian: &Path) -> io::Result<()> {
     }
     // The node gets the CIB from its peers.
     runner.lab.reset(2, super::MODERN_CONF)?;
+    // Switch host 2 to Debian's programs.
     runner.lab.set_tree(2, debian, false);
     agents(runner, 2)?;
     runner.start_all()?;

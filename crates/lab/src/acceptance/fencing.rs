@@ -1,6 +1,8 @@
 //! Tests fencing levels, an originator that is also the target, unfencing, and slow devices.
 //!
-//! The lab's fence agents (`crates/lab/agents`) really power the hosts off.
+//! The lab's fence agents (`crates/lab/agents`) request a power cut by creating the file
+//! `/run/lab/orders/HOST`. The scenario powers that host off and removes the file; then the agent
+//! reports success.
 
 use std::io;
 use std::time::Duration;
@@ -52,7 +54,8 @@ pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
 }
 
 /// The DC requests its own fencing from a device that cuts the power at once but replies late. The
-/// new DC requests fencing of the same node; one operation must serve both requests.
+/// new DC requests fencing of the same node; one operation must serve both requests. Returns the
+/// fenced host.
 fn coordinator(runner: &mut Runner) -> io::Result<usize> {
     let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
     let other = if dc == 1 { 2 } else { 1 };
@@ -77,7 +80,7 @@ fn coordinator(runner: &mut Runner) -> io::Result<usize> {
     let log = runner.step("  each device was used once", other, "cat /run/lab/fence.log").check();
     let lines: Vec<&str> = log.lines().filter(|line| line.contains(&switched)).collect();
     let tags: Vec<&str> = lines.iter().filter_map(|line| line.split(' ').next_back()).collect();
-    // The broken one is tried twice.
+    // The device `broken` is tried twice.
     let good = tags == ["broken", "broken", "power"];
     runner.verdict("  one reboot", if good { Ok(()) } else { Err(lines.join("\n")) });
     runner
@@ -87,7 +90,7 @@ fn coordinator(runner: &mut Runner) -> io::Result<usize> {
     Ok(dc)
 }
 
-/// Simulates a disk reservation device: each node unfences itself.
+/// Simulates a disk reservation device: each node unfences itself. Host `fenced` is still off.
 fn unfencing(runner: &mut Runner, back: usize) -> io::Result<()> {
     let line = format!(
         "crm configure primitive disk stonith:fence_lab_disk params tag=disk {NODES} \

@@ -8,7 +8,7 @@ use super::{KNET_CONF, Runner};
 use crate::client::{self, Client};
 use crate::lab::{floating_address, name, wait_until};
 
-/// Token timeout and consensus of the handbook's configuration.
+/// The time to detect a lost node: token timeout plus consensus in the handbook's configuration.
 const DETECTION: Duration = Duration::from_millis(3000 + 3600);
 
 /// Runs the scenario on two encrypted knet links instead of multicast.
@@ -293,7 +293,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     Ok(())
 }
 
-/// The document is equal on all hosts.
+/// Checks that all hosts have the same CIB.
 pub(super) fn same_cib(runner: &mut Runner) {
     let digests = |runner: &Runner| -> Vec<String> {
         (1..=3)

@@ -7,8 +7,9 @@ use super::report::{PATH, ssh};
 use super::{MODERN_CONF, Runner};
 use crate::lab::name;
 
-/// Moves all times in the logs back by two minutes: a failure within a minute of the last incident counts
-/// as a part of it. The files are written in place, because the daemons have them open.
+/// Moves all times in the logs back by two minutes, because a failure within a minute of the last
+/// incident counts as part of it. The files are written in place, because the daemons have them
+/// open.
 const AGE: &str = r#"
 set -e
 for log in /var/log/corosync.log /var/log/pacemaker/pacemaker.log; do
@@ -19,7 +20,7 @@ for log in /var/log/corosync.log /var/log/pacemaker/pacemaker.log; do
     cat /tmp/aged >$log
 done"#;
 
-/// The shell on a host that cannot log in to the others.
+/// A `crm` command line without the lab's `ssh` in its path, so it cannot log in to other hosts.
 fn crm(words: &str) -> String {
     format!("crm {words}")
 }
@@ -95,6 +96,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
+/// Runs the other commands of `crm history` on host `n`. `victim` is the host that was lost.
 fn pages(runner: &mut Runner, n: usize, victim: usize) {
     let lost = name(victim);
     runner
@@ -122,6 +124,7 @@ fn pages(runner: &mut Runner, n: usize, victim: usize) {
     runner.step("crm history show", n, &crm("history show 0 status")).has(&["web*Dummy"]).check();
 }
 
+/// Creates a report on host `n` and reads the history from it. `mail` has failed on `failed_on`.
 fn report(runner: &mut Runner, n: usize, place: usize) {
     let line = format!("cd /var/tmp && {PATH} crm report -f -1H all && tar tjf all.tar.bz2");
     runner

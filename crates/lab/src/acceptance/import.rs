@@ -14,6 +14,7 @@ struct OldCluster {
     name: &'static str,
     /// Names and contents of the old configuration files.
     files: &'static [(&'static str, &'static str)],
+    /// The arguments of `quorate import`.
     args: &'static str,
     /// An address of the service.
     address: &'static str,
@@ -100,6 +101,7 @@ const OLD: &[OldCluster] = &[
         extra_checks: keepalived_checks,
     },
     OldCluster {
+        // Corosync 1, with Pacemaker as its plug-in.
         name: "the plug-in",
         files: &[
             HOSTS,
@@ -202,7 +204,8 @@ fn power_on_node(runner: &mut Runner, n: usize) -> io::Result<()> {
     runner.lab.start_cluster(n)
 }
 
-/// Checks that all resources run on a host and that its interface has the address.
+/// Checks, by a query on host `asked`, that all resources run on `host`. That host's interface must
+/// also have the address.
 fn expect_service_on(runner: &mut Runner, asked: usize, host: usize, what: &str, old: &OldCluster) {
     let other = 3 - host;
     let elsewhere = format!("Started {}", crate::lab::name(other));

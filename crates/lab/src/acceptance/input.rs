@@ -8,11 +8,11 @@ use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 use crate::lab::{address, client_address, wait_until};
 use crate::xorshift::Xorshift;
 
-/// Every service of every daemon.
+/// The names of the IPC servers of all daemons.
 const IPC_NAMES: &str = "cmap cfg cpg quorum votequorum cib_rw cib_ro cib_shm crmd attrd lrmd \
                          stonith-ng pengine pacemakerd";
 
-/// The processes of the first host's daemons.
+/// Prints the process IDs of a host's eight daemons: the engine, `pacemakerd` and its six children.
 const DAEMONS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
 
 /// How long random bytes are sent. `QUORATE_NOISE_SECONDS` overrides it; a full run uses 600.
@@ -113,7 +113,7 @@ fn broken_updates(runner: &mut Runner) {
     runner.verdict("nothing changed", same);
 }
 
-/// Random bytes at the totem port of every host and at the IPC sockets of one.
+/// Sends random bytes to the Totem port of every host, and to the IPC sockets of host 1.
 fn noise(runner: &mut Runner) -> io::Result<()> {
     let span = std::env::var("QUORATE_NOISE_SECONDS")
         .ok()
@@ -152,7 +152,7 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// Private dirty memory of each daemon on the first host, in KiB.
+/// The command line and the private dirty memory, in KiB, of each daemon on host 1.
 fn memory(runner: &Runner) -> Vec<(String, u64)> {
     let line = format!(
         "for d in $({DAEMONS}); do k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
@@ -182,7 +182,7 @@ fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), Strin
     if is_bounded { Ok(()) } else { Err(transcript) }
 }
 
-/// Returns random bytes, half of the time prefixed with a valid header.
+/// Returns random bytes, half of the time prefixed with `header`.
 fn random_packet(rng: &mut Xorshift, start: &[u8]) -> Vec<u8> {
     let length = (rng.next() % 1400) as usize;
     let mut bytes: Vec<u8> = if rng.next().is_multiple_of(2) { start.to_vec() } else { Vec::new() };
@@ -193,11 +193,13 @@ fn random_packet(rng: &mut Xorshift, start: &[u8]) -> Vec<u8> {
 /// A totem header: magic, version, type, no encapsulation, node id, target (`spec/totem.md` §2.1).
 fn totem_start(kind: u8) -> Vec<u8> {
     let mut start = vec![0x70, 0xc0, 0x03, kind, 0];
+    // The node ID that is derived from host 2's address.
     start.extend(1_084_777_483u32.to_le_bytes());
     start.extend(0u32.to_le_bytes());
     start
 }
 
+/// Sends random packets to the hosts and their multicast address. Returns how many were sent.
 fn udp_noise(until: Instant) -> u64 {
     let Ok(socket) = UdpSocket::bind((client_address(), 0)) else { return 0 };
     let mut noise = Xorshift(0x9e37_79b9_7f4a_7c15);

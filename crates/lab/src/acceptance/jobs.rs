@@ -31,8 +31,8 @@ impl Job {
     }
 }
 
-/// Runs each scenario in a lab of its own, at most `jobs` at a time. Prints the output of each when it has
-/// ended, and the sum at the end. `true`: every step passed.
+/// Runs each scenario in a lab of its own, at most `jobs` at a time. Prints the output of each when
+/// it has ended, and the totals at the end. Returns whether every step passed.
 pub(crate) fn run(names: Vec<String>, jobs: usize) -> io::Result<bool> {
     let waiting = Mutex::new(names.into_iter().flat_map(Job::split).collect());
     let sum = Mutex::new(Score::default());
@@ -74,7 +74,7 @@ fn add(sum: &mut Score, name: &str, ended: io::Result<Output>) {
         }
     }
     let _ = io::stderr().write_all(&output.stderr);
-    // It crashed before it printed its score.
+    // A failure status without any failed or skipped entry: the scenario ended before its summary.
     if !output.status.success() && reported(sum) == reported_before {
         println!("FAIL {name} ended with {}", output.status);
         sum.failed.push(name.to_owned());

@@ -51,7 +51,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     load(runner, "messages of all three arrive in one order", "500", |_| Ok(()))?;
     load(runner, "large messages arrive in one order", "60000", |_| Ok(()))?;
-    // Senders at full speed must not overrun the readers.
+    // Senders at full speed (`-w 0`: no limit on messages in flight) must not overrun the readers.
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
     load_with(runner, "a flood of large messages disconnects no client", &words, |_| Ok(()))?;
     runner
@@ -80,6 +80,8 @@ fn members(runner: &mut Runner, name: &str, host: usize, count: usize) {
         .check();
 }
 
+/// `cfgtool -s -b` prints one character per node for each link: `n` for the local node, 3 for
+/// connected, 1 for enabled but not connected.
 fn both_links(runner: &mut Runner) {
     runner
         .step("both links connect all nodes", 1, "corosync-cfgtool -s -b")
@@ -94,7 +96,8 @@ fn ring(runner: &Runner, host: usize) -> String {
     output.map_or_else(|error| error.to_string(), |output| output.text)
 }
 
-/// Sends load from all hosts, runs a callback meanwhile, and checks message content and order.
+/// Sends messages of `size` bytes from all hosts for five seconds, calls `meanwhile`, and checks
+/// the content and order of the messages.
 fn load(
     runner: &mut Runner,
     name: &str,
@@ -121,7 +124,7 @@ fn load_with(
     Ok(())
 }
 
-/// Runs several copies of a command on all hosts concurrently and returns their outputs.
+/// Runs `times` copies of a command on each host concurrently, and returns their outputs.
 fn on_all(
     runner: &mut Runner,
     words: &[&str],
@@ -176,6 +179,7 @@ fn fairness(runner: &mut Runner) -> io::Result<()> {
 fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
     let before = ring(runner, 1);
     load(runner, "a network is lost under load", "500", |runner| {
+        // Disconnect link 0 of host 2.
         runner.lab.plug_link(2, 0, false)
     })?;
     runner
@@ -233,6 +237,7 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     members(runner, "the other two nodes keep quorum", 1, 2);
     let conf = KNET_CONF.replace("sha256", "sha512").replace("aes256", "aes128");
     runner.lab.reset(3, &conf)?;
+    // The other hosts have had the key `[9; 256]` since `change_the_key`.
     power_on(runner, 3, &[8; 256])?;
     let before = failures(runner, 1);
     runner.lab.start_engine(3)?;

@@ -1,6 +1,7 @@
-//! Tests healing of partitions. Each node in turn is isolated (the DC, the node with the resource,
-//! the third node) and reconnected once both sides have a DC. Every node must then see one cluster
-//! with one instance of the resource. `QUORATE_MERGES` sets the number of rounds (default 6).
+//! Tests healing of partitions. Each round isolates one node (in turn the DC, the node with the
+//! resource, and a node chosen by number) and reconnects it once both sides have a DC. Every node
+//! must then see one cluster with one instance of the resource. `QUORATE_MERGES` sets the number of
+//! rounds (default 6).
 
 use std::io;
 

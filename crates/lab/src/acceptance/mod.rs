@@ -1,8 +1,17 @@
 //! Acceptance tests: tutorials and failure scenarios on three hosts that run our commands. The
 //! agents come from Debian's `resource-agents`, and the web server is Debian's `apache2`.
 //!
-//! `quorate acceptance` runs all scenarios, `quorate acceptance NAME…` some. Every step is one line
-//! of output; the last line counts them.
+//! `quorate acceptance` runs all scenarios, `quorate acceptance NAME…` only the named ones. Each
+//! step prints one line; the last line has the totals.
+//!
+//! Terms used in the scenarios:
+//!
+//! - The *lab* ([`Lab`]) simulates hosts 1 to 3 (`pacemaker01` to `pacemaker03`) on one real
+//!   *machine*. All hosts see the lab's shared directory as `/run/lab`.
+//! - *Plain hosts* ([`crate::plain`]) have no namespaces. They share the machine's network and run
+//!   as one user, so some scenarios cannot use them.
+//! - A *tree* is the result of `make install DESTDIR=…`, overlaid on a host's `/usr`.
+//! - *Ours* is Quorate. *Debian's* is the Corosync or Pacemaker that is installed on the machine.
 
 mod access_control;
 mod changes;
@@ -100,7 +109,7 @@ pub(crate) fn current_name(name: &str) -> &str {
     RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new)
 }
 
-/// A capability that plain hosts lack.
+/// The capability to cut links and partition the network, which plain hosts lack.
 pub(crate) const FAILING_NETWORK: &str = "networks that fail";
 
 /// Scenarios that cannot run on plain hosts, with the capability that each needs.
@@ -128,7 +137,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("versions", "other systems, whose paths are fixed"),
 ];
 
-/// Scenarios with parts that plain hosts skip.
+/// Scenarios of which only some parts run on plain hosts.
 const PARTLY_SKIPPED: &[&str] = &["faults", "events", "text", "services"];
 
 /// Whether a scenario skips some parts on plain hosts.
@@ -186,13 +195,14 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     Ok(runner.score.is_good())
 }
 
-/// The handbook's configuration, verbatim.
+/// The `corosync.conf` of the tutorial that [`handbook`] follows, verbatim: multicast, no node
+/// list.
 pub(crate) const HANDBOOK_CONF: &str = include_str!("../../conf/handbook.conf");
 
-/// A current configuration: node list and unicast.
+/// A `corosync.conf` in the style of Corosync 3: node list and unicast.
 pub(crate) const MODERN_CONF: &str = include_str!("../../conf/modern.conf");
 
-/// Two links, encrypted.
+/// A `corosync.conf` with two encrypted knet links.
 pub(crate) const KNET_CONF: &str = include_str!("../../conf/knet.conf");
 
 /// Runs steps in a lab and counts their results.
@@ -207,7 +217,7 @@ pub(crate) struct Runner {
     score: Score,
 }
 
-/// One step under construction: a command on a host and what its output must look like.
+/// Builds one step: a command on a host, and its expected output. [`check`](Self::check) runs it.
 pub(crate) struct Step<'a> {
     runner: &'a mut Runner,
     name: String,
@@ -219,6 +229,7 @@ pub(crate) struct Step<'a> {
     status: Status,
 }
 
+/// The exit status that a step expects.
 #[derive(Clone, Copy, PartialEq)]
 enum Status {
     Ok,
@@ -227,7 +238,7 @@ enum Status {
 }
 
 impl Runner {
-    /// A step: the shell line `line` on host `n`.
+    /// Begins a step that runs the shell command `line` on `host`. By default it must exit with 0.
     pub(crate) fn step(&mut self, name: &str, host: usize, line: &str) -> Step<'_> {
         Step {
             runner: self,
@@ -241,7 +252,8 @@ impl Runner {
         }
     }
 
-    /// Whether the hosts have what a part of a scenario needs. Otherwise that counts as skipped.
+    /// Whether `part` of a scenario can run. On plain hosts it cannot, and is recorded as skipped
+    /// for lack of `need`.
     pub(crate) fn can(&mut self, part: &str, need: &str) -> bool {
         let is_plain = self.lab.is_plain();
         if is_plain {
@@ -295,13 +307,13 @@ impl Runner {
         }
     }
 
-    /// The host that runs a resource, as host `asked` sees it.
+    /// The host that runs a resource, according to a query on host `asked`.
     pub(crate) fn host_of(&self, asked: usize, resource: &str) -> Option<usize> {
         let output = self.lab.sh(asked, &format!("crm_resource -W -r {resource}")).ok()?;
         (1..=3).find(|n| output.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
     }
 
-    /// The DC, as host `asked` sees it.
+    /// The DC, according to a query on host `asked`.
     pub(crate) fn dc(&self, asked: usize) -> Option<usize> {
         let output = self.lab.sh(asked, "crmadmin -D").ok()?;
         (1..=3).find(|n| output.text.contains(&crate::lab::name(*n)))
@@ -316,7 +328,7 @@ impl Runner {
         if self.uses_knet { n as u32 } else { self.lab.host(n).node_id() }
     }
 
-    /// Powers on every host that is off and starts all its daemons.
+    /// Powers on every host that is off and starts its daemons. Then waits for three online nodes.
     pub(crate) fn start_all(&mut self) -> io::Result<()> {
         for n in 1..=3 {
             if self.lab.host(n).pid().is_none() {
@@ -333,7 +345,7 @@ impl Runner {
 }
 
 impl Step<'_> {
-    /// Patterns that some line must match; `*` stands for anything.
+    /// Each pattern must occur within some line of the output; `*` stands for anything.
     pub(crate) fn has(mut self, patterns: &[&str]) -> Self {
         self.has.extend(patterns.iter().map(|p| (*p).to_owned()));
         self
@@ -351,6 +363,7 @@ impl Step<'_> {
         self
     }
 
+    /// The exit status must not be 0.
     pub(crate) fn fails(mut self) -> Self {
         self.status = Status::Fails;
         self
@@ -391,6 +404,7 @@ impl Step<'_> {
         }
     }
 
+    /// Describes how the output differs from what the step expects; `None` if it does not.
     fn problem(&self, output: &CommandOutput) -> Option<String> {
         let mut text = String::new();
         let translate = |pattern: &String| self.runner.lab.translate(self.host, pattern);

@@ -6,13 +6,14 @@ use std::path::Path;
 use super::{MODERN_CONF, Runner};
 use crate::lab::address;
 
-/// The limit of each wait, in seconds. An alert alone takes 11.
+/// The timeout of each wait, in seconds. Delivering an alert alone takes 11 s.
 const LIMIT: u64 = 120;
 const RULES: &str = "usr/share/quorate/quorate.rules.yml";
 const DASHBOARD: &str = include_str!("../../../../share/usr/share/quorate/dashboard.json");
 
-/// What the dashboards of `ha_cluster_exporter` compute from one node's series, with the results
-/// for the healthy cluster. `@` stands for the selector of that node.
+/// The queries that the dashboards of `ha_cluster_exporter` run on one node's series, each with the
+/// output of `promtool` for the healthy cluster. In a query, `@` stands for the selector of that
+/// node. In the output, `@` follows the value and precedes the timestamp.
 #[rustfmt::skip]
 const EXPORTER_QUERIES: &[(&str, &str)] = &[
     (r#"count(ha_cluster_pacemaker_nodes{@,status="online"} == 1) / count(count by (node) (ha_cluster_pacemaker_nodes{@}))"#, "=> 1 @"),
@@ -48,10 +49,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
+/// Repeats a command until its output has all patterns.
 fn wait(runner: &mut Runner, name: &str, host: usize, line: &str, patterns: &[&str]) -> String {
     runner.step(name, host, line).has(patterns).within(LIMIT).check()
 }
 
+/// Repeats a Prometheus query until its result has the pattern.
 fn query(runner: &mut Runner, name: &str, expression: &str, pattern: &str) {
     let line = format!("promtool query instant http://{}:9090 '{expression}'", address(1));
     wait(runner, name, 1, &line, &[pattern]);
@@ -61,6 +64,7 @@ fn scrape(host: usize) -> String {
     format!("curl -sS http://{}:9664/metrics", address(host))
 }
 
+/// A command line that prints the HTTP status of `path` on hosts 1 to 3; 000 means no response.
 fn health(path: &str) -> String {
     let each = |n| {
         format!("curl -s -o /dev/null -w '%{{http_code}} ' 'http://{}:9664{path}'; ", address(n))
@@ -179,7 +183,7 @@ fn lost_node(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// By now, every panel has something to show.
+/// Checks that every query of the dashboard returns data. The earlier failures provide it.
 fn dashboard(runner: &mut Runner) {
     let lines = DASHBOARD.lines().filter_map(|line| line.trim().strip_prefix("\"expr\": \""));
     for quoted in lines {

@@ -33,6 +33,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     transfer(runner, "data is transferred over the device", 1, 2);
     transfer(runner, "and back", 2, 1);
+    // Disconnect link 0 of host 2.
     runner.lab.plug_link(2, 0, false)?;
     transfer(runner, "the transfer works after one link fails", 1, 2);
     runner.lab.plug_link(2, 0, true)?;
@@ -70,6 +71,7 @@ fn transfer(runner: &mut Runner, name: &str, from: usize, to: usize) {
     runner.step(name, from, &line).has(&[&crate::lab::name(to)]).within(30).check();
 }
 
+/// Reloads host 1 with `conf`, and checks that the output of `command` has the patterns `has`.
 fn reload(
     runner: &mut Runner,
     name: &str,
@@ -106,6 +108,7 @@ fn with_debian_node(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(3).to_owned();
     runner.lab.power_off(3)?;
+    // Switch host 3 to Debian's engine.
     runner.lab.set_tree(3, &debian, false);
     start(runner, 3, conf)?;
     runner

@@ -12,6 +12,7 @@ macro_rules! page {
     };
 }
 
+/// The name and text of each page with examples, that is, commands shown with their output.
 const PAGES: &[(&str, &str)] = &[
     ("README.md", include_str!("../../../../README.md")),
     page!("changes.md"),
@@ -26,7 +27,7 @@ const PAGES: &[(&str, &str)] = &[
     page!("testing.md"),
 ];
 
-/// Pages whose configuration commands must succeed, in order.
+/// Pages whose configuration commands must succeed, in order, on a copy of the CIB.
 const RECIPES: &[(&str, &str)] =
     &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
 
@@ -40,14 +41,15 @@ const QUERIES: &[(&str, &str)] = &[
     page!("reference.md"),
 ];
 
+/// Where an example is tested.
 enum Tested {
     /// In this scenario. The function prepares the cluster and returns the command line.
     Here(fn(&mut Runner, &Example) -> io::Result<String>),
-    /// By the test in this file.
+    /// By another test, which has this path in the repository.
     By(&'static str),
 }
 
-/// The beginning of an example's command, and where it is tested.
+/// The page, the beginning of an example's command, and where it is tested.
 const TESTED: &[(&str, &str, Tested)] = &[
     ("README.md", "make demo", Tested::By(".ci/steps")),
     ("README.md", "quorate cluster", Tested::By(".ci/first-cluster")),
@@ -163,15 +165,15 @@ fn recipes(runner: &mut Runner) {
     }
 }
 
-/// The hosts here have other names than the pages' nodes.
+/// Replaces the node names of the pages with those of the lab's hosts.
 fn in_lab(text: &str) -> String {
     text.replace("node1", "pacemaker01")
         .replace("node2", "pacemaker02")
         .replace("node3", "pacemaker03")
 }
 
-/// The changes of the configuration that a page shows without a prompt. Lines with more indent
-/// belong to the one before.
+/// The configuration commands that a page shows without a prompt. A line that is indented further
+/// continues the previous one.
 fn recipe(page: &str) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for code in page.lines().filter_map(|line| line.strip_prefix("    ")) {

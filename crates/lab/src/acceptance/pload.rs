@@ -5,6 +5,7 @@ use std::io;
 
 use super::{KNET_CONF, Runner, knet, mixed};
 
+/// The value of `pload.start` that starts the test.
 const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
@@ -12,6 +13,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let debian = mixed::debian_tree(runner)?;
     for n in 1..=3 {
         if let Some(debian) = debian.as_ref().filter(|_| n == 3) {
+            // Switch this host to Debian's engine.
             runner.lab.set_tree(n, debian, false);
         }
         runner.lab.reset(n, KNET_CONF)?;

@@ -62,7 +62,7 @@ fn nothing_to_wait_for(runner: &mut Runner) {
         .check();
 }
 
-/// Prints the number of transitions so far.
+/// Prints the number of transitions that this host has run as DC.
 const TRANSITIONS: &str = "cat /var/log/pacemaker/pacemaker.log | grep -c 'Processing graph'";
 
 fn repeated_failure(runner: &mut Runner) -> io::Result<()> {

@@ -1,5 +1,5 @@
-//! Administration from outside of the cluster: `remote-tls-port` and `remote-clear-port`, on one
-//! host with certificates.
+//! Tests administration from outside the cluster, through `remote-tls-port` (4001) and
+//! `remote-clear-port` (4000). One of the two servers also requires certificates.
 //!
 //! One host acts as the remote client. Passwords are checked by a PAM service inside the lab, so
 //! the machine's accounts are not touched.
@@ -81,7 +81,8 @@ fn certificates(runner: &mut Runner) {
     runner.step("certificates", CERTIFIED, &line).has(&["PCMK_key_file=*node.key"]).check();
 }
 
-/// Both client and server must present a certificate signed by the CA.
+/// Both client and server must present a certificate signed by the CA. The test reads the option
+/// `x`, which [`access`] has left at 4000.
 fn certified(runner: &mut Runner) {
     let call = |ca: &str, who: &str| {
         let files = format!(
@@ -121,6 +122,7 @@ fn certified(runner: &mut Runner) {
         .check();
 }
 
+/// Opens the port and tests logins on it. Sets the option `x` to the port's number.
 fn access(runner: &mut Runner, what: &str, port: u16) {
     let attribute = if port == 4000 { "remote-clear-port" } else { "remote-tls-port" };
     let line = outside(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
@@ -217,7 +219,7 @@ fn unauthenticated_clients(runner: &mut Runner) {
     );
     runner.step("random bytes at both ports", OUTSIDE, &noise).check();
     let line = outside(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
-    // Retry: the last of those connections may still count towards the limit.
+    // Retry: the last of those connections may still count towards the server's connection limit.
     runner
         .step("  a valid client can still log in", OUTSIDE, &line)
         .has(&["*value=4000"])

@@ -6,10 +6,10 @@ use std::io;
 use super::Runner;
 use crate::lab::name;
 
-/// Selects the lab's substitutes for ssh and scp.
+/// A prefix for command lines that selects the lab's substitutes for ssh and scp.
 pub(super) const PATH: &str = "PATH=/run/lab/bin:$PATH";
 
-/// One secret for each place where secrets are stored.
+/// The test's secrets: one in the CIB, one in a file of `cibsecret`, and one that was in the CIB.
 const IN_CIB: &str = "hush-in-the-cib";
 const IN_FILE: &str = "hush-in-a-file";
 const OLD: &str = "hush-of-yesterday";
@@ -24,7 +24,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// Every host can reach the others.
+/// Installs substitutes for ssh and scp, and starts their server on every host.
 pub(super) fn ssh(runner: &mut Runner) -> io::Result<()> {
     let line = "mkdir -p /run/lab/bin && cd /run/lab/bin && for name in ssh scp; do \
                 printf '#!/bin/sh\\nexec quorate lab-%s \"$@\"\\n' $name >$name; chmod 755 $name; done";

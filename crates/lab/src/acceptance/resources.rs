@@ -102,6 +102,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("crm status", 1, "crm status")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "Resource Group: webservice"])
         .check();
+    // Without a node list, IDs are derived from addresses: 1084777482 is 192.168.100.10.
     runner
         .step("crm node show", 1, "crm node show")
         .has(&["pacemaker01(1084777482): member", "standby=off"])

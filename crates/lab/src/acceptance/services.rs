@@ -1,6 +1,8 @@
-//! The application services on three hosts: the commands, one C program per library
-//! (`crates/lab/c/ais`), clients that misbehave, daemons that die or hang, a partition and a power
-//! cut.
+//! Tests the application services (`quorate-ais`) on three hosts: the commands, one C program per
+//! library (`crates/lab/c/ais`), clients that misbehave, daemons that die or hang, a partition and
+//! a power cut.
+//!
+//! `docs/services.md` lists the exit statuses that the steps expect.
 
 use std::io;
 use std::path::Path;
@@ -46,6 +48,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     expect(runner, "fencing is off", 1, "crm_attribute -n stonith-enabled -v false", &[]);
     joining(runner)?;
+    // The remaining programs need a configured component or arguments, and run later.
     for (program, ..) in &PROGRAMS[..6] {
         let line = format!("timeout 60 /run/lab/{program}");
         expect(runner, &format!("the checks of {program}.c pass"), 2, &line, &["passed"]);
@@ -80,10 +83,12 @@ fn compile(folder: &Path, tree: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Runs a command once on host `n`. It must succeed, and its output must have the patterns.
 fn expect(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]) -> String {
     runner.step(what, n, line).has(output).check()
 }
 
+/// Like [`expect`], but retries for up to 40 s.
 fn eventually(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]) {
     runner.step(what, n, line).has(output).within(40).check();
 }
@@ -94,6 +99,7 @@ fn spawn(runner: &Runner, n: usize, job: &str, line: &str) -> io::Result<()> {
     runner.lab.start(n, &["sh", "-c", &line], &format!("/var/log/{job}.out"))
 }
 
+/// Waits until the output of a job from [`spawn`] has the patterns.
 fn prints(runner: &mut Runner, what: &str, n: usize, job: &str, output: &[&str]) {
     eventually(runner, what, n, &format!("cat /var/log/{job}.out"), output);
 }
@@ -106,7 +112,7 @@ fn start_daemon(runner: &Runner, n: usize) -> io::Result<()> {
     spawn(runner, n, "ais", "quorate-ais --foreground")
 }
 
-/// Holds a lock with a C program, which unlocks it on a line from `/run/JOB.fifo`.
+/// Starts a job that holds the lock named `job` until a line is written to `/run/JOB.fifo`.
 fn hold(runner: &mut Runner, n: usize, job: &str) -> io::Result<()> {
     runner.lab.sh(n, &format!("mkfifo /run/{job}.fifo"))?;
     spawn(runner, n, job, &format!("/run/lab/lck hold {job} <>/run/{job}.fifo"))?;
@@ -185,6 +191,7 @@ fn components(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "a switchover is requested", 1, line, &[]);
     prints(runner, "  the successor takes over in order", 3, "amf", &["active after: quiesced"]);
     prints(runner, "  the first has finished its work", 1, "amf", &["quiescing"]);
+    // 3 is SA_AMF_COMPONENT_FAILOVER.
     expect(runner, "an error recommends a failover", 3, "/run/lab/amf report c 3", &["passed"]);
     prints(
         runner,
@@ -208,6 +215,7 @@ fn proxied_component(runner: &mut Runner) {
                 location here both 100: pacemaker02\nEOF";
     expect(runner, "a proxy and a proxied component are configured", 1, line, &[]);
     prints(runner, "  both start", 2, "proxy", &["instantiate far", "active safCsi=far"]);
+    // 8 is SA_AMF_APPLICATION_RESTART.
     expect(
         runner,
         "an error recommends an application restart",
@@ -217,6 +225,7 @@ fn proxied_component(runner: &mut Runner) {
     );
     prints(runner, "  both restart", 2, "proxy", &["cleanup far", "terminate safComp=near"]);
     eventually(runner, "  and run", 2, "crm_resource --wait; crm_mon -1", &["far*Started*02"]);
+    // 5 is SA_AMF_NODE_FAILOVER.
     expect(runner, "an error recommends a node failover", 2, "/run/lab/amf report far 5", &[]);
     eventually(runner, "  the node goes to standby", 1, "crm_mon -1", &["pacemaker02: standby"]);
     let line = "crm resource stop both && crm_attribute -N pacemaker02 -l reboot -n standby -D && \
@@ -314,6 +323,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         &["reset", "w/b*majority"],
     );
     runner.lab.sh(3, "echo >/run/split.fifo")?;
+    // 12 is SA_AIS_ERR_NOT_EXIST.
     prints(runner, "  the old holder has lost its lock", 3, "split", &["unlock: 12"]);
     eventually(runner, "  all nodes are online", 1, "crm_mon -1", &["Online: [*01*02*03 ]"]);
     Ok(())
@@ -327,6 +337,7 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     hold(runner, 2, "fenced")?;
     runner.lab.power_off(2)?;
     prints(runner, "  its power is cut", 1, "members", &["left pacemaker02"]);
+    // The fence agent creates this file, and reports success once it is removed.
     let order = runner.lab.shared().join("orders").join(name(2));
     let asked = wait_until(Duration::from_secs(60), || order.exists());
     runner

@@ -1,4 +1,5 @@
-//! The crm shell's levels `cluster` and `corosync`: services, commands and files on all nodes.
+//! Tests the crm shell's levels `cluster` and `corosync`: services, commands and files on all
+//! nodes.
 
 use std::io;
 

@@ -4,7 +4,7 @@ use std::io;
 
 use super::{MODERN_CONF, Runner};
 
-/// Holds the ring's port of the first host.
+/// A Python program that occupies the Totem port of host 1.
 const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
                       s.bind(('192.168.100.10', 5405)); time.sleep(3600)";
 
@@ -56,7 +56,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 
 fn pacemakerd_without_corosync(runner: &mut Runner) {
     for signal in ["INT", "TERM"] {
-        // 124: it ended by that signal; 137: it had to be killed.
+        // `timeout` exits with 124 if this signal ended the daemon, and with 137 if SIGKILL did.
         let line = format!("timeout -s {signal} -k 5 2 pacemakerd; test $? = 124");
         let name = format!("pacemakerd without corosync ends on SIG{signal}");
         runner.step(&name, 1, &line).check();

@@ -5,7 +5,8 @@ use std::io;
 
 use super::Runner;
 
-/// Fails its start with a coloured message, as agents do that pass on what a program printed.
+/// An agent whose start fails with colour codes in the exit reason, as happens when an agent passes
+/// on a program's output.
 const AGENT: &str = r#"#!/bin/sh
 case "$1" in
 meta-data)
@@ -49,7 +50,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// A document as older versions wrote it, with a control character in it.
+/// Starts from a CIB with a raw control character, as older versions wrote it.
 fn old_document(runner: &mut Runner) -> io::Result<()> {
     runner.power_on(1)?;
     runner

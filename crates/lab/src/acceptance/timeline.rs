@@ -27,6 +27,7 @@ monitor) exit 7 ;;
 esac
 "#;
 
+/// The directory of the journal.
 const FOLDER: &str = "/var/lib/pacemaker/events";
 /// How long a step may wait for the cluster, in seconds.
 const LIMIT: u64 = 120;
@@ -43,6 +44,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let (other, third) = (dc % 3 + 1, (dc + 1) % 3 + 1);
     configure(runner, dc, other);
     failures(runner, other, third);
+    // Disconnect link 1 of that host.
     runner.lab.plug_link(third, 1, false)?;
     runner
         .step("a lost link", dc, "quorate timeline --kind link")
@@ -88,6 +90,7 @@ fn configure(runner: &mut Runner, dc: usize, other: usize) {
         .check();
 }
 
+/// Makes starts fail and hang on host `n`, and reads the timeline on host `asked`.
 fn failures(runner: &mut Runner, n: usize, asked: usize) {
     let node = name(n);
     let broken = |id: &str, rest: &str| {
@@ -137,6 +140,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
 fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::Result<()> {
     let lost = name(dc);
     runner.lab.power_off(dc)?;
+    // The fence agent creates this file, and reports success once it is removed.
     let order = runner.lab.shared().join("orders").join(&lost);
     if wait_until(Duration::from_secs(LIMIT), || order.exists()).is_none() {
         return Err(io::Error::other(format!("no device was asked to fence {lost}")));
@@ -175,6 +179,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
 
 fn comeback(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     runner.power_on(lost)?;
+    // Append half a record to the last file, as a power cut during a write would.
     let tear = format!(r#"for last in {FOLDER}/*; do :; done; printf '{{"id":"0' >>"$last""#);
     runner
         .step(
@@ -236,6 +241,7 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     let ours = runner.lab.tree(1).to_owned();
     runner.uses_knet = false;
     (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
+    // Switch host 1 to Debian's programs.
     runner.lab.set_tree(1, &debian, false);
     let result = runner.start_all().map(|()| beside_debian(runner));
     runner.lab.reset(1, MODERN_CONF)?;
@@ -243,7 +249,7 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     result
 }
 
-/// Any of the three nodes may be the DC.
+/// Checks the timeline while host 1 runs Debian's Pacemaker. Any of the three nodes may be the DC.
 fn beside_debian(runner: &mut Runner) {
     let line = "crm_attribute -n stonith-enabled -v false && cibadmin -C -o resources -X \
                 '<clone id=\"all\"><primitive id=\"web\" class=\"ocf\" provider=\"pacemaker\" \

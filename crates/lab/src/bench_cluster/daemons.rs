@@ -8,7 +8,8 @@ use std::path::PathBuf;
 
 use crate::lab::Lab;
 
-/// Names as the kernel keeps them (15 characters), and as administrators shorten them.
+/// Each daemon's process name (the kernel truncates it to 15 characters), and its name in the
+/// tables. The engine must come first.
 pub(super) const KINDS: [(&str, &str); 9] = [
     ("corosync", "corosync"),
     ("pacemakerd", "pacemakerd"),
@@ -53,6 +54,7 @@ impl fmt::Display for Cost {
 }
 
 impl Daemons {
+    /// Takes a sample of the daemons of all running hosts.
     pub(super) fn of(lab: &Lab) -> io::Result<Daemons> {
         // Each host has its own PID namespace.
         let place = |pid| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
@@ -117,6 +119,7 @@ impl Daemons {
 /// The fields of `/proc/PID/stat` that we need.
 #[derive(Debug, PartialEq, Eq)]
 struct Process {
+    /// Index into [`KINDS`]; `None` for other programs.
     kind: Option<usize>,
     parent: u32,
     ticks: u64,
@@ -132,6 +135,7 @@ impl Process {
         Some(Process {
             kind: KINDS.iter().position(|(kind, _)| *kind == name),
             parent: fields.get(1)?.parse().ok()?,
+            // `utime` plus `stime`.
             ticks: number(11)? + number(12)?,
         })
     }

@@ -13,6 +13,7 @@ use super::Cluster;
 use crate::lab::name;
 
 const CLIENTS: usize = 5;
+/// How long the clients keep making changes.
 const CHANGE_PERIOD: Duration = Duration::from_secs(60);
 /// Delay before the joining node is powered on.
 const JOINS_AFTER: Duration = Duration::from_secs(10);
@@ -101,7 +102,7 @@ impl Cluster<'_> {
     }
 }
 
-/// The text of a document of about that many bytes: resources, their operations and constraints.
+/// The text of a CIB of about that many bytes: resources, their operations and constraints.
 fn generated(nodes: usize, bytes: usize) -> String {
     const SOME: usize = 1000;
     let of = |resources| big(nodes, resources, State::Start);

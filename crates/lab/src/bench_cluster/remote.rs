@@ -88,7 +88,7 @@ fn online(text: &str) -> usize {
         .map_or(0, |names| names.trim_end_matches(']').split_whitespace().count())
 }
 
-/// A document with the connections, half of which belong to `holder`, and a clone.
+/// A CIB with the remote connections, half of which prefer host `holder`, and a clone.
 fn connections(nodes: usize, remote: usize, holder: usize) -> String {
     let mut resources = Element::new("resources");
     let mut constraints = Element::new("constraints");

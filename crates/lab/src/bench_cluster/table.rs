@@ -6,15 +6,20 @@ use crate::bench::{Side, median, show};
 pub(super) struct Table {
     title: String,
     steps: Vec<Step>,
+    /// Measurements that are not tied to a step.
     notes: Vec<(String, Pair)>,
 }
 
 #[derive(Default)]
 struct Step {
     what: String,
+    /// Elapsed time.
     seconds: Pair,
+    /// CPU seconds of all daemons.
     processor: Pair,
+    /// CPU seconds, indexed like [`KINDS`].
     daemons: [Pair; KINDS.len()],
+    /// Daemons that exited in all rounds, ours and Debian's.
     lost: [usize; 2],
 }
 

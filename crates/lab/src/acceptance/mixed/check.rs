@@ -1,5 +1,8 @@
 //! Checks the test clients' records against the engine's guarantees for a process group.
 //!
+//! A record lists the events that one *incarnation* of a client received, that is, one connection
+//! to the engine.
+//!
 //! - *Integrity*: a message is delivered as it was sent, at most once.
 //! - *Per sender*: a member's messages arrive without gaps, starting from its first if it joined
 //!   after the receiver. Nothing is delivered from non-members.
@@ -45,7 +48,7 @@ pub(crate) fn check(records: &[Record]) -> Vec<String> {
 /// The next message expected from a sender.
 #[derive(Clone, Copy)]
 enum Expect {
-    /// The sender joined after us: number 0 of a new incarnation.
+    /// The sender joined after this client: number 0 of a new incarnation.
     First,
     /// The sender was already a member, or arrived in a merge: any number.
     Any,
@@ -53,6 +56,7 @@ enum Expect {
     After(MessageId),
 }
 
+/// Checks the *integrity* and *per sender* guarantees.
 fn senders(record: &Record) -> Vec<String> {
     let mut found = Vec::new();
     // Process ID and next expected message, by node.
@@ -122,11 +126,12 @@ fn may_omit_leave(record: &Record, at: usize) -> bool {
             .any(|(from, to)| from.zip(*to).is_some_and(|(from, to)| skips(from, to)))
 }
 
-/// Whether there was a ring in between.
+/// Whether there was a ring in between. Consecutive ring numbers differ by four.
 fn skips(from: Ring, to: Ring) -> bool {
     to.seq > from.seq + 4
 }
 
+/// Checks the *own messages* guarantee.
 fn own(record: &Record) -> Option<String> {
     let sent = record.ended?;
     let own = record
@@ -191,6 +196,7 @@ enum Delivery {
     Left { node: u32 },
 }
 
+/// What one client delivered between two consecutive memberships.
 struct Interval<'a> {
     record: &'a Record,
     /// Whether the client joined during this interval.
@@ -324,7 +330,8 @@ fn whole(deliveries: &[Delivery], theirs: &[Delivery], other: &Interval<'_>) -> 
     deliveries.iter().filter(|delivery| early(delivery, theirs, other).is_none()).copied().collect()
 }
 
-/// Whether an event is an initial message that `other` may have missed.
+/// The message's ID, if `delivery` is an initial message that `other` may have missed: it is from a
+/// new node, and precedes that node's first message in `theirs`, the deliveries of `other`.
 fn early(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Option<MessageId> {
     let message = |delivery: &Delivery| match delivery {
         Delivery::Message(id) => Some(*id),
@@ -337,8 +344,9 @@ fn early(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Opti
     is_early.then_some(id)
 }
 
-/// Our engine sends the rest of a partly sent message in separate packets, so new members miss only
-/// that message. `is_ours` selects the senders that use our engine.
+/// Reports a violation if `other` missed more than [`MISSED_MAX`] initial messages from our
+/// engines. They send the rest of a partly sent message in separate packets, so no later message is
+/// lost with it. `is_ours` selects the senders that use our engine.
 fn too_early(
     deliveries: &[Delivery],
     theirs: &[Delivery],
@@ -362,7 +370,8 @@ fn too_early(
 mod tests {
     use super::*;
 
-    /// Builds a record from comma-separated events.
+    /// Builds a record from comma-separated events, in the format that `record.rs` describes. The
+    /// process ID is ten times the node ID.
     fn record(node: u32, incarnation: u32, line: &str) -> Record {
         let text = format!("me {node} {incarnation} {}\n{}\n", node * 10, line.replace(", ", "\n"));
         Record::parse(&text).unwrap()
@@ -388,14 +397,14 @@ mod tests {
     fn every_violation_is_reported() {
         let cases = [
             ("m 2 0 1, ", "", "Message"),                                // a gap
-            ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "different order"), // another order
-            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"),                // twice
+            ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "different order"), // reordered
+            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"),                // a duplicate
             ("m 2 0 1, ", "m 2 0 1, m 1 0 2, ", "from no member"),
-            ("m 1 0 5", "m 1 0 1", "after 1"), // again, after it came back
+            ("m 1 0 5", "m 1 0 1", "after 1"), // an old message after a rejoin
             ("m 1 0 0, ", "bad 1, ", "is corrupted"),
             ("end 3", "end 4", "sent 4, delivered 3"),
             ("r 1 12 1 2", "r 1 12 1 2 3", "says [1, 2]"),
-            ("m 2 0 2, l 3", "l 3", "from Ring"), // gone together, one message short
+            ("m 2 0 2, l 3", "l 3", "from Ring"), // same view change, one message missing
         ];
         for (from, to, what) in cases {
             let found = two(|line| {

@@ -3,9 +3,10 @@
 //! verifies the test clients' records.
 //!
 //! Environment: `QUORATE_MIXED_MESSAGES` is the minimum number of messages per ring (default 3000).
-//! `QUORATE_MIXED_SECONDS` (20) and `QUORATE_MIXED_SEED` (1) control the random faults.
-//! `QUORATE_MIXED_ONLY` selects rings by a substring of their name. `QUORATE_MIXED_KEEP` is a
-//! directory for the records and logs of failed runs. `QUORATE_MIXED_DEBUG` enables debug logging.
+//! `QUORATE_MIXED_SECONDS` (20) is the total time for the two rings with random faults, and
+//! `QUORATE_MIXED_SEED` (1) their seed. `QUORATE_MIXED_ONLY` selects rings by a substring of their
+//! name. `QUORATE_MIXED_KEEP` is a directory for the records and logs of failed runs.
+//! `QUORATE_MIXED_DEBUG` enables debug logging.
 
 mod check;
 mod record;
@@ -42,7 +43,8 @@ const TRANSPORTS: [Transport; 5] = [
 
 /// Generous, because the machine may be busy.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Incarnation numbers reserved for each start of a test client.
+/// Incarnation numbers reserved for each start of a test client. Each connection to the engine is a
+/// new incarnation.
 const INCARNATIONS_PER_START: usize = 1000;
 /// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
@@ -81,8 +83,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     result
 }
 
-/// Builds a tree with only the lab's own commands, for hosts that run Debian's engine. Prints a
-/// notice and returns `None` if that engine is not installed.
+/// Builds a tree (an overlay for `/usr`) for hosts that run Debian's engine. It has only `quorate`,
+/// for the lab's own commands. Prints a notice and returns `None` if that engine is not installed.
 pub(super) fn debian_tree(runner: &Runner) -> io::Result<Option<PathBuf>> {
     if !Path::new("/usr/sbin/corosync").exists() {
         println!("SKIPPED: Debian's corosync is not installed here, so NO mixed ring is tested");
@@ -97,6 +99,7 @@ pub(super) fn debian_tree(runner: &Runner) -> io::Result<Option<PathBuf>> {
 
 fn rings(runner: &mut Runner, settings: &Settings, ours: &Path, debian: &Path) -> io::Result<()> {
     type Case = fn(&mut Ring<'_>, &Settings) -> Result<(), String>;
+    // Name, transport, the hosts that start with our engine, and the test.
     let mut cases: Vec<(String, &Transport, &[usize], Case)> = Vec::new();
     for transport in &TRANSPORTS {
         for nodes in [&[2][..], &[1, 3]] {
@@ -131,16 +134,19 @@ fn rings(runner: &mut Runner, settings: &Settings, ours: &Path, debian: &Path) -
 pub(super) struct Ring<'a> {
     pub runner: &'a mut Runner,
     transport: &'a Transport,
+    /// The tree with our installation.
     ours: &'a Path,
     /// Where the clients write their records.
     dir: PathBuf,
-    /// The engine used for each block of incarnation numbers.
+    /// Whether the engine was Debian's, for each block of [`INCARNATIONS_PER_START`] incarnation
+    /// numbers. Block 0 is not used.
     is_debian: Vec<bool>,
 }
 
 /// The content of a client's status file.
 #[derive(Clone, Copy)]
 struct Status {
+    /// How many of its own messages were delivered to the client.
     own: usize,
     members: usize,
 }
@@ -167,7 +173,8 @@ impl<'a> Ring<'a> {
         Ok(Ring { runner, transport, ours, dir, is_debian: vec![false] })
     }
 
-    /// Starts a host, its engine and its client. The first `burst` messages are sent at full speed.
+    /// Starts a host, its engine and its client. The client waits until the group has `members`
+    /// members, and then sends its first `burst` messages at full speed.
     pub fn power_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
         (|| {
             let lab = &mut self.runner.lab;

@@ -1,4 +1,12 @@
-//! Parses the event records that `lab-talk` writes.
+//! Parses the event records that the test client `lab-talk` ([`crate::talk`]) writes. The lines
+//! are:
+//!
+//! - `me NODE INCARNATION PID`: the client itself.
+//! - `p NODE PID`: a process that was already a member.
+//! - `j NODE PID CAUSE`, `l NODE PID CAUSE`: a process joined or left.
+//! - `m NODE INCARNATION NUMBER`: a message. `bad NODE`: a corrupted message.
+//! - `r NODE SEQ MEMBER…`: a ring ID and its members.
+//! - `end SENT`: the client exited cleanly after sending this many messages.
 //!
 //! A record may be truncated if the engine or host died. An incomplete last line is ignored.
 
@@ -12,7 +20,7 @@ pub(crate) struct MessageId {
     pub count: u32,
 }
 
-/// A membership's identity.
+/// A ring ID, which identifies a membership.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Ring {
     pub node: u32,
@@ -117,7 +125,7 @@ impl Record {
         Some(())
     }
 
-    /// The messages, in their order.
+    /// The messages, in the order of delivery.
     pub(crate) fn messages(&self) -> impl Iterator<Item = MessageId> {
         self.events.iter().filter_map(|event| match event {
             Event::Message(id) => Some(*id),

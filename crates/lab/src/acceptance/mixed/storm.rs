@@ -11,10 +11,11 @@ use crate::xorshift::Xorshift;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Fault {
+    /// The host is powered off and on again.
     Power(usize),
     /// The engine is killed and started again.
     Kill(usize),
-    /// The engine is stopped for a while.
+    /// The engine is suspended with `SIGSTOP`, then continued.
     Pause(usize),
     /// One host is cut off from the others.
     Partition(usize),
@@ -52,6 +53,7 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
     let mut rng = Rng(Xorshift(settings.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1));
     let begun = Instant::now();
     let mut faults = Vec::new();
+    // The configured time is shared between two rings.
     while begun.elapsed() < Duration::from_secs(settings.seconds.div_ceil(2)) {
         let fault = rng.fault();
         faults.push(fault);

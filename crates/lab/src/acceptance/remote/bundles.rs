@@ -13,8 +13,9 @@ use super::{debian, install_key, two_nodes};
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
 const THEIRS: &str = "/var/opt/pacemaker-remoted";
-/// After `run`, waits until the daemon listens on port 3121 (0C31), because a published port opens
-/// earlier. An early connection is dropped, which Debian's controller treats as a wrong key.
+/// A wrapper for the podman substitute. After `run`, it waits until the remote daemon listens on
+/// port 3121 (in `/proc/net/tcp`: port 0C31, state 0A), because a published port opens earlier. An
+/// early connection is dropped, which Debian's controller treats as a wrong key.
 const PODMAN: &str = r#"#!/bin/sh
 /run/lab/bin/stand-in "$@" || exit
 [ "$1" = run ] || exit 0
@@ -32,7 +33,7 @@ const KEY: &str = "a key for tests, which is not a secret";
 struct Snapshot {
     /// `crm_mon -1`, without versions and times.
     shown: Vec<String>,
-    /// Each record of its history: node, resource and operation, result.
+    /// Each entry of the operation history: node, resource, entry ID, operation key and result.
     history: Vec<String>,
 }
 
@@ -70,6 +71,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
         }
     };
     for n in 1..=2 {
+        // Switch this host to Debian's programs.
         runner.lab.set_tree(n, &debian, false);
     }
     let other = lifecycle(runner, Some(Path::new(&theirs)));
@@ -95,7 +97,7 @@ fn difference(mine: &Snapshot, other: &Snapshot) -> String {
 }
 
 /// Starts a bundle, kills a container and waits for recovery. `remoted` replaces our daemon in the
-/// containers.
+/// containers. Returns a labelled snapshot from before the failure and one from after it.
 fn lifecycle(
     runner: &mut Runner,
     remoted: Option<&Path>,

@@ -10,8 +10,8 @@ use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 /// How long to watch a cluster that should stay idle.
 const WATCHED: Duration = Duration::from_secs(3);
 
-/// Host 1 runs Debian's cluster, host 2 is ours and joins; host 3 is a remote node, first of theirs,
-/// then of ours.
+/// Host 1 runs Debian's cluster software, and host 2 joins it with ours. Host 3 is a remote node,
+/// first with Debian's daemon, then with ours.
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         println!(
@@ -23,7 +23,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let ours = runner.lab.tree(1).to_owned();
     let theirs = remoted();
     if Path::new(&theirs).exists() {
-        // Hosts do not see where it was unpacked.
+        // Copy it to the shared directory: hosts cannot see the one in which it was unpacked.
         std::fs::copy(theirs, runner.lab.shared().join("pacemaker-remoted"))?;
         println!("   Debian's remote daemon");
         together(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
@@ -40,6 +40,7 @@ pub(super) fn remoted() -> String {
     std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| "/usr/sbin/pacemaker-remoted".to_owned())
 }
 
+/// Runs the test with these trees (overlays for `/usr`) on hosts 1 to 3. The second must be ours.
 fn together(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
     let ours = trees[1];
     for (n, tree) in (1..).zip(trees) {
@@ -121,7 +122,7 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Transitions that the three schedulers have computed since their start.
+/// The number of transitions so far, counted by the scheduler inputs saved on all hosts.
 fn transitions(runner: &Runner) -> usize {
     let count = "ls /var/lib/pacemaker/pengine | grep -c pe-input";
     let on = |n| runner.lab.sh(n, count).ok()?.text.trim().parse::<usize>().ok();

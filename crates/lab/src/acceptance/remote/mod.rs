@@ -1,5 +1,5 @@
-//! Remote nodes and guests: hosts that run resources without being members of the cluster. Two hosts
-//! are the cluster, the third runs the remote node's daemon alone.
+//! Tests remote nodes and guest nodes. Two hosts form the cluster; the third runs only
+//! `pacemaker-remoted`.
 //!
 //! [`ours`] and [`fenced`] use only our daemons; [`debian`] mixes them with Debian's. Containers
 //! have a separate scenario, [`bundles`].
@@ -24,7 +24,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     debian::run(runner)
 }
 
-/// The modern configuration without its third node.
+/// [`MODERN_CONF`] without its third node, and with `two_node` quorum.
 fn two_nodes() -> String {
     let third = MODERN_CONF.find("    node {\n        ring0_addr: 192.168.100.12").unwrap_or(0);
     let (nodes, rest) = MODERN_CONF.split_at(third);
@@ -33,7 +33,7 @@ fn two_nodes() -> String {
         .replace("quorum {\n", "quorum {\n    two_node: 1\n    wait_for_all: 0\n")
 }
 
-/// Powers the hosts on with a shared key, without starting daemons.
+/// Powers the hosts on with the same Pacemaker Remote key, without starting daemons.
 fn hosts_with_a_key(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_on(n)?;

@@ -1,4 +1,5 @@
-//! Tests our cluster with our remote daemon.
+//! Tests our cluster with our `pacemaker-remoted`. The remote node is named `far`, and runs the
+//! resource `svc`.
 
 use std::io;
 

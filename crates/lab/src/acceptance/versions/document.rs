@@ -7,7 +7,7 @@ use xml::Element;
 use crate::lab::{Lab, name};
 
 /// Resources that reveal whether all releases compute the same digests: an apostrophe can be
-/// escaped in two ways. No resource moves on its own.
+/// escaped in two ways. High stickiness keeps the resources from moving.
 pub(super) const CONFIGURATION: &str = r#"<configuration>
 <crm_config><cluster_property_set id="cib-bootstrap-options">
   <nvpair id="fence" name="stonith-enabled" value="true"/>
@@ -46,10 +46,10 @@ const OWN: [&str; 6] = [
     "no-quorum-panic",
 ];
 
-/// Attributes sorted, a line for each element.
+/// A CIB as one line per element, with sorted attributes; or the reason why it could not be read.
 pub(super) type Lines = Result<Vec<String>, String>;
 
-/// A host's own copy in a form that can be compared.
+/// A host's local copy of the CIB, in a form that can be compared.
 pub(super) fn comparable(lab: &Lab, n: usize) -> Lines {
     let document = read(lab, n, "cibadmin --query --local")?;
     let mut lines = Vec::new();
@@ -69,7 +69,7 @@ fn write(element: &Element, depth: usize, lines: &mut Vec<String>) {
     element.children().for_each(|child| write(child, depth + 1, lines));
 }
 
-/// The lines that only one of two has.
+/// The lines that only `one` (-) or only `two` (+) has.
 pub(super) fn difference(one: &Lines, two: &Lines) -> String {
     let (one, two) = match (one, two) {
         (Ok(one), Ok(two)) => (one, two),
@@ -83,8 +83,8 @@ pub(super) fn difference(one: &Lines, two: &Lines) -> String {
     if text.is_empty() { "the same lines in another order".to_owned() } else { text }
 }
 
-/// Lists the recorded starts and monitors on these hosts. A restart or a new monitor changes the
-/// call ID.
+/// Lists the successful starts and monitors on `hosts`, from the CIB of host `asked`. A restart or
+/// a new monitor changes the call ID.
 pub(super) fn operations(lab: &Lab, asked: usize, hosts: &[usize]) -> Vec<String> {
     let Ok(status) = read(lab, asked, "cibadmin --query --scope status") else { return Vec::new() };
     let mut found = Vec::new();

@@ -35,7 +35,7 @@ const TIMEOUT: u64 = 120;
 const STOP: &str = "kill $(pidof pacemakerd); while pidof pacemakerd >/dev/null; do sleep 0.1; done; \
                     kill $(pidof corosync); while pidof corosync >/dev/null; do sleep 0.1; done";
 
-/// The environment variable that selects parts by a piece of their name.
+/// The environment variable that selects parts by a substring of their name.
 pub(super) const SELECTION: &str = "QUORATE_VERSIONS_ONLY";
 
 /// The names of the parts to run, such as `trixie: join`.
@@ -101,9 +101,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 /// What a host runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Role {
-    /// The other release.
+    /// The release to test against, called "the other release" in the steps.
     Theirs,
-    /// This version, over the other release's system.
+    /// Our current version, installed over the other release's root file system.
     Ours,
     /// The newest of all releases.
     Newest,
@@ -114,8 +114,11 @@ enum Role {
 /// Three hosts and the release to test against.
 struct Cluster<'a> {
     runner: &'a mut Runner,
+    /// The tree (an overlay for `/usr`) with our current version.
     ours: &'a Path,
+    /// An empty tree, for hosts that run a distribution's own programs.
     bare: &'a Path,
+    /// The release to test against.
     system: &'a System,
     newest: Option<&'a System>,
     /// How many hosts were fenced on purpose.
@@ -131,6 +134,7 @@ impl Cluster<'_> {
             lab.reset(n, CONF)?;
         }
         let newest = self.newest.unwrap_or(self.system);
+        // `hide` hides the upstream commands that the tree does not replace.
         let (root, tree, hide) = match (role, self.system.kind) {
             (Role::Newest, _) => (newest.path.as_path(), self.bare, false),
             (Role::Theirs, Kind::Distribution) => (self.system.path.as_path(), self.bare, false),
@@ -189,8 +193,8 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Waits on the DC. `crm_resource --wait` plans by itself, and that of Pacemaker 3 takes the
-    /// digests of an older DC for changed parameters.
+    /// Runs `crm_resource --wait` on the DC. That command runs the scheduler itself, and in
+    /// Pacemaker 3 it mistakes the digests of an older DC for changed parameters.
     fn wait_until_idle(&mut self, host: usize) {
         let dc = self.runner.dc(host).unwrap_or(host);
         self.runner
@@ -223,7 +227,7 @@ impl Cluster<'_> {
         self.fenced = orders.len();
     }
 
-    /// Every host holds the same document.
+    /// Checks that these hosts have the same CIB.
     fn same_document(&mut self, hosts: &[usize]) {
         let mut difference = String::new();
         let same = wait_until(Duration::from_secs(60), || {
@@ -240,7 +244,8 @@ impl Cluster<'_> {
         self.runner.verdict("the CIB is the same on all nodes", result);
     }
 
-    /// Checks that no resource or monitor on these hosts was stopped or restarted.
+    /// Checks that no resource or monitor on these hosts was stopped or restarted. `before` is an
+    /// earlier result of [`document::operations`].
     fn untouched(&mut self, what: &str, asked: usize, hosts: &[usize], before: &[String]) {
         let after = document::operations(&self.runner.lab, asked, hosts);
         let lost: Vec<&String> = before.iter().filter(|line| !after.contains(line)).collect();
@@ -262,7 +267,8 @@ impl Cluster<'_> {
     }
 }
 
-/// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers that off.
+/// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers `target`
+/// off. The agent creates a file in `orders`, and reports success once it is removed.
 fn fence_by(
     cluster: &mut Cluster<'_>,
     target: usize,

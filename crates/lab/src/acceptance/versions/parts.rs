@@ -27,6 +27,7 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
     let first = cluster.runner.dc(3).unwrap_or(1);
     let ours = if first == 3 { 2 } else { 3 };
+    // The remaining host: the three numbers add up to 6.
     let second = 6 - first - ours;
     replace(cluster, "one node is replaced with ours", ours, Role::Ours)?;
     check_compatible(cluster, ours);
@@ -49,9 +50,9 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     Ok(())
 }
 
-/// Restarts the DC until host `ours` is elected. The controller that has used the most processor
-/// time wins, and a restarted one that led a join can be ahead of an older one. Each restart resets
-/// a rival's time, while ours grows.
+/// Restarts the DC until host `ours` is elected. The controller that has used the most CPU time
+/// wins. One round of restarts may not be enough: a restarted controller that has handled a join as
+/// DC can have used more than an older one. Each restart resets a rival's time, while ours grows.
 fn make_dc(cluster: &mut Cluster<'_>, ours: usize) -> io::Result<()> {
     for _ in 0..MAX_DC_RESTARTS {
         match cluster.runner.dc(ours) {
@@ -96,13 +97,15 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
         cluster
             .runner
             .step(&format!("no copy of the CIB was refused on {}", name(n)), n, line)
+            // Any output is an error.
             .lacks(&["*"])
             .any_status()
             .check();
     }
 }
 
-/// Transient attributes from the tools of one host.
+/// Sets and deletes transient attributes with the tools of host `n`, and checks that all nodes
+/// receive them.
 fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
     let runner = &mut cluster.runner;
     let line = "wait=; attrd_updater --help-all | grep -q -- --wait && wait=--wait=cluster; \
@@ -243,6 +246,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     Ok(())
 }
 
+/// Has `target` fenced: on request from `requester` or, without one, by killing its engine.
 fn fence(cluster: &mut Cluster<'_>, target: usize, requester: Option<usize>) -> Result<(), String> {
     let line = match requester {
         None => "kill -9 $(pidof corosync)".to_owned(),

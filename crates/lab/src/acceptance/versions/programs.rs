@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
 use crate::lab::Lab;
 
-/// Commands whose answer does not depend on the host.
+/// Commands whose output does not depend on the host.
 const LINES: &[&str] = &[
     "crm_mon -1",
     "crm_mon -1 -Arfn",
@@ -29,7 +29,7 @@ const LINES: &[&str] = &[
     "attrd_updater -Q -A -n '#feature-set' | sort",
 ];
 
-/// Builds a tree that contains only our daemons.
+/// Builds a tree (an overlay for `/usr`) that contains only our daemons.
 pub(super) fn daemons(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     let daemons = lab.shared().join("daemons");
     if daemons.exists() {
@@ -61,7 +61,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     same_answers(cluster, "commands print the same on both");
     let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
     cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
-    // Far more than fits into one message.
+    // Far more than fits into one IPC message.
     let attributes: String = (0..4000)
         .map(|n| {
             format!("<nvpair id=\"bulk-{n}\" name=\"bulk-{n}\" value=\"{}\"/>\n", "x".repeat(90))
@@ -96,8 +96,8 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     Ok(())
 }
 
-/// `dlm_controld` needs the kernel's lock manager. It reaches Pacemaker only through `dlm_stonith`,
-/// which runs anywhere.
+/// Tests fencing on behalf of DLM. `dlm_controld` needs the kernel's lock manager, so it cannot run
+/// here. But it reaches Pacemaker only through `dlm_stonith`, which can.
 fn fence_for_dlm(cluster: &mut Cluster<'_>) {
     // Debian 13's program loads the library under the name that it had in Pacemaker 2.
     let line = "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
@@ -112,6 +112,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) {
         .check();
 }
 
+/// Compares the commands' output on host 1 (the other release's daemons) and host 3 (ours).
 fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
     let mut wrong = String::new();
     for line in LINES {

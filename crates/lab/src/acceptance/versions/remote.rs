@@ -1,4 +1,5 @@
-//! Remote nodes: our daemon under the other release's cluster, and theirs under ours.
+//! Tests remote nodes across releases: our `pacemaker-remoted` in a cluster of the other release,
+//! and that release's daemon in our cluster.
 
 use std::fs;
 use std::io;
@@ -10,7 +11,8 @@ use crate::lab::name;
 /// The host outside of the cluster.
 const REMOTE_HOST: usize = 3;
 
-/// Where `.ci/systems` puts the other release's daemon, whose package excludes that of cluster nodes.
+/// Where `.ci/systems` unpacks the other release's remote daemon, whose package conflicts with
+/// `pacemaker`.
 const THEIRS: &str = "/usr/local/lib/remoted/usr/sbin/pacemaker-remoted";
 
 const REMOTE: &str = "<primitive id=\"far\" class=\"ocf\" provider=\"pacemaker\" type=\"remote\">\
@@ -66,6 +68,7 @@ fn both_ways(cluster: &mut Cluster<'_>, credentials: Credentials) -> io::Result<
     together(cluster, "theirs is a remote node of ours", Role::Ours, THEIRS, credentials)
 }
 
+/// Hosts 1 and 2 form a cluster with the software `members`; the remote host runs `daemon`.
 fn together(
     cluster: &mut Cluster<'_>,
     what: &str,

@@ -1,4 +1,4 @@
-//! The other release's `sbd` watches our daemons.
+//! Tests that the `sbd` of another Debian release finds our daemons healthy.
 
 use std::os::unix::net::UnixDatagram;
 use std::time::Duration;

@@ -5,9 +5,10 @@ use std::process::Command;
 
 /// A release to test against.
 pub(super) struct Expected {
+    /// Its folder in `target/systems`: a Debian release or one of our commits.
     pub folder: &'static str,
     pub about: &'static str,
-    /// The parts that are run with it.
+    /// The parts of the scenario that run with it, named as in `parts::ALL`.
     pub parts: &'static [&'static str],
 }
 
@@ -38,10 +39,11 @@ pub(super) const EXPECTED: &[Expected] = &[
 pub(super) enum Kind {
     /// A complete root file system.
     Distribution,
-    /// A tree of ours, over the machine's own system.
+    /// An earlier release of ours, overlaid on `/usr` of the machine that runs the test.
     Earlier,
 }
 
+/// An installed release.
 #[derive(Debug)]
 pub(super) struct System {
     pub path: PathBuf,
@@ -52,6 +54,7 @@ pub(super) struct System {
 
 impl System {
     pub fn is_pacemaker_3(&self) -> bool {
+        // Pacemaker 3.0 began with feature set 3.20.
         let numbers: Vec<u32> = self.set.split('.').flat_map(str::parse).collect();
         numbers[..] >= [3, 20][..]
     }
@@ -85,7 +88,7 @@ pub(super) fn locate(folder: &Path, name: &str) -> Found {
     }
 }
 
-/// From ` Supporting v3.16.1: …`.
+/// Extracts the feature set from ` Supporting v3.16.1: …` in the output of `pacemakerd --features`.
 fn feature_set(text: &str) -> Option<String> {
     let (_, rest) = text.split_once("Supporting v")?;
     Some(rest.split(':').next()?.trim().to_owned())

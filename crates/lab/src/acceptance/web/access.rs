@@ -1,4 +1,4 @@
-//! Who may use `quorate web`: TLS, logins, sessions, tokens and roles.
+//! Tests the access control of `quorate web`: TLS, logins, sessions, tokens and roles.
 
 mod logins;
 mod roles;
@@ -14,7 +14,7 @@ use crate::lab::{address, name};
 
 pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     let web = super::start(runner)?;
-    // The first byte of a TLS handshake.
+    // Send only the first byte of a TLS handshake. The last step checks that the server gives up.
     let mut stalled = TcpStream::connect((address(1), 7630))?;
     stalled.write_all(&[0x16])?;
     tls(runner, &web);
@@ -79,6 +79,7 @@ fn privileges(runner: &mut Runner) {
         .check();
 }
 
+/// An administrator's certificate replaces the one from the cluster's CA, without a restart.
 fn own_certificate(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let create = format!(
         "mkdir -p /etc/quorate/web && cd /etc/quorate/web && \

@@ -1,4 +1,5 @@
-//! The HTTP API on a running cluster: plans, events, fencing, lost daemons and random requests.
+//! Tests the HTTP API on a running cluster: plans, events, fencing, lost daemons and random
+//! requests.
 
 use std::fs::{self, File};
 use std::io;
@@ -14,7 +15,7 @@ use crate::lab::name;
 
 const SECRET: &str = "hunter2-secret";
 
-/// Node 1's API, with the token that administers.
+/// Node 1's API, with the token of the role `administer`.
 struct Api<'a>(&'a Web);
 
 impl Api<'_> {
@@ -26,22 +27,24 @@ impl Api<'_> {
         self.0.post(1, &format!("/api/v1{path}")).token(&self.0.administer)
     }
 
-    /// Waits until a response has this status and these texts.
+    /// Waits until `GET path` returns status 200 and these texts.
     fn shows(&self, runner: &mut Runner, name: &str, path: &str, texts: &[&str]) {
         self.get(path).until(90, |it| it.is(200, texts)).check(runner, name, 200, texts);
     }
 
+    /// Waits until the cluster is idle, then plans and commits the operations.
     fn change(&self, ops: &Value) -> Response {
         self.get("/status").until(90, |it| it.is(200, &["\"at_rest\":true"]));
         change(|path| self.post(path), ops)
     }
 }
 
-/// Plans and commits. Returns the response that ends the attempt.
+/// Plans the operations and commits the plan. Returns the last response.
 fn change(post: impl Fn(&str) -> Request, ops: &Value) -> Response {
     let mut response = post("/plans").json(&json!({ "do": ops }).to_string()).send();
     let mut plan = response.json();
-    // The cluster may have started an unrelated action since the plan was made.
+    // The cluster may have started an unrelated action since the plan was made. The commit is then
+    // rejected with a new plan, so commit that one.
     for _ in 0..5 {
         let Some(id) = plan["id"].as_str() else { break };
         response = post(&format!("/plans/{id}/commit")).header("Prefer: wait=100").send();
@@ -157,7 +160,8 @@ fn failure(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     Ok(())
 }
 
-/// `QUORATE_SCHEMATHESIS` names the program. It gets only the address of the lab's server.
+/// Fuzzes the API with Schemathesis, whose path is in `QUORATE_SCHEMATHESIS`. It gets only the
+/// address of the lab's server.
 fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let program = std::env::var_os("QUORATE_SCHEMATHESIS").filter(|path| Path::new(path).exists());
     let Some(program) = program else {
@@ -217,6 +221,7 @@ fn access_control(runner: &mut Runner, web: &Web) -> io::Result<()> {
 
 fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     let fence = json!([{"op": "fence", "node": name(3), "sure": name(3), "action": "off"}]);
+    // The fence agent creates this file, and reports success once it is removed.
     let order = runner.lab.shared().join("orders").join(name(3));
     let fenced = std::thread::scope(|scope| {
         let request = scope.spawn(|| api.change(&fence));

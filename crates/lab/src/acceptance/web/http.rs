@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use super::within;
 use crate::acceptance::Runner;
 
+/// A request, as the arguments of curl.
 #[derive(Clone)]
 pub struct Request(Vec<String>);
 
@@ -24,7 +25,7 @@ impl Request {
         Request(fixed.map(String::from).into()).option("--request", method).flag(url)
     }
 
-    /// Adds an option of curl.
+    /// Adds one argument of curl.
     pub fn flag(mut self, flag: &str) -> Request {
         self.0.push(flag.to_owned());
         self
@@ -35,7 +36,7 @@ impl Request {
         self.flag(option).flag(value)
     }
 
-    /// Adds `Name: value`.
+    /// Adds a header, given as `Name: value`.
     pub fn header(self, line: &str) -> Request {
         self.option("--header", line)
     }
@@ -58,7 +59,7 @@ impl Request {
         self.option("--data-urlencode", &format!("{name}={value}"))
     }
 
-    /// The command, for event streams.
+    /// The curl command. Callers that read an event stream spawn it themselves.
     pub fn command(&self) -> Command {
         let mut command = Command::new("curl");
         command.args(&self.0).arg("--no-buffer").stdin(Stdio::null());
@@ -77,7 +78,7 @@ impl Request {
         Response { status: status.unwrap_or(0), head: head.to_owned(), body: body.to_owned() }
     }
 
-    /// Repeats the request for up to this many seconds. Returns the last response.
+    /// Repeats the request until `is_done`, for up to this many seconds. Returns the last response.
     pub fn until(&self, seconds: u64, is_done: impl Fn(&Response) -> bool) -> Response {
         let mut response = self.send();
         if !is_done(&response) {
@@ -112,7 +113,7 @@ impl Response {
         self.status == status && texts.iter().all(has)
     }
 
-    /// Records [`is`](Self::is) as a step.
+    /// Records the result of [`is`](Self::is) as a test step.
     pub(crate) fn check(&self, runner: &mut Runner, name: &str, status: u16, texts: &[&str]) {
         let failure = || format!("expected {status} with {texts:?}, got:\n{self}");
         runner.verdict(name, self.is(status, texts).then_some(()).ok_or_else(failure));

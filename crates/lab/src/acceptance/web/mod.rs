@@ -1,5 +1,5 @@
-//! Sets up three nodes with `quorate web`, users and tokens, for the scenarios of the page and the
-//! API. Requests come from the lab's client.
+//! Sets up three nodes with `quorate web`, users and tokens, for the scenarios of the web page and
+//! the API. Requests come from the lab's client, which is outside the cluster.
 
 pub(super) mod access;
 pub(super) mod api;
@@ -19,7 +19,8 @@ pub(super) const PASSWORD: &str = "right-or-nothing";
 /// The server's log on each host.
 pub(super) const LOG: &str = "/var/log/quorate-web.out";
 
-/// All but `eve` are in `haclient`. The passwords are checked by `pam_unix`.
+/// Creates the users, with the password `$1`. All but `eve` are in `haclient`. The passwords are
+/// checked by `pam_unix`.
 const ACCOUNTS: &str = "hash=$(openssl passwd -6 \"$1\") && rm -f /etc/shadow && id=7000 && \
     for user in alice olga rita nina eve; do id=$((id + 1)); \
     echo $user:x:$id:$id::/:/bin/sh >>/etc/passwd; \
@@ -46,16 +47,16 @@ const ACLS: &str = r#"<acls>
 
 /// A cluster that runs `quorate web` on all nodes.
 pub(super) struct Web {
-    /// The certificate of the cluster's authority. Hosts see it as `/run/lab/web-ca.pem`.
+    /// The certificate of the cluster's CA. Hosts see it as `/run/lab/web-ca.pem`.
     pub ca: PathBuf,
-    /// Tokens, each named after its role.
+    /// API tokens, each named after its role.
     pub read: String,
     pub operate: String,
     pub administer: String,
 }
 
 /// Starts the cluster, without fencing and resources. Without ACLs, the users `alice`, `olga`,
-/// `rita` and `nina` all administer; `eve` may not log in.
+/// `rita` and `nina` are all administrators; `eve` may not log in.
 pub(super) fn start(runner: &mut Runner) -> io::Result<Web> {
     start_with(runner, |_| Ok(()))
 }
@@ -100,7 +101,7 @@ pub(super) fn enable_acls(runner: &mut Runner) {
     runner.step("access control is turned on", 1, &line).check();
 }
 
-/// The address of a path on the TLS port of host `n`.
+/// The URL of a path on the TLS port of host `n`.
 pub(super) fn url(n: usize, path: &str) -> String {
     format!("https://{}:7630{path}", address(n))
 }

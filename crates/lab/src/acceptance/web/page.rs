@@ -82,6 +82,8 @@ pub(in crate::acceptance) fn run(runner: &mut Runner) -> io::Result<()> {
     browse(runner, &tools, &target.join("acceptance-logs/web-page"))
 }
 
+/// Runs `journey.js`. Each line of its output is the result of a step or a request for [`perform`],
+/// with fields separated by tabs.
 fn browse(runner: &mut Runner, tools: &Tools, screenshots: &Path) -> io::Result<()> {
     let folder = runner.lab.shared().join("browser");
     std::fs::create_dir_all(&folder)?;
@@ -117,6 +119,7 @@ fn browse(runner: &mut Runner, tools: &Tools, screenshots: &Path) -> io::Result<
     Ok(())
 }
 
+/// Performs a request of `journey.js`, and returns the text of the reply.
 fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
     let host = |number: &str| number.parse::<usize>().map_err(io::Error::other);
     match request {

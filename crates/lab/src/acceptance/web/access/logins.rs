@@ -1,4 +1,4 @@
-//! Logins, sessions and tokens.
+//! Tests the logins, sessions and API tokens of `quorate web`.
 
 use std::io::{self, BufRead, BufReader};
 use std::process::{Child, ChildStdout, Stdio};
@@ -62,7 +62,7 @@ fn cross_site(runner: &mut Runner, web: &Web, cookie: &str) {
 
 /// Leaves node 3 unable to accept logins for a minute.
 pub fn rate_limit(runner: &mut Runner, web: &Web) {
-    // Empty passwords count, and need no time even on a busy machine.
+    // Empty passwords count as failed logins, and are rejected at once even on a busy machine.
     let statuses = [(); 5].map(|()| web.try_login(3, "alice", "").status);
     let result = (statuses == [401; 5]).then_some(()).ok_or_else(|| format!("{statuses:?}"));
     runner.verdict("five logins fail", result);
@@ -116,7 +116,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let wall = link.strip_prefix("https://pacemaker01:7630/login#token=").unwrap_or_default();
     let cookie = exchange(wall).cookie().unwrap_or_default();
     web.get(2, "/").session(&cookie).send().check(runner, "a link opens the page", 200, &[]);
-    // A node that is down decides by the configuration on its disk.
+    // A node whose cluster daemons are down validates tokens against the CIB on its disk.
     runner
         .step("node 3 has stored the list", 3, "cat /var/lib/pacemaker/cib/cib.xml")
         .has(&["token-wall"])
@@ -156,9 +156,10 @@ impl Stream {
         Ok(Stream { curl, _output: output })
     }
 
+    /// Checks that the server ends the stream within a minute.
     fn ends(mut self, runner: &mut Runner, name: &str) {
         within(60, || !matches!(self.curl.try_wait(), Ok(None)));
-        // It has ended already, unless the step fails.
+        // curl has exited already, unless the step fails.
         let _ = self.curl.kill();
         let result = match self.curl.wait() {
             Ok(status) if status.success() => Ok(()),

@@ -1,4 +1,5 @@
-//! What each role sees and changes, on every route.
+//! Tests what each role may read and change, on every route of `quorate web`. The users and their
+//! roles are described at [`enable_acls`].
 
 use std::io;
 
@@ -27,7 +28,7 @@ const SETUP: &str = "printf '%s\\n' \
     crm_resource --fail -r hidden-vault -N $(crm_resource -QWr hidden-vault) && \
     crm_resource --wait --timeout 120";
 
-/// The page's routes. Following the links of `/` must not find others.
+/// The web page's routes. [`unlisted_links`] reports links to any others.
 const PAGES: [&str; 10] = [
     "/",
     "/resource?id=db",
@@ -59,6 +60,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let routes = routes(web, number.trim_matches('"'), &plan)?;
     let [rita, nina] = [web.login(NODE, "rita")?, web.login(NODE, "nina")?];
     let before = output(runner, NODE, "cibadmin -Q -o configuration")?;
+    // `authenticate` adds a token or a session cookie to the request.
     let send = |(method, path, format): &Route, sign: &dyn Fn(Request) -> Request| {
         let request = web.request(NODE, method, path).header(&format!("Accept: {format}"));
         sign(match path.as_str() {
@@ -76,6 +78,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let open = routes.iter().filter(|route| !matches!(send(route, &|it| it).status, 303 | 401));
     let open: Vec<String> = open.map(|route| format!("{route:?}")).collect();
     no_findings(runner, &format!("all {} routes need a login", routes.len()), &open);
+    // Description, authentication, and the texts that no response may contain.
     let readers: [(&str, &dyn Fn(Request) -> Request, &[&str]); 3] = [
         ("a read token", &|it| it.token(&web.read), &[SECRET]),
         ("a user with a read role", &|it| it.session(&rita), &[SECRET]),
@@ -86,6 +89,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
         let mut all = String::new();
         for route @ (method, path, format) in &routes {
             let response = send(route, sign);
+            // Routes that a reader may not use.
             let is_for_others =
                 ["/tokens", "/plans", "/edit", "/result"].iter().any(|it| path.contains(it));
             let is_expected = match response.status {
@@ -131,7 +135,8 @@ fn no_findings(runner: &mut Runner, name: &str, findings: &[String]) {
     runner.verdict(name, findings.is_empty().then_some(()).ok_or_else(|| findings.join("\n")));
 }
 
-/// The operations of the OpenAPI description in each of their formats, and the page's routes.
+/// The operations of the OpenAPI description in each of their formats, and the web page's routes.
+/// `number` and `plan` identify an existing change and plan, for use in the paths.
 fn routes(web: &Web, number: &str, plan: &str) -> io::Result<Vec<Route>> {
     let description = web.get(NODE, "/api/v1/openapi.json").send().json();
     let entries = |value: &serde_json::Value| value.as_object().cloned().unwrap_or_default();
