@@ -34,7 +34,7 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 /// How long the cost of an idle cluster is measured.
 const IDLE_PERIOD: Duration = Duration::from_secs(10);
 /// Above this number of hosts, the token timeout is raised.
-const MANY: usize = 16;
+const LARGE_CLUSTER_NODES: usize = 16;
 
 /// The quantity that a benchmark scales.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -190,7 +190,7 @@ struct Cluster<'a> {
 impl Cluster<'_> {
     fn run_steps(&mut self, tree: &Path) -> io::Result<()> {
         let nodes = self.size.nodes;
-        let token = Duration::from_secs(if nodes > MANY { 5 } else { 1 });
+        let token = Duration::from_secs(if nodes > LARGE_CLUSTER_NODES { 5 } else { 1 });
         for n in 1..=nodes {
             self.lab.reset(n, &engine_conf_with_token(nodes, token))?;
             self.lab.set_tree(n, tree, self.side == Side::Ours);
@@ -231,7 +231,7 @@ impl Cluster<'_> {
             c.run_checked(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
             c.idle(1)
         })?;
-        let dc = self.coordinator()?;
+        let dc = self.find_dc()?;
         let other = if dc == 1 { 2 } else { 1 };
         self.step("the DC's host lost", |c| {
             c.lab.power_off(dc)?;
@@ -249,7 +249,7 @@ impl Cluster<'_> {
         let running = output.matches(r#" active="true""#).count();
         self.table.note("running instances", self.side, running as f64);
         self.measure_idle()?;
-        let dc = self.coordinator()?;
+        let dc = self.find_dc()?;
         let victim = (1..=nodes).rev().find(|n| *n != dc).unwrap_or(nodes);
         self.step("a node lost", |c| {
             c.lab.power_off(victim)?;
@@ -336,7 +336,7 @@ impl Cluster<'_> {
         Err(io::Error::other(format!("{}: `{line}`: {}", name(n), output.text)))
     }
 
-    fn coordinator(&self) -> io::Result<usize> {
+    fn find_dc(&self) -> io::Result<usize> {
         let output = self.run_checked(1, "crmadmin -D")?;
         (1..=self.size.nodes)
             .find(|n| output.split_whitespace().any(|word| word == name(*n)))

@@ -60,7 +60,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     roles(runner);
     files(runner);
     signals(runner);
-    lines(runner);
+    log_escaping(runner);
     Ok(())
 }
 
@@ -227,7 +227,7 @@ fn signals(runner: &mut Runner) {
 }
 
 /// Newlines and terminal control characters are escaped in the log.
-fn lines(runner: &mut Runner) {
+fn log_escaping(runner: &mut Runner) {
     runner
         .step(
             "control characters are escaped in the log",

@@ -38,7 +38,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     concurrent_changes(runner)?;
     conflicts(runner);
     show_load_round_trip(runner);
-    running(runner)?;
+    running_resources(runner)?;
     undo(runner);
     Ok(())
 }
@@ -128,11 +128,11 @@ fn show_load_round_trip(runner: &mut Runner) {
 }
 
 /// A configuration change must not stop a running service as a side effect.
-fn running(runner: &mut Runner) -> io::Result<()> {
+fn running_resources(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
     runner.step("an address", 1, line).within(20).check();
-    let Some(place) = runner.host_of(1, "vip") else {
+    let Some(active_host) = runner.host_of(1, "vip") else {
         return Err(io::Error::other("no host is running vip"));
     };
     const LIST_ADDRESSES: &str = "sleep 2; ip -4 -br address";
@@ -153,7 +153,7 @@ fn running(runner: &mut Runner) -> io::Result<()> {
             .check();
     }
     runner
-        .step("  its address is still configured", place, LIST_ADDRESSES)
+        .step("  its address is still configured", active_host, LIST_ADDRESSES)
         .has(&["192.168.100.77"])
         .check();
     let line = "crm resource maintenance vip on && crm -F configure delete vip";
@@ -170,7 +170,7 @@ fn running(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .check();
     runner
-        .step("  its address is still configured", place, LIST_ADDRESSES)
+        .step("  its address is still configured", active_host, LIST_ADDRESSES)
         .has(&["192.168.100.77"])
         .check();
     let line = "crm resource maintenance vip off && crm_resource --wait && \
@@ -183,7 +183,7 @@ fn running(runner: &mut Runner) -> io::Result<()> {
         .within(30)
         .check();
     runner
-        .step("  its address is removed", place, LIST_ADDRESSES)
+        .step("  its address is removed", active_host, LIST_ADDRESSES)
         .lacks(&["192.168.100.77"])
         .check();
     Ok(())

@@ -6,17 +6,17 @@ use std::io;
 
 use super::{HANDBOOK_CONF, KNET_CONF, MODERN_CONF, Runner, knet, mixed};
 
-const ASK: &str = "quorate doctor --peers --verbose";
+const CHECK_PEERS: &str = "quorate doctor --peers --verbose";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     before_the_start(runner)?;
-    different_nodes(runner)?;
+    mismatched_nodes(runner)?;
     while_the_engine_runs(runner)?;
     too_few_measurements(runner)?;
     a_failed_link_is_not_a_delay(runner)?;
     the_timeout_is_changed(runner);
     a_failed_node_is_not_a_delay(runner)?;
-    with_another_engine(runner)
+    with_debian_engine(runner)
 }
 
 /// Starts `quorate doctor --answer` on these hosts, which replies to the checks of `--peers`.
@@ -32,7 +32,7 @@ fn before_the_start(runner: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| runner.lab.power_on(n))?;
     answer_on(runner, &[2, 3])?;
     runner
-        .step("doctors find each other by multicast", 1, ASK)
+        .step("doctors find each other by multicast", 1, CHECK_PEERS)
         .has(&["pacemaker02 answers", "pacemaker03 answers", "up to 1500 bytes"])
         .lacks(&["PROBLEM"])
         .within(10)
@@ -41,7 +41,7 @@ fn before_the_start(runner: &mut Runner) -> io::Result<()> {
 }
 
 /// A node list, with mismatched configurations and a path MTU that is too small.
-fn different_nodes(runner: &mut Runner) -> io::Result<()> {
+fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
     let conf = MODERN_CONF.to_owned();
     for n in 1..=3 {
         runner.lab.power_off(n)?;
@@ -52,7 +52,7 @@ fn different_nodes(runner: &mut Runner) -> io::Result<()> {
     std::fs::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
     answer_on(runner, &[2])?;
     runner
-        .step("a mismatched configuration and a silent node are reported", 1, ASK)
+        .step("a mismatched configuration and a silent node are reported", 1, CHECK_PEERS)
         .fails()
         .has(&[
             "pacemaker02 has a different configuration: totem.token differ",
@@ -73,7 +73,7 @@ fn different_nodes(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.step("an interface with a small MTU", 2, "ip link set eth0 mtu 1300").check();
     runner
-        .step("the largest packet that passes is found", 1, ASK)
+        .step("the largest packet that passes is found", 1, CHECK_PEERS)
         .fails()
         .has(&["bytes get to pacemaker02 and back, those of", "set totem.netmtu:"])
         .within(10)
@@ -95,7 +95,7 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
         .check();
     answer_on(runner, &[2])?;
     runner
-        .step("peers are checked while the engine runs", 1, ASK)
+        .step("peers are checked while the engine runs", 1, CHECK_PEERS)
         .any_status()
         .has(&["3 members", "(192.168.100.11) answers"])
         .check();
@@ -109,7 +109,7 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
 
 /// A command line that prints all keys below `stats.quorate.`, and succeeds if the value of `key`
 /// passes the shell comparison `test`, such as `-lt 700`.
-fn measured(key: &str, test: &str) -> String {
+fn test_statistic(key: &str, test: &str) -> String {
     format!(
         "corosync-cmapctl -m stats stats.quorate. && \
          [ \"$(corosync-cmapctl -m stats -q -g stats.quorate.{key})\" {test} ]"
@@ -176,7 +176,7 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
 fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     // A new link has a longer timeout for nine seconds.
     runner
-        .step("the token is observed", 3, &measured("token.observed_ms", "-gt 8000"))
+        .step("the token is observed", 3, &test_statistic("token.observed_ms", "-gt 8000"))
         .within(30)
         .check();
     // Disconnect link 0 of host 3.
@@ -188,7 +188,7 @@ fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     runner.lab.plug_link(3, 0, true)?;
     await_links(runner);
     for n in 1..=3 {
-        let line = measured("token.silence_max_ms", "-lt 700");
+        let line = test_statistic("token.silence_max_ms", "-lt 700");
         runner.step("a failed link is not recorded as a silence", n, &line).check();
     }
     Ok(())
@@ -197,7 +197,7 @@ fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
 fn the_timeout_is_changed(runner: &mut Runner) {
     let pause = "pid=$(pidof corosync) && kill -STOP $pid && sleep 1.4 && kill -CONT $pid";
     runner.step("an engine is paused", 2, pause).check();
-    let line = measured("process.pause_max_ms", "-ge 1200");
+    let line = test_statistic("process.pause_max_ms", "-ge 1200");
     runner.step("it records the pause", 2, &line).within(5).check();
     runner
         .step("another node warns about the silence", 1, "quorate doctor")
@@ -221,7 +221,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
     let line = format!(
         "{} && corosync-cmapctl -m stats && corosync-cmapctl runtime.config. && \
          grep token /etc/corosync/corosync.conf",
-        measured("token.observed_ms", "-gt 1500")
+        test_statistic("token.observed_ms", "-gt 1500")
     );
     for n in 1..=3 {
         runner
@@ -237,7 +237,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
 fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     await_members(runner, 2);
-    let line = measured("token.silence_max_ms", "-lt 700");
+    let line = test_statistic("token.silence_max_ms", "-lt 700");
     runner.step("a failed node is not recorded as a silence", 1, &line).check();
     runner
         .step("--apply needs all nodes", 1, "quorate doctor --apply --token 2000")
@@ -247,7 +247,7 @@ fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-fn with_another_engine(runner: &mut Runner) -> io::Result<()> {
+fn with_debian_engine(runner: &mut Runner) -> io::Result<()> {
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(3).to_owned();
     // Switch host 3 to Debian's engine.

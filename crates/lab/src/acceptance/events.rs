@@ -26,9 +26,10 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     runner.step("one of three nodes is running", 1, ready).check();
     let begun = Instant::now();
     // Fields 14 to 17 are the CPU time of the shell and its children, in clock ticks.
-    let cpu = "s=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat)";
-    let more = "e=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat); echo ticks $((e - s))";
-    let line = format!("{cpu}; crmadmin -t 3s -D; r=$?; {more}; exit $r");
+    let note_ticks = "s=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat)";
+    let print_ticks =
+        "e=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat); echo ticks $((e - s))";
+    let line = format!("{note_ticks}; crmadmin -t 3s -D; r=$?; {print_ticks}; exit $r");
     let output = runner
         .step("crmadmin -D without a DC gives up in time", 1, &line)
         .has(&[
@@ -52,7 +53,7 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
 
 /// An alert agent. It logs each alert with a single write, because concurrent agents share the
 /// file.
-const ALERT: &str = "#!/bin/sh\n\
+const ALERT_AGENT: &str = "#!/bin/sh\n\
     facts=$(set | grep '^CRM_alert_' | sort | tr '\\n' ' ')\n\
     echo \"$facts who=$who user=$(id -un)\" >>/var/lib/alerts/received\n";
 
@@ -75,7 +76,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
             "mkdir -p /var/lib/alerts && chmod 777 /var/lib/alerts && cd /var/lib/alerts && \
              printf '%s' '{}' >agent && printf '#!/bin/sh\\nsleep 60; touch over\\n' >slow && \
              chmod 755 agent slow",
-            ALERT.replace('\'', "'\\''")
+            ALERT_AGENT.replace('\'', "'\\''")
         );
         runner.step(&format!("an alert agent on {}", name(n)), n, &line).check();
     }
@@ -110,7 +111,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("attributes", 1, "attrd_updater -n watched -U 7 && attrd_updater -n mute -U 7")
         .check();
-    let everywhere = "cat /run/lab/received";
+    let show_all_alerts = "cat /run/lab/received";
     let collect = |runner: &mut Runner| {
         for n in 1..=3 {
             // The file is missing on hosts that had no alerts.
@@ -125,7 +126,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .has(&["2"])
         .check();
     runner
-        .step("  the writer sends an alert for the selected attribute", 1, everywhere)
+        .step("  the writer sends an alert for the selected attribute", 1, show_all_alerts)
         .has(&[
             "attribute_name='watched' *attribute_value='7' *kind='attribute' *node='pacemaker01'",
         ])
@@ -167,14 +168,14 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         name=\"monitor\" interval=\"1s\" timeout=\"20s\"/></operations></primitive>' && \
         crm_resource --wait";
     runner.step("a resource of class systemd", 1, line).check();
-    let runs = "pgrep -f 'sleep 765432[1]'";
+    let find_process = "pgrep -f 'sleep 765432[1]'";
     runner
         .step("it is started", 1, "crm_mon -1")
         .has(&["u*(systemd:lab-unit):*Started pacemaker0*"])
         .within(20)
         .check();
     let host = runner.host_of(1, "u").unwrap_or(1);
-    runner.step("  the unit's process runs", host, runs).check();
+    runner.step("  the unit's process runs", host, find_process).check();
     runner
         .step(
             "  the cluster's drop-in file exists",
@@ -187,14 +188,14 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         .step("  systemd received the D-Bus calls", host, "cat /var/log/lab-systemd.out")
         .has(&["LoadUnit lab-unit.service", "StartUnit lab-unit.service", "Reload"])
         .check();
-    runner.step("the process is killed", host, &format!("kill $({runs})")).check();
+    runner.step("the process is killed", host, &format!("kill $({find_process})")).check();
     runner
         .step("  the failure is detected, counted and recovered", host, "crm_mon -1 -f")
         .has(&["u:*fail-count=1", "u*Started pacemaker0"])
         .within(20)
         .check();
     runner
-        .step("  it runs again", host, &format!("crm_resource --wait; {runs}"))
+        .step("  it runs again", host, &format!("crm_resource --wait; {find_process}"))
         .within(10)
         .check();
     runner
@@ -202,7 +203,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         .has(&["u*Stopped (disabled)"])
         .within(20)
         .check();
-    runner.step("  its process is gone", host, runs).fails().check();
+    runner.step("  its process is gone", host, find_process).fails().check();
     runner
         .step("  the drop-in, too", host, "ls /run/systemd/system/lab-unit.service.d/*.conf")
         .fails()

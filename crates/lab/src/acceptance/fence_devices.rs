@@ -153,10 +153,11 @@ fn secrets(runner: &mut Runner) {
 /// Requests fencing of `target` on host `requester`, and powers the target off when the agent
 /// requests it. Restarts the target once the other nodes have the result.
 fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> Result<(), String> {
-    let output = |error: io::Error| error.to_string();
+    let to_text = |error: io::Error| error.to_string();
     let shared = runner.lab.shared();
-    let (order, end) = (shared.join("orders").join(name(target)), shared.join("end"));
-    let _ = fs::remove_file(&end);
+    let (power_request, status_file) =
+        (shared.join("orders").join(name(target)), shared.join("end"));
+    let _ = fs::remove_file(&status_file);
     let witness = if target == 1 { 3 } else { 1 };
     let before = history(runner, witness).len();
     let line = format!(
@@ -164,17 +165,20 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
          mv /run/lab/end.new /run/lab/end",
         name(target)
     );
-    runner.lab.start(requester, &["/bin/sh", "-c", &line], "/var/log/fence.out").map_err(output)?;
+    runner
+        .lab
+        .start(requester, &["/bin/sh", "-c", &line], "/var/log/fence.out")
+        .map_err(to_text)?;
     let timeout = Duration::from_secs(60);
-    wait_until(timeout, || order.exists()).ok_or_else(|| {
+    wait_until(timeout, || power_request.exists()).ok_or_else(|| {
         let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
         format!("no agent requested fencing of {}: {why}", name(target))
     })?;
-    runner.lab.power_off(target).map_err(output)?;
-    fs::remove_file(&order).map_err(output)?;
+    runner.lab.power_off(target).map_err(to_text)?;
+    fs::remove_file(&power_request).map_err(to_text)?;
     if requester != target {
-        wait_until(timeout, || end.exists()).ok_or("the command did not exit")?;
-        let status = fs::read_to_string(&end).map_err(output)?;
+        wait_until(timeout, || status_file.exists()).ok_or("the command did not exit")?;
+        let status = fs::read_to_string(&status_file).map_err(to_text)?;
         if status.trim() != "0" {
             let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
             return Err(format!("status {}{why}", status));
@@ -184,10 +188,10 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
     // and leave.
     wait_until(timeout, || history(runner, witness).len() > before)
         .ok_or("the other nodes did not receive the result")?;
-    if order.exists() {
+    if power_request.exists() {
         return Err("the node was fenced twice".into());
     }
-    runner.power_on(target).and_then(|()| runner.lab.start_cluster(target)).map_err(output)
+    runner.power_on(target).and_then(|()| runner.lab.start_cluster(target)).map_err(to_text)
 }
 
 /// Runs Debian's Pacemaker on one node. Both implementations must request, execute and report

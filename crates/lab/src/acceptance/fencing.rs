@@ -38,7 +38,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.step("a device answers on every node", n, "stonith_admin --query power").check();
     }
-    let target = coordinator(runner)?;
+    let target = dc_fences_itself(runner)?;
     unfencing(runner, target)
 }
 
@@ -56,19 +56,19 @@ pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
 /// The DC requests its own fencing from a device that cuts the power at once but replies late. The
 /// new DC requests fencing of the same node; one operation must serve both requests. Returns the
 /// fenced host.
-fn coordinator(runner: &mut Runner) -> io::Result<usize> {
+fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
     let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
     let other = if dc == 1 { 2 } else { 1 };
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
     runner.step("the DC requests its own fencing", dc, &line).check();
-    let order = runner.lab.shared().join("orders").join(name(dc));
-    let asked = wait_until(Duration::from_secs(40), || order.exists());
+    let power_request = runner.lab.shared().join("orders").join(name(dc));
+    let asked = wait_until(Duration::from_secs(40), || power_request.exists());
     runner.verdict(
         "  after the first level failed, the second one cuts its power",
         asked.map(|_| ()).ok_or_else(|| "no agent requested it".into()),
     );
     runner.lab.power_off(dc)?;
-    std::fs::remove_file(&order)?;
+    std::fs::remove_file(&power_request)?;
     runner
         .step("  the others keep running", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])
@@ -91,12 +91,12 @@ fn coordinator(runner: &mut Runner) -> io::Result<usize> {
 }
 
 /// Simulates a disk reservation device: each node unfences itself. Host `fenced` is still off.
-fn unfencing(runner: &mut Runner, back: usize) -> io::Result<()> {
+fn unfencing(runner: &mut Runner, fenced: usize) -> io::Result<()> {
     let line = format!(
         "crm configure primitive disk stonith:fence_lab_disk params tag=disk {NODES} \
          meta provides=unfencing"
     );
-    let other = if back == 1 { 2 } else { 1 };
+    let other = if fenced == 1 { 2 } else { 1 };
     runner.step(&line, other, &line).check();
     runner.start_all()?;
     let every: Vec<String> =

@@ -13,7 +13,7 @@ const HELD_OPEN: &str = "cd /tmp; cibadmin --empty > f.xml; chmod 640 f.xml; cho
     [ -L link ] && echo still a link; echo seen $(grep -c '\"foo\"' <&3)";
 
 /// Two tools change one file concurrently, ten times each.
-const TOGETHER: &str = "cd /tmp; cibadmin --empty > t.xml; export CIB_file=/tmp/t.xml; \
+const CONCURRENT_WRITERS: &str = "cd /tmp; cibadmin --empty > t.xml; export CIB_file=/tmp/t.xml; \
     for who in a b; do { for n in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -n $who$n -v 1; done; } & done; \
     wait; echo pairs $(grep -c nvpair t.xml)";
 
@@ -38,7 +38,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("the file keeps its inode, mode and owner", 1, HELD_OPEN)
         .has(&["same file", "still a link", "seen 1"])
         .check();
-    runner.step("concurrent tools lose no change", 1, TOGETHER).has(&["pairs 20"]).check();
+    runner
+        .step("concurrent tools lose no change", 1, CONCURRENT_WRITERS)
+        .has(&["pairs 20"])
+        .check();
     runner
         .step("a killed tool leaves a complete document", 1, KILLED)
         .any_status()

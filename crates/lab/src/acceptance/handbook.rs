@@ -9,7 +9,7 @@ use crate::client::{self, Client};
 use crate::lab::{floating_address, name, wait_until};
 
 /// The time to detect a lost node: token timeout plus consensus in the handbook's configuration.
-const DETECTION: Duration = Duration::from_millis(3000 + 3600);
+const DETECTION_TIME: Duration = Duration::from_millis(3000 + 3600);
 
 /// Runs the scenario on two encrypted knet links instead of multicast.
 pub(super) fn run_on_knet(runner: &mut Runner) -> io::Result<()> {
@@ -21,7 +21,7 @@ pub(super) fn run_on_knet(runner: &mut Runner) -> io::Result<()> {
 }
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    form(runner)?;
+    form_cluster(runner)?;
     configure(runner);
     check_web_site(runner);
     move_resource(runner);
@@ -32,7 +32,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 /// Powers the hosts on and checks the unconfigured cluster.
-fn form(runner: &mut Runner) -> io::Result<()> {
+fn form_cluster(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     for n in 1..=3 {
         let line = format!(
@@ -229,26 +229,26 @@ fn cpu_pressure() -> Duration {
 /// Cuts a host's power, measures the downtime of the page, and powers the host on again.
 fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     let other = if victim == 1 { 2 } else { 1 };
-    let gone = name(victim);
+    let victim_name = name(victim);
     let served = runner.host_of(other, "WebSite") == Some(victim);
-    let asking = Client::start(floating_address(), 80);
-    wait_until(Duration::from_secs(10), || asking.samples().iter().any(|s| s.page.is_some()));
+    let poller = Client::start(floating_address(), 80);
+    wait_until(Duration::from_secs(10), || poller.samples().iter().any(|s| s.page.is_some()));
     let cut = Instant::now();
     let pressure_before = cpu_pressure();
     runner.lab.power_off(victim)?;
     if served {
         let back = wait_until(Duration::from_secs(60), || {
-            asking.outage_after(cut).is_some_and(|outage| !outage.is_zero())
+            poller.outage_after(cut).is_some_and(|outage| !outage.is_zero())
         });
-        let outage = asking.outage_after(cut).unwrap_or_default();
+        let outage = poller.outage_after(cut).unwrap_or_default();
         println!(
             "     (the page was unavailable for {:.2} s; detection takes {:.1} s)",
             outage.as_secs_f64(),
-            DETECTION.as_secs_f64()
+            DETECTION_TIME.as_secs_f64()
         );
         // Do not count time lost to other load on the machine.
         let waited = cpu_pressure().saturating_sub(pressure_before).min(outage);
-        let limit = DETECTION + Duration::from_secs(2) + waited;
+        let limit = DETECTION_TIME + Duration::from_secs(2) + waited;
         let result = match back {
             Some(_) if outage <= limit => Ok(()),
             Some(_) => Err(format!(
@@ -265,19 +265,19 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     runner
         .step(&format!("power off {what}: the other nodes keep quorum"), other, "crm_mon -1")
         .has(&[
-            &format!("OFFLINE: [ {gone} ]"),
+            &format!("OFFLINE: [ {victim_name} ]"),
             "WebSite*Started pacemaker0",
             "partition with quorum",
         ])
-        .lacks(&[&format!("Started {gone}"), &format!("Current DC: {gone}")])
+        .lacks(&[&format!("Started {victim_name}"), &format!("Current DC: {victim_name}")])
         .within(30)
         .check();
-    drop(asking);
+    drop(poller);
     let place = runner.host_of(other, "WebSite");
     runner.power_on(victim)?;
     runner.lab.start_cluster(victim)?;
     runner
-        .step(&format!("power on: {gone} rejoins"), other, "crm_mon -1")
+        .step(&format!("power on: {victim_name} rejoins"), other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(60)
         .check();

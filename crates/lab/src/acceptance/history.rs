@@ -10,7 +10,7 @@ use crate::lab::name;
 /// Moves all times in the logs back by two minutes, because a failure within a minute of the last
 /// incident counts as part of it. The files are written in place, because the daemons have them
 /// open.
-const AGE: &str = r#"
+const AGE_LOGS: &str = r#"
 set -e
 for log in /var/log/corosync.log /var/log/pacemaker/pacemaker.log; do
     grep -oE '^[A-Z][a-z]{2} [ 0-9]{2} [0-9]{2}:[0-9]{2}' $log | sort -u | while read -r minute; do
@@ -71,15 +71,19 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         let result = if lines <= 10 { Ok(()) } else { Err(format!("{lines} lines")) };
         runner.verdict("  in ten lines at most", result);
     }
-    pages(runner, others[0], victim);
-    let Some(place) = runner.host_of(others[0], "web") else {
+    other_commands(runner, others[0], victim);
+    let Some(failed_on) = runner.host_of(others[0], "web") else {
         return Err(io::Error::other("no host is running web now"));
     };
     for n in &others {
-        runner.step("  the log times are moved back by two minutes", *n, AGE).check();
+        runner.step("  the log times are moved back by two minutes", *n, AGE_LOGS).check();
     }
     runner
-        .step("a service fails", place, "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait")
+        .step(
+            "a service fails",
+            failed_on,
+            "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait",
+        )
         .within(10)
         .check();
     runner
@@ -88,16 +92,16 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             others[1],
             &crm("history refresh && crm history incident"),
         )
-        .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
-        .has(&[&format!("away *mail * s: on {} again", name(place))])
+        .has(&[&format!("failed *monitor of mail on {}: not running", name(failed_on))])
+        .has(&[&format!("away *mail * s: on {} again", name(failed_on))])
         .lacks(&["was lost"])
         .check();
-    report(runner, others[0], place);
+    report(runner, others[0], failed_on);
     Ok(())
 }
 
 /// Runs the other commands of `crm history` on host `n`. `victim` is the host that was lost.
-fn pages(runner: &mut Runner, n: usize, victim: usize) {
+fn other_commands(runner: &mut Runner, n: usize, victim: usize) {
     let lost = name(victim);
     runner
         .step("crm history info", n, &crm("history info"))
@@ -125,7 +129,7 @@ fn pages(runner: &mut Runner, n: usize, victim: usize) {
 }
 
 /// Creates a report on host `n` and reads the history from it. `mail` has failed on `failed_on`.
-fn report(runner: &mut Runner, n: usize, place: usize) {
+fn report(runner: &mut Runner, n: usize, failed_on: usize) {
     let line = format!("cd /var/tmp && {PATH} crm report -f -1H all && tar tjf all.tar.bz2");
     runner
         .step("crm report", n, &line)
@@ -136,7 +140,7 @@ fn report(runner: &mut Runner, n: usize, place: usize) {
         "cd /var/tmp && crm -H all.tar.bz2 history incident && crm -H all.tar.bz2 history info";
     runner
         .step("  shows the same incident", n, line)
-        .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
+        .has(&[&format!("failed *monitor of mail on {}: not running", name(failed_on))])
         .has(&["Source: all.tar.bz2", "Nodes: pacemaker0* pacemaker0*"])
         .check();
     let line = "cd /var/tmp && printf 'history\\nsource all.tar.bz2\\nsession save friday\\n' | crm && \

@@ -221,12 +221,20 @@ fn expect_service_on(runner: &mut Runner, asked: usize, host: usize, what: &str,
 
 /// The address moves away while a tracked check fails, and returns when it recovers.
 fn keepalived_checks(runner: &mut Runner) {
-    const ADDRESS: &str = "ip -4 -br address show eth0";
-    const OWN: &str = "192.168.100.93";
+    const LIST_ADDRESSES: &str = "ip -4 -br address show eth0";
+    const SERVICE_ADDRESS: &str = "192.168.100.93";
     runner.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();
     runner.step("  its check fails there", 1, "touch /run/ill").check();
-    runner.step("    the address moves", 2, ADDRESS).has(&[OWN]).within(30).check();
+    runner
+        .step("    the address moves", 2, LIST_ADDRESSES)
+        .has(&[SERVICE_ADDRESS])
+        .within(30)
+        .check();
     runner.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
     runner.step("  the check succeeds again", 1, "rm /run/ill").check();
-    runner.step("    the address returns", 1, ADDRESS).has(&[OWN]).within(30).check();
+    runner
+        .step("    the address returns", 1, LIST_ADDRESSES)
+        .has(&[SERVICE_ADDRESS])
+        .within(30)
+        .check();
 }

@@ -13,10 +13,10 @@ const IPC_NAMES: &str = "cmap cfg cpg quorum votequorum cib_rw cib_ro cib_shm cr
                          stonith-ng pengine pacemakerd";
 
 /// Prints the process IDs of a host's eight daemons: the engine, `pacemakerd` and its six children.
-const DAEMONS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
+const DAEMON_PIDS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
 
 /// How long random bytes are sent. `QUORATE_NOISE_SECONDS` overrides it; a full run uses 600.
-const NOISE: Duration = Duration::from_secs(20);
+const NOISE_DURATION: Duration = Duration::from_secs(20);
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     broken_configurations(runner)?;
@@ -118,9 +118,9 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     let span = std::env::var("QUORATE_NOISE_SECONDS")
         .ok()
         .and_then(|text| text.parse().ok())
-        .map_or(NOISE, Duration::from_secs);
+        .map_or(NOISE_DURATION, Duration::from_secs);
     let pids = |runner: &Runner| {
-        let output = runner.lab.sh(1, &format!("{DAEMONS} | sort"));
+        let output = runner.lab.sh(1, &format!("{DAEMON_PIDS} | sort"));
         output.map(|output| output.text).unwrap_or_default()
     };
     let before = pids(runner);
@@ -141,7 +141,7 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
         Err(format!("before: {before}\nafter: {after}"))
     };
     runner.verdict("all daemons survived", alive);
-    let grown = growth(&memory_before, &memory(runner));
+    let grown = check_growth(&memory_before, &memory(runner));
     runner.verdict("daemon memory stayed bounded", grown);
     let formed = wait_until(Duration::from_secs(30), || {
         runner.lab.sh(1, "crm_mon -1").is_ok_and(|output| {
@@ -155,7 +155,8 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
 /// The command line and the private dirty memory, in KiB, of each daemon on host 1.
 fn memory(runner: &Runner) -> Vec<(String, u64)> {
     let line = format!(
-        "for d in $({DAEMONS}); do k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
+        "for d in $({DAEMON_PIDS}); do \
+         k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
          echo \"$k $(tr '\\0' ' ' </proc/$d/cmdline)\"; done"
     );
     let text = runner.lab.sh(1, &line).map(|output| output.text).unwrap_or_default();
@@ -170,7 +171,7 @@ fn memory(runner: &Runner) -> Vec<(String, u64)> {
 /// Allowed growth in KiB: daemons may keep the memory that a burst of clients needed.
 const GROWTH_MAX: u64 = 8 * 1024;
 
-fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), String> {
+fn check_growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), String> {
     let mut transcript = String::new();
     let mut is_bounded = before.len() >= 8;
     for (daemon, kilobytes) in after {
@@ -183,20 +184,21 @@ fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), Strin
 }
 
 /// Returns random bytes, half of the time prefixed with `header`.
-fn random_packet(rng: &mut Xorshift, start: &[u8]) -> Vec<u8> {
+fn random_packet(rng: &mut Xorshift, header: &[u8]) -> Vec<u8> {
     let length = (rng.next() % 1400) as usize;
-    let mut bytes: Vec<u8> = if rng.next().is_multiple_of(2) { start.to_vec() } else { Vec::new() };
+    let mut bytes: Vec<u8> =
+        if rng.next().is_multiple_of(2) { header.to_vec() } else { Vec::new() };
     bytes.extend((0..length).map(|_| (rng.next() >> 24) as u8));
     bytes
 }
 
 /// A totem header: magic, version, type, no encapsulation, node id, target (`spec/totem.md` §2.1).
-fn totem_start(kind: u8) -> Vec<u8> {
-    let mut start = vec![0x70, 0xc0, 0x03, kind, 0];
+fn totem_header(kind: u8) -> Vec<u8> {
+    let mut header = vec![0x70, 0xc0, 0x03, kind, 0];
     // The node ID that is derived from host 2's address.
-    start.extend(1_084_777_483u32.to_le_bytes());
-    start.extend(0u32.to_le_bytes());
-    start
+    header.extend(1_084_777_483u32.to_le_bytes());
+    header.extend(0u32.to_le_bytes());
+    header
 }
 
 /// Sends random packets to the hosts and their multicast address. Returns how many were sent.
@@ -205,8 +207,8 @@ fn udp_noise(until: Instant) -> u64 {
     let mut noise = Xorshift(0x9e37_79b9_7f4a_7c15);
     let mut sent = 0;
     while Instant::now() < until {
-        let start = totem_start((noise.next() % 8) as u8);
-        let bytes = random_packet(&mut noise, &start);
+        let header = totem_header((noise.next() % 8) as u8);
+        let bytes = random_packet(&mut noise, &header);
         let target = match noise.next() % 4 {
             0 => Ipv4Addr::new(239, 255, 100, 0),
             n => address(n as usize),

@@ -26,7 +26,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         power_on(runner, n, &KEY)?;
         runner.lab.start_engine(n)?;
     }
-    members(runner, "three nodes form a ring", 1, 3);
+    await_members(runner, "three nodes form a ring", 1, 3);
     both_links(runner);
     runner
         .step("cfgtool -n: the discovered MTU allows for encryption", 2, "corosync-cfgtool -n")
@@ -63,7 +63,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     change_the_key(runner)?;
     wrong_key(runner)?;
     runner.lab.power_off(2)?;
-    members(runner, "a dead node leaves", 1, 2);
+    await_members(runner, "a dead node leaves", 1, 2);
     runner
         .step("its links are down", 1, "corosync-cfgtool -s")
         .has(&["nodeid:*2:*disconnected", "nodeid:*3:*connected"])
@@ -71,7 +71,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-fn members(runner: &mut Runner, name: &str, host: usize, count: usize) {
+fn await_members(runner: &mut Runner, name: &str, host: usize, count: usize) {
     runner
         .step(name, host, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", &format!("Nodes:*{count}")])
@@ -91,7 +91,7 @@ fn both_links(runner: &mut Runner) {
         .check();
 }
 
-fn ring(runner: &Runner, host: usize) -> String {
+fn ring_id(runner: &Runner, host: usize) -> String {
     let output = runner.lab.sh(host, "corosync-quorumtool -s | grep 'Ring ID'");
     output.map_or_else(|error| error.to_string(), |output| output.text)
 }
@@ -111,16 +111,16 @@ fn load(
 fn load_with(
     runner: &mut Runner,
     name: &str,
-    how: &[&str],
+    load_args: &[&str],
     meanwhile: impl FnOnce(&mut Runner) -> io::Result<()>,
 ) -> io::Result<()> {
     let words = ["timeout", "60", "quorate", "cpg-load", "-v", "-n", "3"];
-    let output = on_all(runner, &[&words, how].concat(), 1, meanwhile)?;
+    let output = on_all(runner, &[&words, load_args].concat(), 1, meanwhile)?;
     let order = |text: &String| text.split("\"order\":").nth(1).map(str::to_owned);
     let orders: Vec<Option<String>> = output.iter().map(order).collect();
     let is_equal = orders[0].is_some() && orders.iter().all(|one| *one == orders[0]);
-    let holds = is_equal && output.iter().all(|text| text.contains("\"faults\":0"));
-    runner.verdict(name, if holds { Ok(()) } else { Err(output.join("\n")) });
+    let is_correct = is_equal && output.iter().all(|text| text.contains("\"faults\":0"));
+    runner.verdict(name, if is_correct { Ok(()) } else { Err(output.join("\n")) });
     Ok(())
 }
 
@@ -177,7 +177,7 @@ fn fairness(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
-    let before = ring(runner, 1);
+    let before = ring_id(runner, 1);
     load(runner, "a network is lost under load", "500", |runner| {
         // Disconnect link 0 of host 2.
         runner.lab.plug_link(2, 0, false)
@@ -191,7 +191,7 @@ fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
         .step("the other one carries the data", 1, "grep 'best link: 1' /var/log/corosync.out")
         .has(&["host: host: 2 (passive) best link: 1 (pri: 1)"])
         .check();
-    let after = ring(runner, 1);
+    let after = ring_id(runner, 1);
     let result = if before == after { Ok(()) } else { Err(format!("{before} became {after}")) };
     runner.verdict("the membership did not change", result);
     runner.lab.plug_link(2, 0, true)?;
@@ -200,7 +200,7 @@ fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn change_the_key(runner: &mut Runner) -> io::Result<()> {
-    let before = ring(runner, 1);
+    let before = ring_id(runner, 1);
     let mut output = None;
     load(runner, "key and cipher change under load", "500", |runner| {
         for n in 1..=3 {
@@ -215,7 +215,7 @@ fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     let output = output.map_or_else(String::new, |output| output.text);
     let result = if output.contains("Done") { Ok(()) } else { Err(output) };
     runner.verdict("cfgtool -R succeeds", result);
-    let after = ring(runner, 1);
+    let after = ring_id(runner, 1);
     let result = if before == after { Ok(()) } else { Err(format!("{before} became {after}")) };
     runner.verdict("the reload did not change the membership", result);
     runner
@@ -227,22 +227,24 @@ fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-fn failures(runner: &Runner, host: usize) -> u64 {
+fn decryption_failures(runner: &Runner, host: usize) -> u64 {
     let line = "corosync-cmapctl -m stats -q -g stats.knet.handle.rx_crypt_failures";
     runner.lab.sh(host, line).ok().and_then(|output| output.text.trim().parse().ok()).unwrap_or(0)
 }
 
 fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
-    members(runner, "the other two nodes keep quorum", 1, 2);
+    await_members(runner, "the other two nodes keep quorum", 1, 2);
     let conf = KNET_CONF.replace("sha256", "sha512").replace("aes256", "aes128");
     runner.lab.reset(3, &conf)?;
     // The other hosts have had the key `[9; 256]` since `change_the_key`.
     power_on(runner, 3, &[8; 256])?;
-    let before = failures(runner, 1);
+    let before = decryption_failures(runner, 1);
     runner.lab.start_engine(3)?;
-    let counted = wait_until(Duration::from_secs(10), || failures(runner, 1) >= before + 5);
-    let result = counted.map(|_| ()).ok_or_else(|| format!("{} packets", failures(runner, 1)));
+    let counted =
+        wait_until(Duration::from_secs(10), || decryption_failures(runner, 1) >= before + 5);
+    let result =
+        counted.map(|_| ()).ok_or_else(|| format!("{} packets", decryption_failures(runner, 1)));
     runner.verdict("packets of a wrong key are counted", result);
     runner
         .step("the node cannot join", 1, "corosync-quorumtool -s; corosync-cfgtool -s")
@@ -256,6 +258,6 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     power_on(runner, 3, &[9; 256])?;
     runner.lab.start_engine(3)?;
-    members(runner, "the node joins with the right key", 3, 3);
+    await_members(runner, "the node joins with the right key", 3, 3);
     Ok(())
 }

@@ -56,7 +56,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("first-cluster.md", "", Tested::By(".ci/first-cluster")),
     ("explain.md", "quorate", Tested::By("crates/quorate/tests/insight.rs")),
     ("changes.md", "crm configure", Tested::Here(conflict)),
-    ("changes.md", "crm --plan resource move", Tested::Here(unchanged)),
+    ("changes.md", "crm --plan resource move", Tested::Here(as_shown)),
     ("changes.md", "quorate changes", Tested::Here(two_changes)),
     ("changes.md", "quorate undo", Tested::Here(last_but_one)),
     ("troubleshooting.md", "quorate doctor", Tested::Here(without_devices)),
@@ -64,9 +64,9 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("history.md", "quorate timeline", Tested::By("crates/lab/src/acceptance/timeline.rs")),
     ("import.md", "quorate import", Tested::By("crates/lab/src/acceptance/import.rs")),
     ("reference.md", "cibadmin --replace", Tested::Here(oversized)),
-    ("remote-nodes.md", "crm configure primitive", Tested::Here(unchanged)),
+    ("remote-nodes.md", "crm configure primitive", Tested::Here(as_shown)),
     ("services.md", "quorate", Tested::By("crates/lab/src/acceptance/services.rs")),
-    ("testing.md", "quorate sim", Tested::Here(unchanged)),
+    ("testing.md", "quorate sim", Tested::Here(as_shown)),
 ];
 
 fn tested(page: &str, command: &str) -> Option<&'static Tested> {
@@ -189,7 +189,7 @@ fn recipe(page: &str) -> Vec<String> {
     lines
 }
 
-fn unchanged(_: &mut Runner, example: &Example) -> io::Result<String> {
+fn as_shown(_: &mut Runner, example: &Example) -> io::Result<String> {
     Ok(example.command.clone())
 }
 

@@ -14,12 +14,12 @@ const ANN_PASSWORD: &str = "what-ann-knows";
 /// The host that clients connect to.
 const SERVER: usize = 1;
 /// The host that has a certificate and requires one from clients.
-const CERTIFIED: usize = 2;
+const X509_SERVER: usize = 2;
 /// The host that runs the client tools.
-const OUTSIDE: usize = 3;
+const CLIENT: usize = 3;
 
 /// Builds a command line for the remote client.
-fn outside(port: u16, user: &str, password: &str, line: &str) -> String {
+fn on_client(port: u16, user: &str, password: &str, line: &str) -> String {
     let encrypted = if port == 4000 { "false" } else { "true" };
     let server = address(SERVER);
     format!(
@@ -29,12 +29,12 @@ fn outside(port: u16, user: &str, password: &str, line: &str) -> String {
 }
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    for n in [SERVER, CERTIFIED] {
+    for n in [SERVER, X509_SERVER] {
         runner.power_on(n)?;
         accounts(runner, n);
     }
     certificates(runner);
-    for n in [SERVER, CERTIFIED] {
+    for n in [SERVER, X509_SERVER] {
         runner.lab.start_cluster(n)?;
     }
     runner.start_all()?;
@@ -42,7 +42,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for (what, port) in [("TLS", 4001), ("clear text", 4000)] {
         access(runner, what, port);
     }
-    certified(runner);
+    certificate_logins(runner);
     acls(runner);
     unauthenticated_clients(runner);
     Ok(())
@@ -78,26 +78,22 @@ fn certificates(runner: &mut Runner) {
          for what in ca_file=ca.pem cert_file=node.pem key_file=node.key; do \
          echo PCMK_${{what%=*}}=/run/lab/tls/${{what#*=}}; done | tee /etc/default/pacemaker"
     );
-    runner.step("certificates", CERTIFIED, &line).has(&["PCMK_key_file=*node.key"]).check();
+    runner.step("certificates", X509_SERVER, &line).has(&["PCMK_key_file=*node.key"]).check();
 }
 
 /// Both client and server must present a certificate signed by the CA. The test reads the option
 /// `x`, which [`access`] has left at 4000.
-fn certified(runner: &mut Runner) {
+fn certificate_logins(runner: &mut Runner) {
     let call = |ca: &str, who: &str| {
         let files = format!(
             "cd /run/lab/tls; export CIB_ca_file=$PWD/{ca}.pem CIB_cert_file=$PWD/{who}.pem \
              CIB_key_file=$PWD/{who}.key CIB_server={}; crm_attribute -n x -G",
-            address(CERTIFIED)
+            address(X509_SERVER)
         );
-        outside(4001, "hacluster", PASSWORD, &files)
+        on_client(4001, "hacluster", PASSWORD, &files)
     };
     runner
-        .step(
-            "certificates signed by the same authority are accepted",
-            OUTSIDE,
-            &call("ca", "tool"),
-        )
+        .step("certificates signed by the same authority are accepted", CLIENT, &call("ca", "tool"))
         .has(&["*value=4000"])
         .within(30)
         .check();
@@ -106,16 +102,16 @@ fn certified(runner: &mut Runner) {
         ("  an untrusted server certificate is rejected", "other", "tool"),
     ] {
         runner
-            .step(what, OUTSIDE, &call(ca, who))
+            .step(what, CLIENT, &call(ca, who))
             .fails()
             .lacks(&["*value=4000"])
             .within(30)
             .check();
     }
-    let line = format!("CIB_server={} crm_attribute -n x -G", address(CERTIFIED));
-    let line = outside(4001, "hacluster", PASSWORD, &line);
+    let line = format!("CIB_server={} crm_attribute -n x -G", address(X509_SERVER));
+    let line = on_client(4001, "hacluster", PASSWORD, &line);
     runner
-        .step("  a client without a certificate is rejected", OUTSIDE, &line)
+        .step("  a client without a certificate is rejected", CLIENT, &line)
         .fails()
         .lacks(&["*value=4000"])
         .within(30)
@@ -125,24 +121,24 @@ fn certified(runner: &mut Runner) {
 /// Opens the port and tests logins on it. Sets the option `x` to the port's number.
 fn access(runner: &mut Runner, what: &str, port: u16) {
     let attribute = if port == 4000 { "remote-clear-port" } else { "remote-tls-port" };
-    let line = outside(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
+    let line = on_client(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
     runner
-        .step(&format!("{what}: the port is still closed"), OUTSIDE, &line)
+        .step(&format!("{what}: the port is still closed"), CLIENT, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(30)
         .check();
     let open = format!("cibadmin -M -X '<cib {attribute}=\"{port}\"/>'");
     runner.step(&format!("{what}: the port is configured"), 2, &open).check();
-    runner.step("  and open", OUTSIDE, &line).has(&[&name(2)]).within(20).check();
-    let line = outside(
+    runner.step("  and open", CLIENT, &line).has(&[&name(2)]).within(20).check();
+    let line = on_client(
         port,
         "hacluster",
         PASSWORD,
         &format!("crm_attribute -n x -v {port} && crm_attribute -n x -G && crm_mon -1"),
     );
     runner
-        .step("  a client changes an option and reads the status", OUTSIDE, &line)
+        .step("  a client changes an option and reads the status", CLIENT, &line)
         .has(&[&format!("*value={port}"), "*Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(30)
         .check();
@@ -151,7 +147,7 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         .has(&[&format!("*value={port}")])
         .within(10)
         .check();
-    let line = outside(
+    let line = on_client(
         port,
         "hacluster",
         PASSWORD,
@@ -159,7 +155,7 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
          cibadmin -C -o resources -X '<primitive id=\"x\"/>'",
     );
     runner
-        .step("  a valid document is accepted and an invalid one rejected", OUTSIDE, &line)
+        .step("  a valid document is accepted and an invalid one rejected", CLIENT, &line)
         .fails()
         .has(&["*Update does not conform to the configured schema"])
         .within(30)
@@ -169,9 +165,9 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         ("an unknown user", "no-such-user", PASSWORD),
         ("a user outside haclient", "bob", ANN_PASSWORD),
     ] {
-        let line = outside(port, user, password, "cibadmin -Q");
+        let line = on_client(port, user, password, "cibadmin -Q");
         runner
-            .step(&format!("  {who} is refused"), OUTSIDE, &line)
+            .step(&format!("  {who} is refused"), CLIENT, &line)
             .fails()
             .has(&["*Protocol error"])
             .lacks(&["*<cib *"])
@@ -188,12 +184,12 @@ fn acls(runner: &mut Runner) {
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
     runner.step("ann has read access", 1, line).check();
-    let line = outside(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
-    runner.step("  and does", OUTSIDE, &line).has(&["*value=4000"]).within(30).check();
+    let line = on_client(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
+    runner.step("  and does", CLIENT, &line).has(&["*value=4000"]).within(30).check();
     for words in ["-n x -v anns", "-n x -D"] {
-        let line = outside(4001, "ann", ANN_PASSWORD, &format!("crm_attribute {words}"));
+        let line = on_client(4001, "ann", ANN_PASSWORD, &format!("crm_attribute {words}"));
         runner
-            .step(&format!("  not more: crm_attribute {words}"), OUTSIDE, &line)
+            .step(&format!("  not more: crm_attribute {words}"), CLIENT, &line)
             .fails()
             .has(&["*Permission denied*"])
             .within(30)
@@ -210,30 +206,30 @@ fn unauthenticated_clients(runner: &mut Runner) {
          [ $? != 124 ] || echo one stayed' & done; wait"
     );
     runner
-        .step("40 idle unauthenticated connections are closed", OUTSIDE, &hold)
+        .step("40 idle unauthenticated connections are closed", CLIENT, &hold)
         .lacks(&["stayed"])
         .check();
     let noise = format!(
         "for port in 4000 4001; do for n in 1 2 3 4 5 6 7 8; do \
          timeout 20 bash -c 'head -c 50000 /dev/urandom >/dev/tcp/{server}/'$port; done; done; true"
     );
-    runner.step("random bytes at both ports", OUTSIDE, &noise).check();
-    let line = outside(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
+    runner.step("random bytes at both ports", CLIENT, &noise).check();
+    let line = on_client(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
     // Retry: the last of those connections may still count towards the server's connection limit.
     runner
-        .step("  a valid client can still log in", OUTSIDE, &line)
+        .step("  a valid client can still log in", CLIENT, &line)
         .has(&["*value=4000"])
         .within(60)
         .check();
     let line = "cibadmin -M -X '<cib remote-clear-port=\"4002\"/>'";
     runner.step("another port", 1, line).check();
-    let line = outside(4000, "hacluster", PASSWORD, "cibadmin -Q");
+    let line = on_client(4000, "hacluster", PASSWORD, "cibadmin -Q");
     runner
-        .step("  the old port is closed", OUTSIDE, &line)
+        .step("  the old port is closed", CLIENT, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(20)
         .check();
-    let line = outside(4002, "hacluster", PASSWORD, "CIB_encrypted=false crm_attribute -n x -G");
-    runner.step("  the new port is open", OUTSIDE, &line).has(&["*value=4000"]).within(20).check();
+    let line = on_client(4002, "hacluster", PASSWORD, "CIB_encrypted=false crm_attribute -n x -G");
+    runner.step("  the new port is open", CLIENT, &line).has(&["*value=4000"]).within(20).check();
 }

@@ -338,13 +338,13 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(2)?;
     prints(runner, "  its power is cut", 1, "members", &["left pacemaker02"]);
     // The fence agent creates this file, and reports success once it is removed.
-    let order = runner.lab.shared().join("orders").join(name(2));
-    let asked = wait_until(Duration::from_secs(60), || order.exists());
+    let power_request = runner.lab.shared().join("orders").join(name(2));
+    let asked = wait_until(Duration::from_secs(60), || power_request.exists());
     runner
         .verdict("  the fence agent runs", asked.map(drop).ok_or_else(|| "it did not".to_owned()));
     let line = "quorate lock -w 2s fenced true; echo status $?; /run/lab/lck try other";
     expect(runner, "  until it returns, only that lock is kept", 3, line, &["status 124", "free"]);
-    std::fs::remove_file(&order)?;
+    std::fs::remove_file(&power_request)?;
     expect(runner, "  afterwards it is released", 3, "quorate lock -w 40s fenced true", &[]);
     expect(runner, "  the data remains", 1, "/run/lab/ckpt read", &["passed"]);
     spawn(runner, 1, "server", "/run/lab/msg serve")?;

@@ -46,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     values(runner);
     agents(runner);
-    reasons(runner);
+    error_causes(runner);
     Ok(())
 }
 
@@ -167,7 +167,7 @@ fn full_disk(runner: &mut Runner) {
 }
 
 /// Error messages include the underlying cause.
-fn reasons(runner: &mut Runner) {
+fn error_causes(runner: &mut Runner) {
     if runner.can("text: a full disk", "mounts") {
         full_disk(runner);
     }

@@ -52,7 +52,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .within(LIMIT)
         .check();
     power_cut(runner, dc, other, third)?;
-    comeback(runner, dc, other)?;
+    rejoin(runner, dc, other)?;
     full_disk(runner, other, third);
     mixed(runner)
 }
@@ -141,11 +141,11 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
     let lost = name(dc);
     runner.lab.power_off(dc)?;
     // The fence agent creates this file, and reports success once it is removed.
-    let order = runner.lab.shared().join("orders").join(&lost);
-    if wait_until(Duration::from_secs(LIMIT), || order.exists()).is_none() {
+    let power_request = runner.lab.shared().join("orders").join(&lost);
+    if wait_until(Duration::from_secs(LIMIT), || power_request.exists()).is_none() {
         return Err(io::Error::other(format!("no device was asked to fence {lost}")));
     }
-    std::fs::remove_file(&order)?;
+    std::fs::remove_file(&power_request)?;
     let patterns = [
         // The lost node recorded this.
         &format!("The start of web on {lost} succeeded."),
@@ -177,7 +177,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
     Ok(())
 }
 
-fn comeback(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
+fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     runner.power_on(lost)?;
     // Append half a record to the last file, as a power cut during a write would.
     let tear = format!(r#"for last in {FOLDER}/*; do :; done; printf '{{"id":"0' >>"$last""#);
@@ -243,14 +243,14 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
     // Switch host 1 to Debian's programs.
     runner.lab.set_tree(1, &debian, false);
-    let result = runner.start_all().map(|()| beside_debian(runner));
+    let result = runner.start_all().map(|()| with_debian_node(runner));
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.set_tree(1, &ours, true);
     result
 }
 
 /// Checks the timeline while host 1 runs Debian's Pacemaker. Any of the three nodes may be the DC.
-fn beside_debian(runner: &mut Runner) {
+fn with_debian_node(runner: &mut Runner) {
     let line = "crm_attribute -n stonith-enabled -v false && cibadmin -C -o resources -X \
                 '<clone id=\"all\"><primitive id=\"web\" class=\"ocf\" provider=\"pacemaker\" \
                 type=\"Dummy\"/></clone>'";

@@ -57,9 +57,9 @@ impl Daemons {
     /// Takes a sample of the daemons of all running hosts.
     pub(super) fn of(lab: &Lab) -> io::Result<Daemons> {
         // Each host has its own PID namespace.
-        let place = |pid| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
+        let pid_namespace = |pid| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
         let hosts: Vec<(PathBuf, usize)> = (lab.hosts().iter())
-            .filter_map(|host| Some((place(host.pid()?)?, host.number)))
+            .filter_map(|host| Some((pid_namespace(host.pid()?)?, host.number)))
             .collect();
         let mut processes = BTreeMap::new();
         for entry in fs::read_dir("/proc")?.flatten() {
@@ -77,8 +77,8 @@ impl Daemons {
             if processes.get(&process.parent).is_some_and(|parent| parent.kind == Some(kind)) {
                 continue;
             }
-            let Some(place) = place(*pid) else { continue };
-            if let Some((_, host)) = hosts.iter().find(|(of_host, _)| *of_host == place) {
+            let Some(pid_namespace) = pid_namespace(*pid) else { continue };
+            if let Some((_, host)) = hosts.iter().find(|(of_host, _)| *of_host == pid_namespace) {
                 found.insert(*pid, Daemon { host: *host, kind, ticks: process.ticks });
             }
         }

@@ -89,13 +89,13 @@ impl Cluster<'_> {
         let output = child.wait_with_output()?;
         let output = String::from_utf8_lossy(&output.stdout);
         let last: usize = output.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
-        let there =
+        let stored =
             self.run_checked(1, &format!("crm_attribute -t crm_config -n bench-{client} -G -q"));
-        let there = there.ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
-        if there < last {
+        let stored = stored.ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
+        if stored < last {
             let host = name(1);
             return Err(io::Error::other(format!(
-                "a change is lost: client {client} last wrote {last}, {host} has {there}"
+                "a change is lost: client {client} last wrote {last}, {host} has {stored}"
             )));
         }
         Ok(output.lines().count())
@@ -104,9 +104,9 @@ impl Cluster<'_> {
 
 /// The text of a CIB of about that many bytes: resources, their operations and constraints.
 fn generated(nodes: usize, bytes: usize) -> String {
-    const SOME: usize = 1000;
+    const SAMPLE_RESOURCES: usize = 1000;
     let of = |resources| big(nodes, resources, State::Start);
-    of(SOME * bytes / of(SOME).len())
+    of(SAMPLE_RESOURCES * bytes / of(SAMPLE_RESOURCES).len())
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ impl Cluster<'_> {
             self.lab.power_on(n)?;
             self.lab.start(n, &[&daemon], "/var/log/pacemaker-remoted.out")?;
         }
-        let dc = self.coordinator()?;
+        let dc = self.find_dc()?;
         let holder = (1..=nodes).rev().find(|n| *n != dc).unwrap_or(nodes);
         self.step("all connected, a clone runs on each", |c| {
             c.replace(&connections(nodes, remote, holder), &[])?;
@@ -67,16 +67,18 @@ impl Cluster<'_> {
     /// Waits until the given number of remote nodes is online.
     fn all_online(&self, n: usize, remote: usize) -> io::Result<()> {
         let begun = Instant::now();
-        let mut there = 0;
+        let mut online_count = 0;
         wait_until(TIMEOUT, || {
-            there =
+            online_count =
                 self.lab.sh(n, "timeout 30 crm_mon -1").map_or(0, |output| online(&output.text));
-            there == remote
+            online_count == remote
         })
         .map(drop)
         .ok_or_else(|| {
             let seconds = begun.elapsed().as_secs();
-            io::Error::other(format!("{there} of {remote} remote nodes online after {seconds} s"))
+            io::Error::other(format!(
+                "{online_count} of {remote} remote nodes online after {seconds} s"
+            ))
         })
     }
 }

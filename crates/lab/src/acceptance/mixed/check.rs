@@ -214,7 +214,7 @@ fn intervals(record: &Record) -> Vec<(ViewChange, Interval<'_>)> {
     let mut deliveries = Vec::new();
     let mut lost = Vec::new();
     // New nodes in this interval and in the next.
-    let (mut fresh, mut coming) = (Vec::new(), Vec::new());
+    let (mut fresh, mut next_fresh) = (Vec::new(), Vec::new());
     let mut is_first = true;
     // Clients receive membership events even before they join a group.
     let is_own =
@@ -231,7 +231,7 @@ fn intervals(record: &Record) -> Vec<(ViewChange, Interval<'_>)> {
             Event::Left { node, why: Cause::Process, .. } => {
                 deliveries.push(Delivery::Left { node: *node })
             }
-            Event::Joined { node, .. } => coming.push(*node),
+            Event::Joined { node, .. } => next_fresh.push(*node),
             Event::Left { node, .. } => lost.push(*node),
             Event::Ring { ring, members } => {
                 let deliveries = std::mem::take(&mut deliveries);
@@ -242,8 +242,8 @@ fn intervals(record: &Record) -> Vec<(ViewChange, Interval<'_>)> {
                         |delivery| matches!(delivery, Delivery::Message(id) if id.node == *node),
                     )
                 };
-                coming.extend(fresh.iter().filter(|node| !has_sent(node)));
-                let was_fresh = std::mem::replace(&mut fresh, std::mem::take(&mut coming));
+                next_fresh.extend(fresh.iter().filter(|node| !has_sent(node)));
+                let was_fresh = std::mem::replace(&mut fresh, std::mem::take(&mut next_fresh));
                 let is_repeated = from.as_ref().is_some_and(|(from, _)| from == ring);
                 if from.is_none() || is_repeated {
                     fresh.clone_from(members);
@@ -288,9 +288,10 @@ fn synchrony(records: &[Record]) -> Vec<String> {
         for (at, one) in intervals.iter().enumerate() {
             for other in &intervals[..at] {
                 let (mine, theirs) = (since_join(one, other), since_join(other, one));
-                found.extend(too_early(mine, theirs, other, is_ours));
-                found.extend(too_early(theirs, mine, one, is_ours));
-                let (mine, theirs) = (whole(mine, theirs, other), whole(theirs, mine, one));
+                found.extend(too_many_missed(mine, theirs, other, is_ours));
+                found.extend(too_many_missed(theirs, mine, one, is_ours));
+                let (mine, theirs) =
+                    (without_missable(mine, theirs, other), without_missable(theirs, mine, one));
                 if mine == theirs {
                     continue;
                 }
@@ -326,28 +327,36 @@ fn since_join<'a>(one: &'a Interval<'_>, other: &Interval<'_>) -> &'a [Delivery]
 }
 
 /// Omits the initial messages that `other` may have missed from new nodes.
-fn whole(deliveries: &[Delivery], theirs: &[Delivery], other: &Interval<'_>) -> Vec<Delivery> {
-    deliveries.iter().filter(|delivery| early(delivery, theirs, other).is_none()).copied().collect()
+fn without_missable(
+    deliveries: &[Delivery],
+    theirs: &[Delivery],
+    other: &Interval<'_>,
+) -> Vec<Delivery> {
+    deliveries
+        .iter()
+        .filter(|delivery| missable(delivery, theirs, other).is_none())
+        .copied()
+        .collect()
 }
 
 /// The message's ID, if `delivery` is an initial message that `other` may have missed: it is from a
 /// new node, and precedes that node's first message in `theirs`, the deliveries of `other`.
-fn early(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Option<MessageId> {
+fn missable(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Option<MessageId> {
     let message = |delivery: &Delivery| match delivery {
         Delivery::Message(id) => Some(*id),
         Delivery::Joined { .. } | Delivery::Left { .. } => None,
     };
     let id = message(delivery).filter(|id| other.fresh.contains(&id.node))?;
     let first = theirs.iter().filter_map(message).find(|there| there.node == id.node);
-    let is_early =
+    let is_missable =
         first.is_none_or(|first| first.incarnation == id.incarnation && id.count < first.count);
-    is_early.then_some(id)
+    is_missable.then_some(id)
 }
 
 /// Reports a violation if `other` missed more than [`MISSED_MAX`] initial messages from our
 /// engines. They send the rest of a partly sent message in separate packets, so no later message is
 /// lost with it. `is_ours` selects the senders that use our engine.
-fn too_early(
+fn too_many_missed(
     deliveries: &[Delivery],
     theirs: &[Delivery],
     other: &Interval<'_>,
@@ -358,7 +367,7 @@ fn too_early(
             .iter()
             .any(|delivery| matches!(delivery, Delivery::Message(there) if there.node == id.node))
     };
-    let missed = deliveries.iter().filter_map(|delivery| early(delivery, theirs, other));
+    let missed = deliveries.iter().filter_map(|delivery| missable(delivery, theirs, other));
     let missed: Vec<MessageId> = missed.filter(|id| is_ours(id) && has_sent(id)).collect();
     (missed.len() > MISSED_MAX).then(|| {
         let (record, count) = (other.record, missed.len());

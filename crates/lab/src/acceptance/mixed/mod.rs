@@ -305,13 +305,13 @@ impl<'a> Ring<'a> {
     }
 
     fn records(&self) -> Result<Vec<Record>, String> {
-        let output = |error: io::Error| error.to_string();
+        let to_text = |error: io::Error| error.to_string();
         let mut records = Vec::new();
-        for entry in fs::read_dir(&self.dir).map_err(output)? {
-            let entry = entry.map_err(output)?;
+        for entry in fs::read_dir(&self.dir).map_err(to_text)? {
+            let entry = entry.map_err(to_text)?;
             let name = entry.file_name().to_string_lossy().into_owned();
             if name.starts_with("record.") {
-                let text = fs::read_to_string(entry.path()).map_err(output)?;
+                let text = fs::read_to_string(entry.path()).map_err(to_text)?;
                 let mut record = Record::parse(&text).map_err(|why| format!("{name}: {why}"))?;
                 let engine =
                     self.is_debian.get(record.incarnation as usize / INCARNATIONS_PER_START);

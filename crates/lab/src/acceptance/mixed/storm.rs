@@ -26,8 +26,8 @@ enum Fault {
 struct Rng(Xorshift);
 
 impl Rng {
-    fn below(&mut self, sides: u64) -> u64 {
-        (self.0.next() >> 33) % sides.max(1)
+    fn below(&mut self, bound: u64) -> u64 {
+        (self.0.next() >> 33) % bound.max(1)
     }
 
     fn fault(&mut self) -> Fault {
@@ -57,8 +57,8 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
     while begun.elapsed() < Duration::from_secs(settings.seconds.div_ceil(2)) {
         let fault = rng.fault();
         faults.push(fault);
-        let long = rng.millis(100, 3000);
-        let result = inject(ring, &impairment, fault, long);
+        let duration = rng.millis(100, 3000);
+        let result = inject(ring, &impairment, fault, duration);
         result.map_err(|error| format!("{fault:?}: {error}"))?;
         sleep(rng.millis(0, 2000));
     }
@@ -76,38 +76,38 @@ fn inject(
     ring: &mut Ring<'_>,
     impairment: &Impairment,
     fault: Fault,
-    long: Duration,
+    duration: Duration,
 ) -> Result<(), String> {
-    let output = |error: io::Error| error.to_string();
+    let to_text = |error: io::Error| error.to_string();
     let signal = |ring: &Ring<'_>, n: usize, name: &str| {
         // The engine may not be running at this point, which is harmless.
         let line = format!("kill -{name} $(cat /run/corosync.pid)");
-        ring.runner.lab.sh(n, &line).map(|_| ()).map_err(output)
+        ring.runner.lab.sh(n, &line).map(|_| ()).map_err(to_text)
     };
     match fault {
         Fault::Power(n) => {
             ring.power_off(n)?;
-            sleep(long);
+            sleep(duration);
             ring.power_on(n, 0, 1)
         }
         Fault::Kill(n) => {
             signal(ring, n, "KILL")?;
-            sleep(long);
-            ring.runner.lab.start_engine(n).map_err(output)
+            sleep(duration);
+            ring.runner.lab.start_engine(n).map_err(to_text)
         }
         Fault::Pause(n) => {
             signal(ring, n, "STOP")?;
-            sleep(long);
+            sleep(duration);
             signal(ring, n, "CONT")
         }
         Fault::Partition(n) => {
             ring.partition(n)?;
-            sleep(long);
+            sleep(duration);
             ring.merge(n)
         }
         Fault::Impairment(loss, delay) => {
             impairment.set(loss, Duration::from_millis(delay.into()));
-            sleep(long);
+            sleep(duration);
             impairment.set(0, Duration::ZERO);
             Ok(())
         }
@@ -120,13 +120,13 @@ mod tests {
 
     #[test]
     fn seed_determines_the_faults() {
-        let storm = |seed| {
+        let faults_of_seed = |seed| {
             let mut rng = Rng(Xorshift(seed));
             (0..200).map(|_| rng.fault()).collect::<Vec<_>>()
         };
-        assert_eq!(storm(3), storm(3));
-        assert_ne!(storm(3), storm(5));
-        let is = |wanted: fn(&Fault) -> bool| storm(3).iter().any(wanted);
+        assert_eq!(faults_of_seed(3), faults_of_seed(3));
+        assert_ne!(faults_of_seed(3), faults_of_seed(5));
+        let is = |wanted: fn(&Fault) -> bool| faults_of_seed(3).iter().any(wanted);
         assert!(is(|fault| matches!(fault, Fault::Power(2))));
         assert!(is(|fault| matches!(fault, Fault::Kill(1))));
         assert!(is(|fault| matches!(fault, Fault::Pause(_))));

@@ -8,7 +8,7 @@ use super::super::{Runner, mixed};
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 
 /// How long to watch a cluster that should stay idle.
-const WATCHED: Duration = Duration::from_secs(3);
+const IDLE_PERIOD: Duration = Duration::from_secs(3);
 
 /// Host 1 runs Debian's cluster software, and host 2 joins it with ours. Host 3 is a remote node,
 /// first with Debian's daemon, then with ours.
@@ -26,13 +26,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         // Copy it to the shared directory: hosts cannot see the one in which it was unpacked.
         std::fs::copy(theirs, runner.lab.shared().join("pacemaker-remoted"))?;
         println!("   Debian's remote daemon");
-        together(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
+        run_with_trees(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
     } else {
         println!("SKIPPED: there is no {theirs}, so NO remote node of Debian's is tested");
         println!("         (`make test` fetches it; its package conflicts with pacemaker)");
     }
     println!("   our remote daemon");
-    together(runner, [&debian, &ours, &ours], DAEMON)
+    run_with_trees(runner, [&debian, &ours, &ours], DAEMON)
 }
 
 /// The path of Debian's remote daemon, either installed or unpacked.
@@ -41,13 +41,13 @@ pub(super) fn remoted() -> String {
 }
 
 /// Runs the test with these trees (overlays for `/usr`) on hosts 1 to 3. The second must be ours.
-fn together(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
+fn run_with_trees(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
     let ours = trees[1];
     for (n, tree) in (1..).zip(trees) {
         runner.lab.reset(n, &two_nodes())?;
         runner.lab.set_tree(n, tree, tree == ours);
     }
-    let result = remote_stays(runner, daemon);
+    let result = mixed_cluster(runner, daemon);
     for n in 1..=3 {
         runner.lab.power_off(n)?;
         runner.lab.set_tree(n, ours, true);
@@ -55,7 +55,7 @@ fn together(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::Result<
     result
 }
 
-fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
+fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     hosts_with_a_key(runner)?;
     start_remoted(runner, daemon)?;
     runner.lab.start_cluster(1)?;
@@ -82,7 +82,7 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner.lab.start_cluster(2)?;
     let both = ["Online: [ pacemaker01 pacemaker02 ]", online, "far*Started rem"];
     runner.step("a node of ours joins", 2, "crm_mon -1").has(&both).within(60).check();
-    is_quiet(runner, "and changes nothing");
+    expect_idle(runner, "and changes nothing");
     for node in ["pacemaker02", "pacemaker01"] {
         let line = format!(
             "crm_resource --move -r rem -N {node} && crm_resource --wait --timeout=40 && \
@@ -118,7 +118,7 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
         .has(&["rem"])
         .within(10)
         .check();
-    is_quiet(runner, "our DC stays idle");
+    expect_idle(runner, "our DC stays idle");
     Ok(())
 }
 
@@ -130,11 +130,11 @@ fn transitions(runner: &Runner) -> usize {
 }
 
 /// Checks that the cluster stays idle.
-fn is_quiet(runner: &mut Runner, name: &str) {
+fn expect_idle(runner: &mut Runner, name: &str) {
     let _ = runner.lab.sh(1, "crm_resource --wait --timeout=30");
     let before = transitions(runner);
-    std::thread::sleep(WATCHED);
+    std::thread::sleep(IDLE_PERIOD);
     let n = transitions(runner) - before;
-    let result = if n <= 1 { Ok(()) } else { Err(format!("{n} transitions in {WATCHED:?}")) };
+    let result = if n <= 1 { Ok(()) } else { Err(format!("{n} transitions in {IDLE_PERIOD:?}")) };
     runner.verdict(name, result);
 }

@@ -66,10 +66,10 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
         .check();
     // The fence agent has created this file to request the reboot, and reports success once the
     // file is removed (`crates/lab/agents/switch`).
-    let order = runner.lab.shared().join("orders/far");
+    let power_request = runner.lab.shared().join("orders/far");
     runner.lab.power_on(REMOTE_HOST)?;
     start_remoted(runner, DAEMON)?;
-    std::fs::remove_file(&order)?;
+    std::fs::remove_file(&power_request)?;
     runner
         .step("the node and its service are back", 1, "crm_mon -1")
         .has(&HEALTHY)

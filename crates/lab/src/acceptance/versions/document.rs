@@ -37,7 +37,7 @@ pub(super) const CONFIGURATION: &str = r#"<configuration>
 "#;
 
 /// Attributes that may differ between nodes: the last writer and the originating function.
-const OWN: [&str; 6] = [
+const NODE_LOCAL_ATTRIBUTES: [&str; 6] = [
     "update-origin",
     "update-client",
     "update-user",
@@ -64,7 +64,7 @@ fn read(lab: &Lab, n: usize, line: &str) -> Result<Element, String> {
 
 fn write(element: &Element, depth: usize, lines: &mut Vec<String>) {
     let attributes: BTreeMap<&str, &str> =
-        element.attrs().filter(|(name, _)| !OWN.contains(name)).collect();
+        element.attrs().filter(|(name, _)| !NODE_LOCAL_ATTRIBUTES.contains(name)).collect();
     lines.push(format!("{}{} {attributes:?}", " ".repeat(depth), element.name()));
     element.children().for_each(|child| write(child, depth + 1, lines));
 }

@@ -41,7 +41,7 @@ pub(super) const SELECTION: &str = "QUORATE_VERSIONS_ONLY";
 /// The names of the parts to run, such as `trixie: join`.
 pub(super) fn selected_parts() -> Vec<String> {
     let selection = std::env::var(SELECTION).unwrap_or_default();
-    systems::EXPECTED
+    systems::RELEASES
         .iter()
         .flat_map(|release| release.parts.iter().map(|part| format!("{}: {part}", release.folder)))
         .filter(|name| name.contains(&selection))
@@ -60,21 +60,21 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         Found::System(system) => Some(system),
         Found::Missing(_) => None,
     };
-    for expected in systems::EXPECTED {
+    for release in systems::RELEASES {
         for (title, part) in parts::ALL {
-            let name = format!("{}: {title}", expected.folder);
+            let name = format!("{}: {title}", release.folder);
             if !selected.contains(&name) {
                 continue;
             }
-            let system = match systems::locate(&folder, expected.folder) {
+            let system = match systems::locate(&folder, release.folder) {
                 Found::System(system) => system,
                 Found::Missing(why) => {
                     runner.score.skipped.push(format!("{name}: {why}"));
                     continue;
                 }
             };
-            println!("   {name} ({}, feature set {})", expected.about, system.set);
-            runner.log_folder = format!("versions-{}-{title}", expected.folder);
+            println!("   {name} ({}, feature set {})", release.about, system.feature_set);
+            runner.log_folder = format!("versions-{}-{title}", release.folder);
             // Discard the fencing requests of the previous part.
             let _ = fs::remove_file(runner.lab.shared().join("fence.log"));
             let _ = fs::remove_dir_all(runner.lab.shared().join("orders"));
@@ -127,7 +127,7 @@ struct Cluster<'a> {
 
 impl Cluster<'_> {
     /// Powers a host off and selects the software for its next start. `fresh` also wipes its disk.
-    fn set(&mut self, n: usize, role: Role, fresh: bool) -> io::Result<()> {
+    fn install(&mut self, n: usize, role: Role, fresh: bool) -> io::Result<()> {
         let lab = &mut self.runner.lab;
         lab.power_off(n)?;
         if fresh {
@@ -275,17 +275,17 @@ fn fence_by(
     host: usize,
     line: &str,
 ) -> Result<(), String> {
-    let output = |error: io::Error| error.to_string();
-    let order = cluster.runner.lab.shared().join("orders").join(name(target));
+    let to_text = |error: io::Error| error.to_string();
+    let power_request = cluster.runner.lab.shared().join("orders").join(name(target));
     cluster
         .runner
         .lab
         .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
-        .map_err(output)?;
-    wait_until(Duration::from_secs(TIMEOUT), || order.exists())
+        .map_err(to_text)?;
+    wait_until(Duration::from_secs(TIMEOUT), || power_request.exists())
         .ok_or("no agent requested its fencing")?;
-    cluster.runner.lab.power_off(target).map_err(output)?;
-    fs::remove_file(&order).map_err(output)?;
+    cluster.runner.lab.power_off(target).map_err(to_text)?;
+    fs::remove_file(&power_request).map_err(to_text)?;
     cluster.fenced += 1;
     Ok(())
 }

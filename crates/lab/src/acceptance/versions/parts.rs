@@ -13,7 +13,7 @@ const MAX_DC_RESTARTS: usize = 10;
 
 pub(super) const ALL: &[(&str, Part)] = &[
     ("join", join),
-    ("found", found),
+    ("found", ours_starts_first),
     ("fencing", fencing),
     ("programs", programs::run),
     ("remote", remote::with_key),
@@ -68,7 +68,7 @@ fn make_dc(cluster: &mut Cluster<'_>, ours: usize) -> io::Result<()> {
 
 fn three_of_theirs(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
-        cluster.set(n, Role::Theirs, true)?;
+        cluster.install(n, Role::Theirs, true)?;
         cluster.start(n)?;
     }
     cluster.online("three nodes of the other release form a cluster", &[1, 2, 3])?;
@@ -85,7 +85,7 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
         .check();
     let line = "cibadmin --query --xpath \"//nvpair[@name='#feature-set']\" | \
                 grep -o 'value=\"[^\"]*\"' | sort | uniq -c";
-    let set = format!("3 value=\"{}\"", cluster.system.set);
+    let set = format!("3 value=\"{}\"", cluster.system.feature_set);
     cluster
         .runner
         .step("all nodes have the same feature set", other, line)
@@ -156,7 +156,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
 
 /// Gives a node a CIB from the oldest release, as if it had been offline for a long time.
 fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
-    cluster.set(n, Role::Ours, false)?;
+    cluster.install(n, Role::Ours, false)?;
     cluster.runner.lab.power_on(n)?;
     let folder = "/var/lib/pacemaker/cib";
     let line = format!(
@@ -171,9 +171,9 @@ fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
 }
 
 /// Our node starts the cluster, and the others join it.
-fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
+fn ours_starts_first(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
-        cluster.set(n, if n == 1 { Role::Ours } else { Role::Theirs }, true)?;
+        cluster.install(n, if n == 1 { Role::Ours } else { Role::Theirs }, true)?;
     }
     cluster.start(1)?;
     cluster.online("our node forms a cluster alone", &[1])?;
@@ -186,8 +186,8 @@ fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let line =
         "cibadmin --query | head -n 1 | grep -o 'crm_feature_set=\"[^\"]*\"' | cut -d '\"' -f 2";
     let set = cluster.runner.step("the CIB has a feature set", 2, line).check();
-    let newest = newer_of(set.trim(), &cluster.system.set);
-    let is_good = newest == cluster.system.set;
+    let newest = newer_of(set.trim(), &cluster.system.feature_set);
+    let is_good = newest == cluster.system.feature_set;
     let result = if is_good { Ok(()) } else { Err(format!("it is {}", set.trim())) };
     cluster.runner.verdict("  the other release supports that set", result);
     cluster.nothing_fenced();

@@ -9,7 +9,7 @@ use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
 use crate::lab::Lab;
 
 /// Commands whose output does not depend on the host.
-const LINES: &[&str] = &[
+const COMMANDS: &[&str] = &[
     "crm_mon -1",
     "crm_mon -1 -Arfn",
     "crm_mon -1 --output-as=xml",
@@ -52,7 +52,7 @@ pub(super) fn daemons(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
 
 pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
-        cluster.set(n, if n == 3 { Role::OurDaemons } else { Role::Theirs }, true)?;
+        cluster.install(n, if n == 3 { Role::OurDaemons } else { Role::Theirs }, true)?;
         cluster.start(n)?;
     }
     cluster.online("our daemons are on one of three nodes", &[1, 2, 3])?;
@@ -115,7 +115,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) {
 /// Compares the commands' output on host 1 (the other release's daemons) and host 3 (ours).
 fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
     let mut wrong = String::new();
-    for line in LINES {
+    for line in COMMANDS {
         let answer = |n: usize| {
             let output = cluster.runner.lab.sh(n, &format!("timeout 30 {line}"));
             output.map_or_else(
@@ -138,12 +138,12 @@ fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
 
 /// Removes the timestamp and local host name from a command's output.
 fn normalize(text: &str) -> String {
-    let own = |line: &&str| {
+    let is_comparable = |line: &&str| {
         !["ast updated", "last_update", "Last change", "last_change"]
             .iter()
             .any(|word| line.contains(word))
     };
-    text.lines().filter(own).map(|line| format!("{line}\n")).collect()
+    text.lines().filter(is_comparable).map(|line| format!("{line}\n")).collect()
 }
 
 #[cfg(test)]

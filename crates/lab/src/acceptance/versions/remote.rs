@@ -64,12 +64,24 @@ pub(super) fn with_certificates(cluster: &mut Cluster<'_>) -> io::Result<()> {
 
 fn both_ways(cluster: &mut Cluster<'_>, credentials: Credentials) -> io::Result<()> {
     let ours = "/usr/sbin/pacemaker-remoted";
-    together(cluster, "ours is a remote node of theirs", Role::Theirs, ours, credentials)?;
-    together(cluster, "theirs is a remote node of ours", Role::Ours, THEIRS, credentials)
+    cluster_with_remote_node(
+        cluster,
+        "ours is a remote node of theirs",
+        Role::Theirs,
+        ours,
+        credentials,
+    )?;
+    cluster_with_remote_node(
+        cluster,
+        "theirs is a remote node of ours",
+        Role::Ours,
+        THEIRS,
+        credentials,
+    )
 }
 
 /// Hosts 1 and 2 form a cluster with the software `members`; the remote host runs `daemon`.
-fn together(
+fn cluster_with_remote_node(
     cluster: &mut Cluster<'_>,
     what: &str,
     members: Role,
@@ -78,7 +90,7 @@ fn together(
 ) -> io::Result<()> {
     let outside = if members == Role::Ours { Role::Theirs } else { Role::Ours };
     for n in 1..=3 {
-        cluster.set(n, if n == REMOTE_HOST { outside } else { members }, true)?;
+        cluster.install(n, if n == REMOTE_HOST { outside } else { members }, true)?;
         let etc = cluster.runner.lab.host(n).disk().join("etc");
         fs::write(etc.join("corosync/corosync.conf"), two_nodes())?;
         if credentials == Credentials::Key {

@@ -17,7 +17,7 @@ pub(super) fn replace(
     let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
     let before = document::operations(&cluster.runner.lab, others[0], &others);
     cluster.stop(n)?;
-    cluster.set(n, role, false)?;
+    cluster.install(n, role, false)?;
     cluster.start(n)?;
     cluster.online(what, &[others[0], others[1], n])?;
     cluster.untouched("  nothing was restarted on the others", others[0], &others, &before);
@@ -31,7 +31,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         return Ok(());
     }
     for n in 1..=3 {
-        cluster.set(n, Role::Theirs, true)?;
+        cluster.install(n, Role::Theirs, true)?;
         cluster.start(n)?;
     }
     cluster.online("a cluster of the old release", &[1, 2, 3])?;
@@ -45,7 +45,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
             cluster.runner.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
             replace(cluster, what, n, role)?;
             if role == Role::Ours {
-                let set = format!("crm_feature_set=\"{}\"", cluster.system.set);
+                let set = format!("crm_feature_set=\"{}\"", cluster.system.feature_set);
                 cluster
                     .runner
                     .step("  the old release could still return", n, "cibadmin --query | head -n 1")
@@ -71,7 +71,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .has(&["pacemaker-4.0"])
         .within(60)
         .check();
-    let set = cluster.newest.map_or("", |newest| newest.set.as_str());
+    let set = cluster.newest.map_or("", |newest| newest.feature_set.as_str());
     cluster
         .runner
         .step("  and has the newest feature set", 1, "cibadmin --query | head -n 1")

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// A release to test against.
-pub(super) struct Expected {
+pub(super) struct Release {
     /// Its folder in `target/systems`: a Debian release or one of our commits.
     pub folder: &'static str,
     pub about: &'static str,
@@ -18,16 +18,12 @@ const PACEMAKER_2: &[&str] = &["rolling", "join", "found", "fencing", "programs"
 /// The folder of the newest release.
 pub(super) const NEWEST: &str = "sid";
 
-pub(super) const EXPECTED: &[Expected] = &[
-    Expected { folder: "bookworm", about: "Debian 12", parts: PACEMAKER_2 },
-    Expected { folder: "trixie", about: "Debian 13", parts: PACEMAKER_3 },
-    Expected { folder: NEWEST, about: "Debian unstable", parts: PACEMAKER_3 },
-    Expected {
-        folder: "243ba4c",
-        about: "our first release",
-        parts: &["join", "found", "fencing"],
-    },
-    Expected {
+pub(super) const RELEASES: &[Release] = &[
+    Release { folder: "bookworm", about: "Debian 12", parts: PACEMAKER_2 },
+    Release { folder: "trixie", about: "Debian 13", parts: PACEMAKER_3 },
+    Release { folder: NEWEST, about: "Debian unstable", parts: PACEMAKER_3 },
+    Release { folder: "243ba4c", about: "our first release", parts: &["join", "found", "fencing"] },
+    Release {
         folder: "e08af67",
         about: "our second release",
         parts: &["join", "found", "fencing"],
@@ -48,14 +44,13 @@ pub(super) enum Kind {
 pub(super) struct System {
     pub path: PathBuf,
     pub kind: Kind,
-    /// Its feature set.
-    pub set: String,
+    pub feature_set: String,
 }
 
 impl System {
     pub fn is_pacemaker_3(&self) -> bool {
         // Pacemaker 3.0 began with feature set 3.20.
-        let numbers: Vec<u32> = self.set.split('.').flat_map(str::parse).collect();
+        let numbers: Vec<u32> = self.feature_set.split('.').flat_map(str::parse).collect();
         numbers[..] >= [3, 20][..]
     }
 }
@@ -83,7 +78,7 @@ pub(super) fn locate(folder: &Path, name: &str) -> Found {
         Err(error) => return Found::Missing(format!("its pacemakerd cannot be run: {error}")),
     };
     match feature_set(&text) {
-        Some(set) => Found::System(System { path, kind, set }),
+        Some(feature_set) => Found::System(System { path, kind, feature_set }),
         None => Found::Missing(format!("its pacemakerd names no feature set: {text:?}")),
     }
 }

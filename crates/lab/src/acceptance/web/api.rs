@@ -222,12 +222,13 @@ fn access_control(runner: &mut Runner, web: &Web) -> io::Result<()> {
 fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     let fence = json!([{"op": "fence", "node": name(3), "sure": name(3), "action": "off"}]);
     // The fence agent creates this file, and reports success once it is removed.
-    let order = runner.lab.shared().join("orders").join(name(3));
+    let power_request = runner.lab.shared().join("orders").join(name(3));
     let fenced = std::thread::scope(|scope| {
         let request = scope.spawn(|| api.change(&fence));
-        if within(100, || order.exists() || request.is_finished()) && order.exists() {
+        if within(100, || power_request.exists() || request.is_finished()) && power_request.exists()
+        {
             runner.lab.power_off(3)?;
-            fs::remove_file(&order)?;
+            fs::remove_file(&power_request)?;
         }
         request.join().map_err(|_| io::Error::other("the request's thread panicked"))
     })?;

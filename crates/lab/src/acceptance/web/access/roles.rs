@@ -61,9 +61,9 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let [rita, nina] = [web.login(NODE, "rita")?, web.login(NODE, "nina")?];
     let before = output(runner, NODE, "cibadmin -Q -o configuration")?;
     // `authenticate` adds a token or a session cookie to the request.
-    let send = |(method, path, format): &Route, sign: &dyn Fn(Request) -> Request| {
+    let send = |(method, path, format): &Route, authenticate: &dyn Fn(Request) -> Request| {
         let request = web.request(NODE, method, path).header(&format!("Accept: {format}"));
-        sign(match path.as_str() {
+        authenticate(match path.as_str() {
             _ if format == "text/event-stream" => request.option("--max-time", "3"),
             "/plan" => request.field("verb", "stop").field("subject", "db"),
             "/commit" => request.field("plan", &plan),
@@ -84,11 +84,11 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
         ("a user with a read role", &|it| it.session(&rita), &[SECRET]),
         ("a user with a hidden resource", &|it| it.session(&nina), &[SECRET, HIDDEN]),
     ];
-    for (who, sign, secrets) in readers {
+    for (who, authenticate, secrets) in readers {
         let mut findings = Vec::new();
         let mut all = String::new();
         for route @ (method, path, format) in &routes {
-            let response = send(route, sign);
+            let response = send(route, authenticate);
             // Routes that a reader may not use.
             let is_for_others =
                 ["/tokens", "/plans", "/edit", "/result"].iter().any(|it| path.contains(it));
