@@ -261,12 +261,7 @@ impl Requests {
         let n = &sched.nodes[node];
         let (executor_id, scheduler_id) = resource_ids(cluster, rsc);
         let (class, provider, kind) = sched.agent(rsc);
-        // A remote node has no controller. Route through the node that hosts its connection.
-        let router = match n.kind {
-            NodeKind::Cluster => Some(node),
-            NodeKind::Remote => n.connection.and_then(|connection| sched.current_node(connection)),
-        };
-        let router = router.map_or(n.name.to_string(), |ix| sched.nodes[ix].name.to_string());
+        let router = router_of(cluster, node);
         let pid = std::process::id();
         // The request belongs to no transition, so its key has crm_resource's placeholder UUID.
         let mut data = Element::new("rsc_op")
@@ -412,6 +407,17 @@ fn clear_resource(
     Ok(())
 }
 
+/// The node whose controller handles requests for `node`. A remote node has no controller, so it is
+/// the node that hosts its connection.
+fn router_of(cluster: &Cluster, node: NodeIx) -> String {
+    let sched = &cluster.view.sched;
+    let host = match sched.nodes[node].kind {
+        NodeKind::Cluster => None,
+        NodeKind::Remote => sched.nodes[node].connection.and_then(|it| sched.current_node(it)),
+    };
+    sched.nodes[host.unwrap_or(node)].name.to_string()
+}
+
 /// Clears the fail counts and history of all resources, on `node` or on all nodes.
 fn clear_all(
     cluster: &Cluster,
@@ -432,7 +438,11 @@ fn clear_all(
         if let Some(name) = &name {
             data.set("on_node", name.as_str());
         }
-        requests.send("probe_again", "crmd", name.as_deref(), data)?;
+        let router = node.map(|node| router_of(cluster, node));
+        if let Some(router) = router.as_deref().filter(|_| router != name) {
+            data.set("router_node", router);
+        }
+        requests.send("probe_again", "crmd", router.as_deref(), data)?;
         return requests.wait(on_progress);
     }
     let sched = &cluster.view.sched;

@@ -127,11 +127,11 @@ impl OperationsHandler<'_> {
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);
         let request = Request::read(task, data, requester, (!is_allowed).then_some(user));
+        let is_reprobe = request.task == Task::Reprobe;
+        let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
         match node.filter(|node| !self.cx.is_own(node)) {
             Some(node) => self.request_remote(&node, request),
             None => {
-                let is_reprobe = request.task == Task::Reprobe;
-                let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
                 let refusal = self.refusal(&request.task);
                 let now = self.cx.now;
                 if is_reprobe {
@@ -142,11 +142,11 @@ impl OperationsHandler<'_> {
                 }
                 self.state.executors.local.handle_request(now, request, refusal);
                 self.drain_outputs();
-                if is_reprobe && for_tool {
-                    let reply = envelope::reply("controld", message, None);
-                    self.route(&reply, true);
-                }
             }
+        }
+        if is_reprobe && for_tool {
+            let reply = envelope::reply("controld", message, None);
+            self.route(&reply, true);
         }
     }
 

@@ -26,6 +26,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     joins(runner);
     tools(runner);
+    refresh(runner);
     failures(runner)?;
     leaves(runner)?;
     wrong_key(runner)?;
@@ -170,6 +171,12 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     runner.step("it is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
     Ok(())
+}
+
+/// The remote node has no controller, so the node that hosts its connection must probe it.
+fn refresh(runner: &mut Runner) {
+    let line = "timeout 30 crm_resource --refresh --node far && crm_resource --wait && crm_mon -1";
+    runner.step("the remote node is refreshed", 1, line).has(&[ONLINE, RUNS]).check();
 }
 
 /// The remote node shuts down cleanly and rejoins.
