@@ -99,7 +99,7 @@ fn unpack_tar(
                 }
                 // Preserve the modification time: it is used to date transitions.
                 let written = Duration::from_secs(entry.header().mtime().unwrap_or(0));
-                file.set_modified(UNIX_EPOCH + written)?;
+                file.set_modified(UNIX_EPOCH.checked_add(written).unwrap_or(UNIX_EPOCH))?;
             }
             _ => return Err(invalid_data("an entry is neither a directory nor a regular file")),
         }
@@ -172,6 +172,21 @@ mod tests {
             let packed = builder.into_inner().unwrap().finish().unwrap();
             assert!(unpack(packed.as_slice(), "n1", &dir).is_err(), "{kind:?}");
         }
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    #[test]
+    fn an_impossible_modification_time_is_ignored() {
+        let dir = std::env::temp_dir().join(format!("report-time-{}", std::process::id()));
+        fs::create_dir_all(&dir).unwrap();
+        let mut builder =
+            Builder::new(bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast()));
+        let mut header = Header::new_gnu();
+        header.set_size(0);
+        header.set_mtime(u64::MAX);
+        builder.append_data(&mut header, "n1", io::empty()).unwrap();
+        let packed = builder.into_inner().unwrap().finish().unwrap();
+        assert_eq!(unpack(packed.as_slice(), "n1", &dir).unwrap(), 1);
         fs::remove_dir_all(dir).unwrap();
     }
 }
