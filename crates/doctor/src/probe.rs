@@ -11,6 +11,7 @@ use crate::session::{FALLBACK_PORT_OFFSET, Input, LocalNode, PeerResult, Session
 use crate::sys;
 use base::{NodeId, Time};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use socket2::{Domain, Socket, Type};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -79,7 +80,14 @@ fn now() -> Time {
 }
 
 fn bind(ip: IpAddr, port: u16) -> io::Result<UdpSocket> {
-    let socket = UdpSocket::bind((ip, port))?;
+    let address = SocketAddr::new(ip, port);
+    let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
+    if ip.is_ipv6() {
+        // Otherwise it also claims the port for IPv4, which has its own socket.
+        socket.set_only_v6(true)?;
+    }
+    socket.bind(&address.into())?;
+    let socket = UdpSocket::from(socket);
     socket.set_nonblocking(true)?;
     sys::never_fragment(&socket, ip.is_ipv6())?;
     Ok(socket)
@@ -238,5 +246,18 @@ impl Probe {
 
     pub(crate) fn peers(&self) -> Vec<PeerResult> {
         self.session.peers().to_vec()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_address_families_can_use_one_port() {
+        let v4 = bind(Ipv4Addr::UNSPECIFIED.into(), 0).unwrap();
+        let v6 = bind(Ipv6Addr::UNSPECIFIED.into(), v4.local_addr().unwrap().port());
+        // A host without IPv6 reports another error.
+        assert_ne!(v6.err().map(|error| error.kind()), Some(io::ErrorKind::AddrInUse));
     }
 }
