@@ -148,7 +148,7 @@ pub fn describe(before: &Element, after: &Element) -> Vec<String> {
             Some(match change.operation {
                 "create" => format!("+ {}", object(change.element?, owner)),
                 "delete" => format!("- {}", object(former()?, owner)),
-                "move" => format!("  {} has another place", last_id(change.path)?),
+                "move" => format!("  {} was reordered", last_id(change.path)?),
                 _ => {
                     let now = change.element?;
                     if now.name() == "cib" {

@@ -47,7 +47,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
 }
 
 fn io_failure(error: io::Error) -> Failure {
-    Failure::new(CrmExit::Ioerr, format!("cannot transfer the value: {error}"))
+    Failure::new(CrmExit::Ioerr, format!("cannot read or print the value: {error}"))
 }
 
 fn run(parsed: &Parsed) -> Result<(), Failure> {

@@ -262,7 +262,8 @@ impl Components {
             Callback::Healthcheck { key } => {
                 component.confirm(now, client, key, true, is_ok).unwrap_or(())
             }
-            _ if !is_ok => component.fail(Recovery::None, "a callback has failed".to_owned()),
+            _ if !is_ok => component
+                .fail(Recovery::None, "it responded to a callback with an error".to_owned()),
             Callback::Assign(_) if quiesces && !ends_quiescing => {
                 (component.state, invocation.is_quiescing) = (Some(HaState::Quiescing), true);
                 return Ok(());

@@ -50,7 +50,7 @@ fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
     // Disconnect host 1, so that it cannot acknowledge the data.
     runner.lab.plug_link(1, 0, false)?;
     let line = "touch /run/speak; until [ -e /run/spoken ]; do sleep 0.1; done";
-    runner.step("  data is sent to the powered-off host", 2, line).check();
+    runner.step("  data is sent to the disconnected host", 2, line).check();
     runner.lab.power_off(2)?;
     let back = runner.power_on(2).and_then(|()| runner.lab.start_cluster(2));
     runner.lab.plug_link(1, 0, true)?;
