@@ -44,7 +44,7 @@ pub fn is_leap(year: i64) -> bool {
     year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
 }
 
-/// Days of a month.
+/// The number of days in a month (1–12).
 pub fn month_days(year: i64, month: i64) -> i64 {
     match month {
         2 => 28 + i64::from(is_leap(year)),
@@ -78,10 +78,12 @@ pub struct Fields {
     pub weekday: i64,
 }
 
+/// The weekday, 1 (Monday) to 7, of a number of days since 1970-01-01, which was a Thursday.
 fn weekday_of(days: i64) -> i64 {
     (days + 3).rem_euclid(7) + 1
 }
 
+/// The first day of ISO week 1, in days since 1970-01-01. That week contains 4 January.
 fn first_monday(weekyear: i64) -> i64 {
     let fourth = days_from_civil(weekyear, 1, 4);
     fourth - (weekday_of(fourth) - 1)
@@ -116,7 +118,7 @@ impl DateTime {
         }
     }
 
-    /// `2005-01-20 12:30:00Z`
+    /// Formats it in UTC, as in `2005-01-20 12:30:00Z`.
     pub fn to_utc_text(self) -> String {
         let f = DateTime::utc(self.epoch).fields();
         format!(

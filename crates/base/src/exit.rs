@@ -28,7 +28,7 @@ macro_rules! exit_codes {
                 match self { $(CrmExit::$name => $text,)+ }
             }
 
-            /// The code of an exit status, if it is one of these.
+            /// The variant for a numeric exit status, if there is one.
             pub fn from_code(code: i32) -> Option<CrmExit> {
                 match code { $($code => Some(CrmExit::$name),)+ _ => None }
             }

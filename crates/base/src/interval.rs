@@ -1,5 +1,6 @@
 //! Parses time spans of the configuration: `30s`, `1min`, `500ms`, `2h`, or a number of seconds.
-//! ISO 8601 durations are parsed in [`crate::dates`].
+//! ISO 8601 durations are parsed in [`crate::dates`]. Unlike [`crate::value::parse_ms`], this
+//! parser rejects signs, fractions and text after the unit.
 
 use std::time::Duration;
 

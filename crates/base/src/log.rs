@@ -1,9 +1,10 @@
 //! The logging facade: priorities of syslog, a subsystem tag, one process-wide sink.
 //!
-//! Cores do not log: they output typed events, which their shell formats. Shells and tools use
-//! the macros [`error!`](crate::error), [`warning!`](crate::warning), [`notice!`](crate::notice),
-//! [`info!`](crate::info), [`debug!`](crate::debug) and [`log!`](crate::log!); the sink (line
-//! format, files, syslog, stderr) is set once by the daemon, see the crate `qb`.
+//! A core (a state machine without I/O) does not log. It outputs typed events, and its shell (the
+//! code that performs its I/O) formats them. Shells and tools use the macros
+//! [`error!`](crate::error), [`warning!`](crate::warning), [`notice!`](crate::notice),
+//! [`info!`](crate::info), [`debug!`](crate::debug) and [`log!`](crate::log!). Each daemon sets the
+//! sink (line format, files, syslog, stderr) once; see the crate `qb`.
 
 use std::fmt;
 use std::sync::OnceLock;
@@ -28,7 +29,7 @@ pub enum Priority {
     Info = 6,
     /// Debugging detail.
     Debug = 7,
-    /// Every step.
+    /// More detail than `Debug`.
     Trace = 8,
 }
 
@@ -118,7 +119,8 @@ pub fn flush() {
     }
 }
 
-/// The last plain segment of a path such as `a::b::func::{{closure}}::here`. For [`log!`](crate::log!).
+/// Extracts the enclosing function, `func`, from a type name such as
+/// `a::b::func::{{closure}}::__here`. [`log!`](crate::log!) defines `__here` for this purpose.
 pub fn function_of(type_name: &'static str) -> &'static str {
     type_name.rsplit("::").find(|part| *part != "__here" && !part.starts_with('{')).unwrap_or("")
 }

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// A corosync node id. 0 is never a valid node: fields that may lack one are `Option<NodeId>`,
-/// wire fields that may be 0 are converted at the edge.
+/// A Corosync node id. 0 is never a valid id. A field that may lack a node is an `Option<NodeId>`;
+/// decoders convert a 0 in a message with [`NodeId::from_wire`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u32);
 

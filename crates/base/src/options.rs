@@ -28,15 +28,16 @@ pub struct Opt {
     pub long: &'static str,
     pub short: Option<char>,
     pub arg: Arg,
-    /// The help group it is listed in; empty for the application's own, `hidden` for old
-    /// spellings that are accepted and not advertised.
+    /// The help group it is listed in. Empty means the section "Application Options". `hidden` is
+    /// for old spellings that are accepted but not listed.
     pub group: &'static str,
     pub help: &'static str,
     /// The option that this one is an alias of.
     pub alias_of: Option<&'static str>,
 }
 
-/// An option without argument.
+/// An option without an argument. Here and in the functions below, `' '` as `short` means that the
+/// option has no short form.
 pub const fn flag(long: &'static str, short: char, group: &'static str, help: &'static str) -> Opt {
     Opt { long, short: short_of(short), arg: Arg::None, group, help, alias_of: None }
 }
@@ -92,7 +93,7 @@ pub struct Table {
     pub groups: &'static [(&'static str, &'static str)],
     /// The tool's options, in the order of the help.
     pub options: &'static [Opt],
-    /// Formats of `--output-as`, the default first; none when the tool has no formatter.
+    /// Formats of `--output-as`, the default first. Empty if the tool has no such option.
     pub formats: &'static [&'static str],
     /// Printed after the options of `--help-all`.
     pub notes: &'static str,
@@ -105,7 +106,7 @@ const COMMON: &[Opt] = &[
     flag("quiet", 'Q', "", "Be less descriptive in output."),
 ];
 
-/// Options of tools with a formatter.
+/// Options of tools that have output formats.
 const OUTPUT: &[Opt] = &[
     value("output-as", ' ', "FORMAT", "output", "Specify output format"),
     value("output-to", ' ', "DEST", "output", "Specify file name for output (or \"-\" for stdout)"),
@@ -184,8 +185,9 @@ pub enum Outcome {
 }
 
 impl Table {
-    /// All options: the tool's own, the formatter's, the common ones. A tool's own option wins
-    /// over a common one with the same letter.
+    /// All options: the tool's own, the output options and the common ones. If the tool already
+    /// uses the long name of one of the latter, that option is omitted; if only its letter, it
+    /// loses its short form.
     fn all(&self) -> Vec<Opt> {
         let mut options: Vec<Opt> = self.options.to_vec();
         let mut add = |option: &Opt| {
@@ -220,6 +222,7 @@ impl Table {
         formats
     }
 
+    /// The short form of `--help`: `h`, or `?` if the tool uses `-h` for something else.
     fn help_letter(&self) -> char {
         if self.options.iter().any(|option| option.short == Some('h')) { '?' } else { 'h' }
     }
@@ -231,7 +234,7 @@ impl Table {
             Ok(parsed) => return Outcome::Run(parsed),
             Err(error) => error,
         };
-        // Help options are not rows of the table, so parsing stops at the first one.
+        // Help options are not in the table, so the parser reports the first one as unknown.
         if let UsageError::Unknown(option) = &error
             && let Some(page) = self.help_page(option)
         {
@@ -268,8 +271,8 @@ impl Table {
         groups
     }
 
-    /// The help page: the summary with the application's own options; every group (`all`); or one
-    /// group.
+    /// A help page. By default it lists the options that are in no group (`--help`). `all` adds
+    /// every group (`--help-all`). `only` lists that group instead (`--help-GROUP`).
     pub fn help(&self, all: bool, only: Option<&str>) -> String {
         let options = self.all();
         let groups = self.all_groups();
@@ -318,6 +321,7 @@ impl Table {
         out
     }
 
+    /// The help lines of a group: the spelling and the description of each option.
     fn lines(&self, options: &[Opt], group: &str) -> Vec<(String, String)> {
         let listed = options.iter().filter(|option| option.group == group);
         listed

@@ -15,12 +15,14 @@ use std::sync::OnceLock;
 /// The environment variable that sets the host's root directory.
 pub const ROOT_VARIABLE: &str = "QUORATE_ROOT";
 
-/// Sockets are created under the root, and the kernel limits socket paths to 107 bytes.
+/// Maximum length of the root, in bytes. Sockets are created under it, and the kernel limits socket
+/// paths to 107 bytes.
 const ROOT_MAX: usize = 80;
 
 /// A standard path that is resolved under `QUORATE_ROOT`, if set.
 pub struct HostPath {
     standard: &'static str,
+    /// The path under the relocated root, computed at first use.
     here: OnceLock<String>,
 }
 
@@ -179,7 +181,7 @@ host_paths! {
     JOIN_CODE = "/run/quorate/join-code";
     /// The record of the host that is currently joining.
     JOIN_PENDING_NODE = "/run/quorate/guest";
-    /// The shell's settings for all users.
+    /// The crm shell's settings for all users.
     CRM_CONF = "/etc/crm/crm.conf";
     /// Results of `crm cluster crash_test`.
     CRASH_TEST = "/var/lib/crmsh/crash_test/crash_test.json";
@@ -206,8 +208,8 @@ pub fn root() -> &'static Path {
     Path::new(relocated_root().unwrap_or("/"))
 }
 
-/// Resolves a configured path, such as `logfile` in `corosync.conf`, under the host's root. Device
-/// paths are not relocated.
+/// Resolves a configured path, such as `logfile` in `corosync.conf`, under the host's root.
+/// Relative paths, and paths under `/dev`, `/proc` or the root itself, are returned unchanged.
 pub fn resolve(path: &str) -> PathBuf {
     relocated_root().map_or_else(|| path.into(), |root| resolve_under(root, path))
 }

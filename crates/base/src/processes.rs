@@ -1,5 +1,5 @@
-//! Finds and kills the processes of a host with a relocated root (see [`paths`]), to simulate a
-//! power failure. They are identified by `QUORATE_ROOT` in their environment.
+//! Finds and kills the processes of a simulated host, to imitate a power failure. Such a host is a
+//! set of processes with the same `QUORATE_ROOT` in their environment; see [`paths`].
 
 use std::ffi::OsStr;
 use std::fs;
@@ -11,7 +11,8 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
 use crate::paths;
 
-/// Killed first: without the ring, no other process can send a last message to the cluster.
+/// The content of `/proc/PID/comm` for corosync. It is killed first: without the ring, no other
+/// process can send a last message to the cluster.
 const COROSYNC: &[u8] = b"corosync\n";
 
 /// The process ids of the host with this root directory, corosync first.
@@ -36,7 +37,8 @@ fn has_variable(pid: u32, variable: &[u8]) -> bool {
     environment.split(|byte| *byte == 0).any(|entry| entry == variable)
 }
 
-/// Kills all processes of the host whose root folder is `root`, this one last if it is among them.
+/// Kills all processes of the host whose root folder is `root`. If the calling process is among
+/// them, it is killed last.
 pub fn kill(root: &Path) {
     let own = std::process::id();
     loop {

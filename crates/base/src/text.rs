@@ -48,6 +48,7 @@ fn may_need_escaping(text: &str) -> bool {
     text.as_bytes().chunks(256).any(|piece| {
         piece.iter().fold(false, |found, byte| {
             let control = *byte < b' ' && !matches!(*byte, b'\t' | b'\n' | b'\r');
+            // 0xef is the first byte of U+FFFE and U+FFFF in UTF-8.
             found | control | (*byte == 0xef)
         })
     })

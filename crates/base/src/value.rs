@@ -64,7 +64,8 @@ pub fn parse_ms(text: &str) -> Option<i64> {
     Some(number.saturating_mul(multiplier) / divisor)
 }
 
-/// An interval: a duration as for [`parse_ms`], or in ISO 8601. Milliseconds, 0 if invalid.
+/// Parses an interval, written as for [`parse_ms`] or in ISO 8601, into milliseconds. Returns 0 if
+/// it is missing, invalid or negative.
 pub fn parse_interval(text: Option<&str>) -> u32 {
     let Some(text) = text else { return 0 };
     let ms = if text.starts_with('P') {

@@ -39,7 +39,8 @@ fn digits(text: &str, width: usize) -> Option<(u32, &str)> {
     if text.starts_with(['-', '+']) { None } else { number(text, width) }
 }
 
-/// Three numbers with a dash between them.
+/// Parses `YEAR-MONTH-DAY`. The width 11, here and below, fits a sign and the ten digits of a
+/// `u32`.
 fn dashed(text: &str) -> Option<(u32, u32, u32)> {
     let (year, rest) = number(text, 11)?;
     let (month, rest) = number(rest.strip_prefix('-')?, 11)?;
@@ -138,7 +139,8 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
     Ok(i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
 }
 
-/// Parses the UTC offset after a time of day. Only `own`, a prefix of `text`, is searched.
+/// Parses the UTC offset after a time of day, or returns `local` if there is none. Only `own`, the
+/// part of `text` before any `/`, is searched.
 fn offset_seconds(text: &str, own: &str, local: i32) -> Result<i32, DateError> {
     if own.contains(['Z', 'z']) {
         return Ok(0);
@@ -159,7 +161,8 @@ impl DateTime {
         DateTime::read(text, now, local_offset).ok()
     }
 
-    /// Parses a date with an optional time.
+    /// Parses a date with an optional time, or a time on the day of `now` (seconds since 1970).
+    /// Unlike [`DateTime::parse`], it rejects empty text.
     ///
     /// # Errors
     /// The date is invalid.
@@ -177,6 +180,7 @@ impl DateTime {
         let today = (now + i64::from(local_offset)).div_euclid(86_400);
         // Ignore the second half of a period.
         let own = text.split('/').next().unwrap_or(text);
+        // `time` is the index at which the time of day begins.
         let (days, time) = if text.starts_with('T') {
             (today, 1)
         } else if bytes.get(2) == Some(&b':') {
@@ -206,7 +210,7 @@ impl DateTime {
 }
 
 impl Duration {
-    /// Reads `P1Y2M3DT4H5M6S`.
+    /// Like [`Duration::read`], but without the error message.
     pub fn parse(text: &str) -> Option<Duration> {
         Duration::read(text).ok()
     }
