@@ -20,6 +20,7 @@ fn names() -> String {
     names.collect::<Vec<_>>().join(" ")
 }
 
+/// A command's subcommands and long options, separated by spaces.
 fn words(command: &Command) -> String {
     let options = command.options.iter().map(|option| format!("--{}", option.long));
     let subcommands = command.subcommands.iter().map(|word| (*word).to_owned());

@@ -1,4 +1,5 @@
-//! The one executable. `argv[0]` (or, for `quorate NAME …`, the first argument) selects the applet.
+//! The single executable that contains all commands and daemons, called applets. `argv[0]` (or, for
+//! `quorate NAME …`, the first argument) selects the applet.
 
 mod completions;
 mod own;
@@ -40,8 +41,8 @@ fn text(arg: OsString) -> String {
 /// Exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
 const BROKEN_PIPE: i32 = 141;
 
-/// `crm_mon -1 | head -1` must end as quietly as a C program does: Rust ignores SIGPIPE, and
-/// `println!` panics instead.
+/// Makes `crm_mon -1 | head -1` end without a message, as a C program does. Rust ignores SIGPIPE,
+/// so `println!` would panic on the closed pipe.
 fn exit_quietly_on_broken_pipe() {
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
@@ -108,6 +109,7 @@ fn main() {
                 (applet.run)(&args)
             };
             base::log::flush();
+            // If a daemon denied access, explain how to get it.
             if let (true, Some(advice)) = (status != 0, qb::access::advice()) {
                 eprintln!("{advice}");
             }

@@ -1,5 +1,5 @@
-//! Quorate's own commands, as listed by `quorate --help` and the manual page. Internal commands are
-//! omitted.
+//! The commands that only Quorate has, as listed by `quorate --help` and the manual page. Internal
+//! commands are omitted.
 
 use ais_tools::{EVENTS, KV, LOCK};
 
