@@ -161,6 +161,7 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
     Ok(())
 }
 
+/// Reads the files named by the `[NODE=]FILE` arguments.
 fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
     let mut found: Vec<Input> = Vec::new();
     for arg in files {
@@ -181,6 +182,7 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
     Ok(found)
 }
 
+/// Reads and decodes a file. `name` is its path as shown in errors.
 fn read(file: &Path, name: &str) -> Result<String, ImportError> {
     let refuse = |error: io::Error| {
         let why = if file.is_dir() {
@@ -194,7 +196,7 @@ fn read(file: &Path, name: &str) -> Result<String, ImportError> {
     decode(name, bytes)
 }
 
-/// Reads the files that match an `include` pattern in `keepalived.conf`.
+/// Reads the files that match an `include` pattern in the `keepalived.conf` at the path `from`.
 fn include(from: &str, pattern: &str) -> Result<Vec<Input>, ImportError> {
     let folder = Path::new(from).parent().unwrap_or(Path::new(""));
     let mut paths =
@@ -234,7 +236,7 @@ fn matches(pattern: &str, name: &str) -> bool {
     let (pattern, name): (Vec<char>, Vec<char>) =
         (pattern.chars().collect(), name.chars().collect());
     let (mut at, mut in_name) = (0, 0);
-    // Backtracking position for the last `*`.
+    // For backtracking: the position of the last `*`, and where its match in the name ends.
     let mut star: Option<(usize, usize)> = None;
     while in_name < name.len() {
         match pattern.get(at) {

@@ -17,7 +17,9 @@ pub struct Draft {
 /// Names and addresses of `hosts` files.
 #[derive(Default, Debug)]
 pub struct Hosts {
+    /// Each line: its directive, the address, and the host names.
     lines: Vec<(Directive, String, Vec<String>)>,
+    /// The lines that supplied an address: index into `lines`, and the name that was looked up.
     used: BTreeMap<usize, String>,
 }
 

@@ -4,15 +4,16 @@ use std::net::IpAddr;
 
 use crate::ledger::File;
 
+/// An input file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
     /// Its path as the user typed it.
     pub path: String,
-    /// The node that the file comes from.
+    /// The node that the file comes from, if the user gave it as `NODE=FILE`.
     pub node: Option<String>,
     /// Its text; see [`decode`].
     pub text: String,
-    /// Counts from 1 if the same file is read for several nodes.
+    /// Which pass over the file this is, from 1. The same file can be given for several nodes.
     pub reading: usize,
 }
 
@@ -117,6 +118,7 @@ pub const HA_CF: &[&str] = &[
     "watchdog",
 ];
 
+/// Top-level keywords of `keepalived.conf`. [`kind`] recognizes others by their prefix.
 const KEEPALIVED: &[&str] = &[
     "global_defs",
     "bfd_instance",
@@ -154,7 +156,8 @@ const CRM: &[&str] = &[
     "fencing_topology",
 ];
 
-/// Detects the format. Returns `None` if it is unknown or the text has only comments.
+/// Detects the format. Returns `None` for XML with an unknown root element, or if the text has only
+/// comments. Any other text that matches no format counts as `haresources`.
 pub fn kind(text: &str) -> Option<Kind> {
     let trimmed = text.trim_start();
     if trimmed.starts_with('<') {
@@ -166,7 +169,7 @@ pub fn kind(text: &str) -> Option<Kind> {
         .filter(|line| !line.is_empty() && !line.starts_with(['#', '!']))
         .collect();
     let first = lines.first()?;
-    // `#` lines are invalid in XML, but leave that error to the XML parser.
+    // XML after `#` comments is invalid, but leave that error to the XML parser.
     if first.starts_with('<') {
         return xml_kind(&text[text.find(first)?..]);
     }
@@ -284,6 +287,7 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
     Ok(text)
 }
 
+/// Decodes text that has invalid UTF-8 in comments only. The invalid bytes become octal escapes.
 fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, ImportError> {
     let mut out = String::new();
     for (n, line) in bytes.split(|byte| *byte == b'\n').enumerate() {

@@ -1,8 +1,8 @@
-//! Tracks the outcome of every directive in the input files.
+//! Tracks the outcome of every directive: a line, statement or XML attribute of the input files.
 //!
-//! Parsers register each directive and get a [`Directive`] handle. The conversion then assigns it
-//! an [`Outcome`]. The report iterates over directives, so each appears exactly once, even if no
-//! rule handled it.
+//! Parsers register each directive and get a [`Directive`] handle, often called `id`. The
+//! conversion then assigns it an [`Outcome`]. The report iterates over directives, so each appears
+//! exactly once, even if no rule handled it.
 
 use std::collections::HashMap;
 
@@ -17,6 +17,7 @@ pub enum List {
     Different,
     /// Not converted.
     Dropped,
+    /// The administrator must convert it by hand.
     Manual,
     /// Converted with the same behaviour.
     Carried,
@@ -44,13 +45,15 @@ pub struct Outcome {
     pub what: String,
 }
 
+/// A registered directive.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
     /// The file, as the user gave it.
     pub file: String,
     /// Counted from 1.
     pub line: usize,
-    /// The enclosing XML element. Its attributes with the same outcome are reported together.
+    /// The enclosing XML element or `corosync.conf` section; otherwise empty. Directives with the
+    /// same line, head and outcome are reported together.
     pub head: String,
     /// The directive itself, without secrets.
     pub text: String,
@@ -64,6 +67,7 @@ pub struct Entry {
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
     entries: Vec<Entry>,
+    /// Indexes into `entries`, by file, line, head and text.
     places: HashMap<(String, usize, String, String), Vec<usize>>,
     notes: Vec<Outcome>,
     headlines: Vec<Outcome>,
@@ -74,7 +78,8 @@ impl Ledger {
     pub fn read(&mut self, file: &File<'_>, line: usize, head: &str, text: &str) -> Directive {
         let key = (file.name.to_owned(), line, head.to_owned(), text.to_owned());
         let same = self.places.entry(key).or_default();
-        // The same text may occur twice on one line.
+        // Reuse an entry from an earlier pass over the file, but not one from this pass: the same
+        // text may occur twice on one line.
         let again = same.iter().find(|at| {
             let entry: &Entry = &self.entries[**at];
             entry.reads < file.reading
@@ -179,7 +184,7 @@ pub struct File<'a> {
     pub reading: usize,
 }
 
-/// Masks a value if it is a secret.
+/// Returns the value for the report: asterisks if `name` suggests a secret.
 pub fn shown<'a>(name: &str, value: &'a str) -> &'a str {
     let name = name.to_ascii_lowercase();
     let is_secret = ["pass", "secret", "community", "auth_key", "snmp_priv"]

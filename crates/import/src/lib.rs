@@ -4,7 +4,7 @@
 //! The conversion does no I/O and resolves no names, so its result is the same on every machine.
 //! [`input`] detects each file's format. One module per format fills in the [`model`], using the
 //! shared [`rules`]. [`texts`] and [`report`] render the result. The [`ledger`] tracks the outcome
-//! of every directive.
+//! of every directive (a line, statement or XML attribute of the input).
 //!
 //! Only [`command`] touches files.
 
@@ -34,12 +34,14 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "import", dir: "", run: command::run }]
 }
 
+/// The result of an import: the contents of the output files.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// The cluster's name, if it had one.
     pub name: Option<String>,
     /// `None` if the input does not identify the nodes.
     pub corosync_conf: Option<String>,
+    /// The resources, constraints and properties, in crm shell syntax (`cluster.crm`).
     pub definitions: String,
     /// The outcome of each directive, and migration instructions.
     pub report: String,
@@ -106,6 +108,8 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
     })
 }
 
+/// Whether any resource may take arbitrarily long to start or stop. Of the resources made from
+/// keepalived, only those for notify scripts do.
 fn has_script(draft: &Draft) -> bool {
     draft.cluster.resources.primitives.iter().any(model::Primitive::can_be_slow)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 /// Names with their values, in order.
 pub type Settings = Vec<(String, String)>;
 
+/// Builds one entry of [`Settings`].
 pub fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
@@ -16,13 +17,14 @@ pub struct Node {
     pub id: u32,
     /// An address for each link; a name where the old files have no address.
     pub addresses: Vec<String>,
-    /// Votes other than 1.
+    /// `quorum_votes`; `None` for the default of 1.
     pub votes: Option<u32>,
 }
 
+/// The contents of the new `corosync.conf` and CIB.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
-    /// The name, if it had one.
+    /// The old cluster's name, if it had one.
     pub name: Option<String>,
     pub nodes: Vec<Node>,
     /// The input does not name all nodes, so no `corosync.conf` is written.
@@ -32,7 +34,7 @@ pub struct Cluster {
     pub is_encrypted: bool,
     /// Keys of `totem.interface`, by the link's number.
     pub links: Vec<(u8, Settings)>,
-    /// Keys of `quorum`, except the provider and the two-node settings.
+    /// Keys of `quorum`, except `provider`.
     pub quorum: Settings,
     /// Keys of `logging`.
     pub logging: Settings,
@@ -43,7 +45,7 @@ pub struct Cluster {
     pub resources: Resources,
     /// Ids that are taken.
     pub names: Names,
-    /// Files besides the usual three: name and text.
+    /// Output files other than `corosync.conf`, `cluster.crm` and `report.txt`: name and text.
     pub files: Vec<(String, String)>,
 }
 
@@ -51,7 +53,6 @@ pub struct Cluster {
 pub struct Resources {
     /// Resources and fence devices.
     pub primitives: Vec<Primitive>,
-    /// Groups: id, members, meta attributes.
     pub groups: Vec<Container>,
     /// Clones: one member each.
     pub clones: Vec<Container>,
@@ -60,7 +61,8 @@ pub struct Resources {
     pub topology: Vec<(String, Vec<Vec<String>>)>,
     /// Recipients of mail about events.
     pub alerts: Vec<Alert>,
-    /// Each node's capacity, if there are exclusive services.
+    /// Each node's capacity in the utilization attribute `services`. It is set only for rgmanager's
+    /// exclusive services, which need a node to themselves.
     pub capacity: Option<u32>,
     pub properties: Settings,
     pub defaults: Settings,
@@ -83,13 +85,13 @@ pub struct Alert {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Primitive {
     pub id: String,
-    /// The agent, as the crm shell names it.
+    /// The agent, as the crm shell names it. A name without a colon is in `ocf:heartbeat`.
     pub agent: String,
     pub params: Settings,
     pub meta: Settings,
     /// Operations: a name and its settings.
     pub ops: Vec<(String, Settings)>,
-    /// Share of a node's capacity.
+    /// How much of a node's capacity it uses; see [`Resources::capacity`].
     pub load: Option<u32>,
 }
 
@@ -166,8 +168,9 @@ pub enum Score {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// Attribute, comparison (`eq`, `ne`, `gt`), value.
+    /// Node attribute, comparison (`eq`, `ne`, `gt`), value.
     Is(String, &'static str, String),
+    /// The node attribute is set.
     Defined(String),
 }
 
@@ -213,17 +216,19 @@ pub enum Failback {
     Returns,
     /// It stays until its node fails.
     Stays,
-    /// It stays, regardless of the weights of tracked checks.
+    /// Like `Stays`, but with infinite stickiness, so that the weights of keepalived's checks
+    /// cannot move it either.
     AlwaysStays,
 }
 
+/// Resources that move together: an rgmanager service, a line of `haresources`, or a VRRP instance
+/// or sync group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
-    /// The group, or the only member.
+    /// The ID that constraints refer to: that of the group, or of the only member.
     pub target: String,
     /// Number of members.
     pub size: usize,
-    /// What it does when a better node returns.
     pub failback: Failback,
 }
 
@@ -237,8 +242,8 @@ impl Names {
         self.0.insert(name.to_owned());
     }
 
-    /// Derives a valid, unique ID from a preferred name. Prefixes the kind if the name is taken or
-    /// starts with a digit.
+    /// Derives a valid, unique ID from `preferred_id`, and reserves it. `kind`, such as `ip` or
+    /// `fs`, becomes a prefix if the name is taken or starts with neither a letter nor `_`.
     pub fn claim(&mut self, preferred_id: &str, kind: &str) -> String {
         let mut id = sanitize(preferred_id, kind);
         if self.0.contains(&id) && !id.starts_with(&format!("{kind}-")) {
@@ -247,7 +252,7 @@ impl Names {
         self.numbered(id)
     }
 
-    /// Like [`claim`](Self::claim), but appends a number if the name is taken.
+    /// Like [`claim`](Self::claim), but a name that is taken gets a number instead of the prefix.
     pub fn claim_numbered(&mut self, preferred_id: &str, kind: &str) -> String {
         let id = sanitize(preferred_id, kind);
         self.numbered(id)
@@ -276,7 +281,7 @@ fn sanitize(preferred_id: &str, kind: &str) -> String {
 }
 
 impl Cluster {
-    /// Adds a resource and returns its ID.
+    /// Adds a resource and returns its ID, which comes from [`Names::claim`].
     pub fn add(&mut self, mut primitive: Primitive, preferred_id: &str, kind: &str) -> String {
         let id = self.names.claim(preferred_id, kind);
         primitive.id.clone_from(&id);
@@ -284,7 +289,7 @@ impl Cluster {
         id
     }
 
-    /// Adds a clone of a resource that was added.
+    /// Clones the existing resource or group `member`, and returns the clone's ID.
     pub fn add_clone(&mut self, member: &str, meta: Settings) -> String {
         let id = self.names.claim(&format!("{member}-clone"), "clone");
         let members = vec![member.to_owned()];
@@ -292,7 +297,8 @@ impl Cluster {
         id
     }
 
-    /// Adds a service, as a group unless it has one member. Returns the ID to use in constraints.
+    /// Adds a service, as a group with the ID `group` unless it has only one member. Returns the ID
+    /// to use in constraints, or `None` if there are no members.
     pub fn add_service(
         &mut self,
         group: String,
@@ -340,7 +346,7 @@ impl Cluster {
         containers.chain(primitives).find(|(known, _)| *known == id).map(|(_, meta)| meta)
     }
 
-    /// Adds a location constraint for a node.
+    /// Adds a location constraint for a node, unless the score is 0.
     pub fn prefer(&mut self, preferred_id: &str, resource: &str, score: Score, node: &str) {
         if score == Score::Points(0) {
             return;
@@ -371,7 +377,7 @@ impl Cluster {
         self.resources.constraints.push(Constraint::Order { id, first, then, is_symmetrical });
     }
 
-    /// Adds a node with the next number.
+    /// Adds a node with the next node ID.
     pub fn add_node(&mut self, name: &str, address: &str) {
         self.names.reserve(name);
         let id = u32::try_from(self.nodes.len()).unwrap_or(0) + 1;

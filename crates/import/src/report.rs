@@ -41,9 +41,10 @@ const LISTS: &[(List, &str)] = &[
 const UNKNOWN: &str =
     "the import does not know it. Find out what it did, and whether the new cluster needs it";
 
-/// A report entry: source locations, their text, and their outcome.
+/// A report entry: one or more directives with their outcome, or a general note.
 struct Line<'a> {
     risk: Risk,
+    /// `FILE:LINE` and the directive's text; empty for a general note.
     place: String,
     outcome: &'a str,
 }
@@ -92,6 +93,7 @@ pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
     out
 }
 
+/// The node's name, or its first address if the name is unknown.
 fn name_of(node: &crate::model::Node) -> &str {
     if node.name.is_empty() {
         node.addresses.first().map_or("", String::as_str)
@@ -137,7 +139,7 @@ fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
     lines
 }
 
-/// Wraps text with a hanging indent.
+/// Appends wrapped text. The first line starts with `mark`; the others are indented by its width.
 fn wrap(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
     let mut line = mark.to_owned();

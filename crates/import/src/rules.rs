@@ -3,15 +3,21 @@
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::{Cluster, Failback, Primitive, pair};
 
-/// Location score per rank.
+/// The difference in location score between a node and the next preferred one. It is also the score
+/// for one point of keepalived's priorities and weights.
 pub const RANK: i64 = 100;
-/// In larger groups, the summed stickiness outweighs a ping node.
+/// The largest group for which these scores work. A group's stickiness is the sum over its members.
+/// In a larger group, it would prevent failback (`RANK`) or a move after the loss of a ping node
+/// (`PING`).
 const MEMBERS_MAX: usize = 99;
+/// Less than `RANK`, so a service returns to a more preferred node.
 const STICKINESS_FAILBACK: &str = "1";
+/// More than `RANK`, so a service stays where it runs.
 const STICKINESS_STAY: &str = "1000";
 /// With more ping nodes, the summed score reaches `INFINITY`.
 pub const PINGS_MAX: usize = 9;
-/// Score per ping node.
+/// Score for each ping node (an address that Heartbeat pinged to test connectivity) that a node
+/// reaches.
 pub const PING: &str = "100000";
 
 /// The shortest token timeout that is stable under load, in milliseconds.
@@ -19,15 +25,17 @@ const TOKEN_MIN: u64 = 1000;
 /// Milliseconds that the engine adds to the token timeout for each node beyond the second.
 const TOKEN_PER_NODE: u64 = 650;
 
-/// Computes `token` so that token plus consensus (1.2 × token) equals the old failure detection
-/// time, in milliseconds. Also returns whether it was raised to the minimum.
+/// Computes `token` so that token plus consensus (1.2 × token) equals `silence`, the old cluster's
+/// failure detection time. Both are in milliseconds. Also returns whether `token` was raised to the
+/// minimum.
 pub fn token(silence: u64, nodes: usize) -> (u64, bool) {
     let more = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0).saturating_mul(TOKEN_PER_NODE);
+    // 5 / 11 is 1 / 2.2. The result is rounded down to a multiple of 10 ms.
     let token = (silence.saturating_mul(5) / 11).saturating_sub(more) / 10 * 10;
     if token < TOKEN_MIN { (TOKEN_MIN, true) } else { (token, false) }
 }
 
-/// Parses seconds, or milliseconds with the suffix `ms`, into milliseconds.
+/// Parses a duration into milliseconds. The units are `us`, `ms`, `s` (the default) and `m`.
 pub fn milliseconds(text: &str) -> Option<u64> {
     let text = text.trim().to_ascii_lowercase();
     let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
@@ -64,7 +72,8 @@ pub fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// Converts an init script or custom script to a resource. Also returns its service name.
+/// Converts a script's path or name to a resource. For an init script, also returns the name of the
+/// system service.
 pub fn script(path: &str) -> (Primitive, Option<String>) {
     for folder in ["/etc/init.d/", "/etc/rc.d/init.d/"] {
         if let Some(name) = path.strip_prefix(folder).filter(|name| !name.contains('/')) {
@@ -167,6 +176,7 @@ pub fn log_folder(cluster: &Cluster, ledger: &mut Ledger) {
 }
 
 /// Derives the cluster-wide settings: stickiness, fencing, quorum and operation timeouts.
+/// `had_no_timeouts` means that the old cluster waited indefinitely for a start or stop.
 pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool) {
     stickiness(cluster, ledger);
     fencing(cluster, ledger);
@@ -193,6 +203,8 @@ pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool)
     }
 }
 
+/// Sets `resource-stickiness`: as a default if all services need the same value, otherwise on each
+/// service.
 fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
     let services = cluster.resources.services.clone();
     let value = |failback: Failback, size: usize| match failback {
@@ -229,6 +241,7 @@ fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
     }
 }
 
+/// Sets `stonith-enabled`, and warns if there is no fence device.
 fn fencing(cluster: &mut Cluster, ledger: &mut Ledger) {
     let resources = &mut cluster.resources;
     let has_devices = resources.primitives.iter().any(|one| one.agent.starts_with("stonith:"));

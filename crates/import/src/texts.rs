@@ -144,7 +144,8 @@ fn primitive(one: &Primitive) -> String {
     out
 }
 
-/// The qualified agent name, quoted only if needed. A short name would depend on what is installed.
+/// The qualified agent name, quoted only if needed. The meaning of a short name would depend on
+/// which agents are installed.
 fn full(agent: &str) -> String {
     if !agent.contains(':') {
         return format!("ocf:heartbeat:{agent}");

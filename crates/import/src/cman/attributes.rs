@@ -13,7 +13,8 @@ type Location = (u32, u32, String);
 /// Attributes with user-chosen values, which are exempt from placeholder detection.
 const FREE_TEXT: &[&str] = &["name", "domain", "ref", "label", "passwd", "login", "alias"];
 
-/// All directives of the file.
+/// The ledger handles of all attributes in the file. The methods select attributes, and call
+/// `record` to store the outcome of each. "Remaining" attributes are those without an outcome yet.
 pub(super) struct Attributes {
     path: String,
     ids: BTreeMap<Location, Directive>,

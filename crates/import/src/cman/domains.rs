@@ -17,11 +17,15 @@ pub(super) struct Domain {
     pub members: Vec<(String, i64)>,
     /// Number of ranks.
     ranks: i64,
+    /// The members' priorities apply.
     pub is_ordered: bool,
+    /// Services may run only on members.
     pub is_restricted: bool,
     pub failback: Failback,
 }
 
+/// Reads the failover domains below `manager`, the `<rm>` element. `used` has the names of those
+/// that services refer to.
 pub(super) fn read(
     draft: &mut Draft,
     attrs: &Attributes,
@@ -110,7 +114,8 @@ impl Domain {
         }
     }
 
-    /// Adds the constraints of a service.
+    /// Adds the location constraints of a service. `service` goes into their IDs, and `target` is
+    /// the resource that they apply to.
     pub(super) fn place(&self, cluster: &mut Cluster, service: &str, target: &str) {
         let nodes: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
         let is_member = |name: &String| self.members.iter().any(|(member, _)| member == name);
@@ -119,6 +124,7 @@ impl Domain {
         for (node, rank) in &self.members {
             let score = match (self.is_ordered, outside.is_empty()) {
                 (true, is_whole) => {
+                    // Even the last member must score higher than the nodes outside the domain.
                     let more = if is_whole || self.is_restricted { 0 } else { RANK };
                     RANK * (self.ranks - rank - 1) + more
                 }

@@ -1,5 +1,5 @@
-//! Converts exclusive services, which need a node to themselves. This uses utilization, because a
-//! colocation always favours one of its two resources.
+//! Converts exclusive services, which need a node to themselves. Each gets a utilization that fills
+//! a node. A negative colocation would not do, because it always favours one of its two resources.
 
 use crate::draft::Draft;
 use crate::ledger::{List, Risk};

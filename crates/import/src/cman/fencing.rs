@@ -27,6 +27,7 @@ const RENAMED: &[(&str, &str)] = &[
 /// Attributes that do not become device parameters.
 const NO_PARAMETERS: &[&str] = &["name", "agent", "option", "action"];
 
+/// How one node uses a fence device: its `<device>` references to one `<fencedevice>`.
 struct DeviceUse {
     node: String,
     /// Parameters of the device and of this reference, under their new names, excluding the plug.
@@ -47,6 +48,7 @@ pub(super) fn import(
         .children_named("clusternodes")
         .flat_map(|all| all.children_named("clusternode"))
         .collect();
+    // For each device name, the nodes that use it.
     let mut uses: Vec<(&str, Vec<DeviceUse>)> = Vec::new();
     // For each node, the names of the devices of each level.
     let mut levels: Vec<(String, Vec<Vec<String>>)> = Vec::new();
@@ -89,6 +91,7 @@ pub(super) fn import(
         make(draft, name, agent, of_device, &mut ids);
     }
     for (node, own) in levels {
+        // A node with a single device needs no fencing topology.
         if own.len() < 2 && own.iter().all(|level| level.len() < 2) {
             continue;
         }
@@ -130,7 +133,8 @@ fn take(uses: &mut Vec<DeviceUse>, node: &str, device: &Element, used: &Element)
     }
 }
 
-/// Makes one resource for all nodes, or one for each.
+/// Adds the resources for a device: one for all nodes if they all use it with the same parameters,
+/// otherwise one per node. Stores the resource IDs in `ids`, by device name and node name.
 fn make(
     draft: &mut Draft,
     name: &str,

@@ -30,6 +30,7 @@ impl<'a> Branch<'a> {
         self.get(name).is_some_and(|value| rules::boolean(value) == Some(false))
     }
 
+    /// The resource type, which is the element's name: `ip`, `fs`, `script`, ….
     pub(super) fn kind(&self) -> &'a str {
         self.element.name()
     }
@@ -57,20 +58,22 @@ pub(super) struct Inherited {
     pub has_locks: bool,
 }
 
+/// What an element of a service becomes.
 pub(super) enum Converted {
-    /// Resources in start order: primitive, preferred ID, kind.
+    /// Resources in start order: primitive, preferred ID, and the prefix for an ID that is taken.
     Resources(Vec<(Primitive, String, &'static str)>),
     /// The service runs where this DRBD device is promoted.
     Drbd(String),
-    /// A file system that several nodes mount at once.
+    /// A file system that several nodes mount at once, and its preferred ID.
     Shared(Primitive, String),
-    /// Only a container.
+    /// The element only groups its children, and needs no resource.
     Nothing,
     /// An agent that is not known.
     Unknown,
 }
 
-/// Elements that map directly to an agent, with their renamed parameters.
+/// Elements that map directly to an agent: element, agent, and the renamed parameters (old name,
+/// new name).
 const DIRECT_MAPPINGS: &[(&str, &str, &[(&str, &str)])] = &[
     ("apache", "apache", &[("httpd_options", "options")]),
     ("mysql", "mysql", &[("config_file", "config"), ("mysqld_options", "additional_parameters")]),
@@ -118,6 +121,7 @@ const OWN: &[&str] = &[
     "named_working_dir",
 ];
 
+/// Converts one element, without its children.
 pub(super) fn convert(
     branch: &Branch<'_>,
     above: &Inherited,
@@ -311,6 +315,7 @@ fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
     }
 }
 
+/// Converts an element listed in `DIRECT_MAPPINGS`: most attributes become parameters.
 fn plain(
     branch: &Branch<'_>,
     agent: &str,

@@ -9,8 +9,9 @@ use crate::ledger::{List, Risk};
 use crate::model::{Settings, pair};
 use crate::rules::boolean;
 
-/// cman's default, in milliseconds.
+/// cman's default token timeout, in milliseconds.
 const TOKEN: u64 = 10_000;
+/// cman's default log file.
 const LOG: &str = "/var/log/cluster/corosync.log";
 /// Default of `dc-deadtime`, in seconds.
 const DC_DEADTIME: i64 = 20;
@@ -39,6 +40,7 @@ pub(super) fn import(
         ledger.not_needed(id, "corosync.conf has no such setting")
     });
     nodes(draft, attrs, root)?;
+    // A missing section is treated as an empty one.
     let none = Element::new("none");
     let part = |name: &str| root.child(name).unwrap_or(&none).clone();
     totem(draft, attrs, &part("totem"))?;
@@ -162,6 +164,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
     }
     let Draft { cluster, ledger, .. } = draft;
     for interface in totem.children_named("interface") {
+        // 5405 is Corosync's default port.
         if let Some(port) = interface.get("mcastport").filter(|port| *port != "5405") {
             let link = interface.get("ringnumber").and_then(|ring| ring.parse().ok()).unwrap_or(0);
             cluster.links.push((link, vec![pair("mcastport", port)]));
@@ -188,6 +191,7 @@ fn keyfile(draft: &mut Draft, file: &str) {
     );
 }
 
+/// Converts the `<cman>` element. `has_disk` is true if the cluster had a quorum disk.
 fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool) {
     let is_pair = draft.cluster.nodes.len() == 2;
     if let Some(file) = cman.get("keyfile") {
@@ -253,6 +257,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
 fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     match daemon.get("post_join_delay").and_then(|delay| delay.parse::<i64>().ok()) {
+        // -1 means that cman waited indefinitely for the other nodes.
         Some(-1) => {
             let is_pair = cluster.nodes.len() == 2;
             if is_pair && !cluster.quorum.iter().any(|(name, _)| name == "two_node") {

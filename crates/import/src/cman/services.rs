@@ -22,20 +22,25 @@ const START_ORDER: &[&str] =
 /// Attributes by which a `ref` finds its definition.
 const PRIMARY: &[&str] = &["name", "address", "InstanceName", "SID"];
 
+/// The resources and dependencies collected from the elements of one service.
 #[derive(Default)]
 struct ServiceBuilder {
+    /// Resource IDs, in start order.
     members: Vec<String>,
-    /// DRBD devices: resource, clone.
+    /// DRBD devices: the DRBD resource name, and the ID of its promotable clone.
     devices: Vec<(String, String)>,
     /// Clones that must run where the service does.
     bases: Vec<String>,
+    /// Network interfaces whose link must be up where the service runs.
     interfaces: Vec<String>,
-    /// Non-critical subtrees, whose failure does not affect the service.
+    /// Non-critical subtrees, whose failure does not affect the service: a preferred group ID, and
+    /// the members.
     non_critical: Vec<(String, Vec<String>)>,
 }
 
 /// State shared by all services.
 struct Shared<'a> {
+    /// The children of `<resources>`, which services refer to with `ref`.
     definitions: Vec<&'a Element>,
     domains: Vec<Domain>,
     /// Resources already converted: agent, parameters, owning service.
@@ -105,7 +110,8 @@ pub(super) fn import(
     Ok(())
 }
 
-/// Detects a service that only runs DRBD's init script, which the DRBD agent makes redundant.
+/// Whether a service only runs DRBD's init script, which the DRBD agent makes redundant. If so,
+/// reports the service as not needed.
 fn only_starts_drbd(
     draft: &mut Draft,
     attrs: &Attributes,
@@ -131,6 +137,7 @@ fn only_starts_drbd(
     has_only_scripts
 }
 
+/// The mount points of the cluster file systems in a subtree.
 fn mount_points(branch: &Branch<'_>) -> Vec<String> {
     let own =
         (branch.kind() == "clusterfs").then(|| branch.get("mountpoint").unwrap_or("").to_owned());
@@ -165,14 +172,15 @@ impl<'a> Shared<'a> {
     }
 }
 
-/// Merges identical services that are each pinned to a different node, rgmanager's idiom for a
-/// clone. Returns the services that it handled.
+/// Finds identical services that are each pinned to a different node, rgmanager's idiom for a
+/// clone, and merges them into one clone. Returns the IDs of the merged services.
 fn clones(
     draft: &mut Draft,
     attrs: &Attributes,
     shared: &mut Shared<'_>,
     services: &[(String, Branch<'_>)],
 ) -> Result<Vec<String>, ImportError> {
+    // Services with equal fingerprints, each as its ID, its element and its only node.
     let mut kinds: Vec<(Vec<String>, Vec<(&String, &Branch<'_>, String)>)> = Vec::new();
     for (group, branch) in services {
         let domain = branch
@@ -247,6 +255,8 @@ fn fingerprint(branch: &Branch<'_>) -> String {
     format!("{} {}", branch.kind(), attributes.join(" "))
 }
 
+/// Adds a service with its constraints. `group` is the ID reserved for it. Returns the ID that
+/// constraints refer to, or `None` if the service has no resources.
 fn service(
     draft: &mut Draft,
     attrs: &Attributes,
@@ -359,7 +369,7 @@ fn threshold(restarts: u64, expires: Option<&str>) -> Settings {
     meta
 }
 
-/// Policies that leave a failed service stopped.
+/// Converts the recovery policies that leave a failed service stopped.
 fn on_fail(draft: &mut Draft, branch: &Branch<'_>, members: &[String]) {
     let stops_at = match branch.get("recovery") {
         Some("disable") => ["monitor", "start"].as_slice(),
@@ -685,6 +695,8 @@ fn mount(
     }
 }
 
+/// Converts a service's `depend` attribute to an order constraint. `targets` maps service names to
+/// resource IDs.
 fn depend(
     draft: &mut Draft,
     attrs: &Attributes,

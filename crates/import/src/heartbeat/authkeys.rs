@@ -14,6 +14,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), ImportE
     };
     let mut is_encrypted = true;
     for input in inputs {
+        // The `auth` line: its line number, and the number of the key that it selects.
         let mut chosen: Option<(usize, String)> = None;
         let mut methods = Vec::new();
         for (n, line) in input.text.lines().enumerate() {

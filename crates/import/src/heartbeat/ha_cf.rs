@@ -7,7 +7,7 @@ use crate::ledger::{Directive, File, List, Risk};
 use crate::model::{Primitive, pair};
 use crate::rules;
 
-/// Heartbeat's default, in milliseconds.
+/// Heartbeat's default `deadtime`, in milliseconds.
 const DEADTIME: u64 = 30_000;
 /// Default of `dc-deadtime`, in milliseconds.
 const DC_DEADTIME: u64 = 20_000;
@@ -20,6 +20,8 @@ struct Medium {
     peers: Vec<(Option<String>, String)>,
 }
 
+/// Imports the `ha.cf` files of one or more nodes. The first file takes precedence; the others only
+/// add networks and peer addresses.
 pub(super) fn import(
     draft: &mut Draft,
     inputs: &[&Input],
@@ -79,7 +81,7 @@ pub(super) fn import(
     Ok(node)
 }
 
-/// A `node` line may list several names, sometimes separated by commas.
+/// Adds the nodes. A `node` line may list several names, sometimes separated by commas.
 fn names(draft: &mut Draft, own: &[Line]) {
     let Draft { cluster, ledger, hosts } = draft;
     for line in own.iter().filter(|line| line.name == "node") {
@@ -103,6 +105,7 @@ fn names(draft: &mut Draft, own: &[Line]) {
     }
 }
 
+/// Adds the interfaces and the peer address of a `bcast`, `mcast` or `ucast` line to `media`.
 fn take_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
     let (interfaces, peer) = match line.name.as_str() {
         "bcast" => (line.args.as_slice(), None),
@@ -149,7 +152,7 @@ fn compare(
     Ok(())
 }
 
-/// Gives nodes their addresses where the files have them.
+/// Makes each medium a link, and sets the nodes' addresses on it if the files contain them.
 fn addresses(draft: &mut Draft, media: &[Medium]) {
     let Draft { cluster, ledger, .. } = draft;
     let names: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
@@ -260,6 +263,8 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
     Ok(())
 }
 
+/// Converts one directive, unless it concerns nodes, media, `deadtime`, `warntime` or the log
+/// destination. Other functions convert those.
 fn directive(
     draft: &mut Draft,
     node: &mut Node,
@@ -400,6 +405,7 @@ fn compression(draft: &mut Draft, line: &Line) {
         ("compression", "bz2") => ("knet_compression_model", "bzip2".to_owned()),
         ("compression", model) => ("knet_compression_model", model.to_owned()),
         (_, size) => {
+            // Heartbeat's threshold is in KiB, knet's in bytes.
             let size = size.parse::<u64>().unwrap_or(2).saturating_mul(1024);
             ("knet_compression_threshold", size.to_string())
         }

@@ -8,9 +8,10 @@ use crate::ledger::{Directive, List, Risk};
 use crate::model::{Failback, Primitive, Score};
 use crate::rules::{self, RANK};
 
-/// A line: words with their directives.
+/// A line, joined with its continuation lines. Each word is a directive of its own.
 struct Line {
     number: usize,
+    /// The preferred node.
     owner: (Directive, String),
     resources: Vec<(Directive, String)>,
 }
@@ -77,8 +78,8 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
     Ok(())
 }
 
-/// Checks that all nodes have the same file. Returns the lines where each node names itself as the
-/// owner.
+/// Checks that all nodes' files list the same resources. Returns the indexes of the lines whose
+/// owner differs between the files; their resources get no preferred node.
 fn compare(
     draft: &mut Draft,
     first: &Input,
@@ -133,6 +134,7 @@ fn compare(
     Ok(ownerless)
 }
 
+/// Converts one line to a service. `is_ownerless` is true if the files disagree about its owner.
 fn service(
     draft: &mut Draft,
     input: &Input,
@@ -211,6 +213,8 @@ fn interval(agent: &Primitive) -> Option<String> {
     settings.iter().find(|(name, _)| name == "interval").map(|(_, value)| value.clone())
 }
 
+/// Adds the service with its location and DRBD constraints. `devices` has each DRBD resource name
+/// with the ID of its clone.
 fn place(
     draft: &mut Draft,
     line: &Line,

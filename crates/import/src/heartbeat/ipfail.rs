@@ -1,4 +1,5 @@
-//! Converts ipfail, which moved all resources to the node that reached the most ping nodes.
+//! Converts Heartbeat's ipfail, which moved all resources to the node that reached the most ping
+//! nodes (addresses that are pinged to test connectivity).
 
 use super::Node;
 use crate::draft::Draft;
@@ -86,6 +87,7 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
     }
 }
 
+/// Adds a clone of the ping resource `agent`. `dead_time` is `deadping`, in seconds.
 fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, dead_time: Option<u64>) {
     let mut monitor = vec![pair("interval", "10s")];
     if let Some(seconds) = dead_time {

@@ -57,7 +57,7 @@ pub fn import(
     Ok(())
 }
 
-/// The words of a text without comments, line by line.
+/// Splits a file into directives, without comments, and registers them in the ledger.
 fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, ImportError> {
     let mut found = Vec::new();
     for (n, line) in input.text.lines().enumerate() {
@@ -86,17 +86,18 @@ struct Node {
     has_manager: bool,
     /// Services fail back when their preferred node returns.
     fails_back: bool,
-    /// The directive that starts ipfail.
+    /// The directive that starts ipfail, the program that moved resources when ping nodes were
+    /// lost.
     ipfail: Option<Directive>,
-    /// Ping nodes.
+    /// Each `ping` directive with its ping nodes: addresses that are pinged to test connectivity.
     pings: Vec<(Directive, Vec<String>)>,
     /// Ping groups, with name and members.
     ping_groups: Vec<(Directive, String, Vec<String>)>,
-    /// Time until a ping node counts as dead.
+    /// Milliseconds until a ping node counts as dead.
     deadping: Option<(Directive, u64)>,
 }
 
-/// Parses a directive's duration argument.
+/// Parses a directive's duration argument into milliseconds.
 fn time(file: &File<'_>, line: &Line) -> Result<u64, ImportError> {
     rules::milliseconds(&line.args.concat()).ok_or_else(|| {
         let what = line.args.join(" ");

@@ -168,6 +168,7 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
                 .param("start", format!("{path} start"))
                 .param("stop", format!("{path} stop"))
                 .param("status", format!("{path} status"))
+                // Heartbeat scripts report their status in their output, not by exit status.
                 .param("says", "text")
                 .monitor("30s");
             let agent = CUSTOM_SCRIPTS.iter().find(|(known, _)| *known == name).map_or(

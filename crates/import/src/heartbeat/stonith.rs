@@ -41,7 +41,8 @@ const DEVICES: &[Device] = &[
 const TAKE_THE_REST: &[&str] =
     &["rps10", "apcsmart", "nw_rpc100s", "meatware", "ssh", "external/ssh", "null"];
 
-/// `stonith_host FROM TYPE ARG…`.
+/// Converts `stonith_host FROM TYPE ARG…`. `FROM` is the node that can reach the device, or `*` for
+/// all.
 pub(super) fn host(draft: &mut Draft, line: &Line) {
     let (from, kind) = (line.arg(0).to_owned(), line.arg(1).to_owned());
     let args: Vec<&str> = line.args.iter().skip(2).map(String::as_str).collect();
@@ -94,7 +95,7 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     );
 }
 
-/// `stonith TYPE FILE`: the arguments are in a file.
+/// Reports `stonith TYPE FILE` as manual work, because the arguments are in another file.
 pub(super) fn from_file(draft: &mut Draft, line: &Line) {
     let (kind, file) = (line.arg(0), line.arg(1));
     draft.ledger.by_hand(

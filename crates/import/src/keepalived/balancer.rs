@@ -1,5 +1,6 @@
-//! Converts virtual servers. The user can keep keepalived as the load balancer or switch to
-//! ldirectord.
+//! Converts keepalived's virtual servers (IPVS load balancing). It generates both a
+//! `keepalived.conf` without VRRP and an `ldirectord.cf`, so the user can keep keepalived as the
+//! load balancer or switch to ldirectord.
 
 use std::fmt::Write as _;
 
@@ -13,6 +14,8 @@ fn is_replaced(name: &str) -> bool {
     name.starts_with("vrrp_") || matches!(name, "track_file" | "bfd_instance" | "garp_group")
 }
 
+/// Generates the files, if there are virtual servers. `targets` has the resource ID and addresses
+/// of each service.
 pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<String>)]) {
     let is_server = |one: &&Statement| one.name() == "virtual_server";
     if !hosts.iter().any(|host| host.top.iter().any(|one| is_server(&one))) {
@@ -102,6 +105,7 @@ fn ldirectord(draft: &mut Draft, host: &Host) -> String {
     out
 }
 
+/// Converts `IP PORT` or `fwmark MARK` to the value of `virtual=`.
 fn head(first: &str, second: &str) -> String {
     if first == "fwmark" { second.to_owned() } else { at(first, second) }
 }
@@ -111,6 +115,7 @@ fn at(ip: &str, port: &str) -> String {
     if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") }
 }
 
+/// The lines of `ldirectord.cf` for one virtual server.
 fn settings(draft: &mut Draft, server: &Statement) -> Vec<String> {
     let value = |names: &[&str]| {
         names.iter().find_map(|name| server.get(name)).map_or("", |one| one.arg(0)).to_owned()

@@ -8,13 +8,15 @@ use crate::ledger::Risk;
 use crate::model::{Condition, Primitive, Score};
 use crate::rules;
 
-/// What a failed check does to an instance.
+/// A check that an instance tracks, and its effect on the instance.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Track {
     /// The node attribute, which is 1 while the check passes.
     pub attribute: String,
-    /// Added to the priority. With 0, a failed check bans the node.
+    /// Added to the priority: a positive weight while the check passes, a negative one while it
+    /// fails. With 0, a failed check bans the node.
     pub weight: i64,
+    /// keepalived's `reverse`: passing and failing swap their effects.
     pub is_reversed: bool,
     /// Used in the constraint's ID.
     pub name: String,
@@ -36,7 +38,8 @@ impl Track {
     }
 }
 
-/// Reads `NAME [weight W] [reverse]`.
+/// Parses `NAME [weight W] [reverse]` into the weight and whether it is reversed. Returns `None`
+/// without a `weight`.
 fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>, ImportError> {
     let is_reversed = from.iter().any(|word| word == "reverse");
     let at = from.iter().position(|word| word == "weight");
@@ -44,6 +47,7 @@ fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>,
     let weight: i64 = text
         .parse()
         .map_err(|_| statement.error_at(format!("weight needs a number, not `{text}`")))?;
+    // keepalived's range of weights.
     Ok(Some((weight.clamp(-254, 254), is_reversed)))
 }
 
@@ -75,6 +79,7 @@ pub(super) fn read(
         };
         for one in &statement.block {
             let own = weight(one, &one.words)?;
+            // A tracked interface has no definition to look up.
             if kinds.is_empty() {
                 let attribute = rules::watch_link(&mut draft.cluster, one.name());
                 let (weight, is_reversed) = own.unwrap_or((0, false));
@@ -114,7 +119,8 @@ pub(super) fn read(
     Ok(tracks)
 }
 
-/// Adds the resource for a check unless it exists, and returns its node attribute.
+/// Adds the resource for a check unless it exists, and returns its node attribute. Returns `None`
+/// for a tracked file with a weight, which cannot be converted.
 fn agent(
     draft: &mut Draft,
     host: &Host,

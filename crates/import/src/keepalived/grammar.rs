@@ -10,8 +10,9 @@ use crate::ledger::{Directive, shown};
 #[derive(Clone, Debug)]
 pub(super) struct Statement {
     pub directive: Directive,
-    /// Line in its file, from 1, and the last line of its block.
+    /// Its first line, counted from 1.
     pub line: usize,
+    /// The last line of its block.
     pub end: usize,
     pub path: String,
     pub words: Vec<String>,
@@ -56,7 +57,7 @@ impl Statement {
     }
 }
 
-/// Reads the files that match a pattern, relative to the including file.
+/// Given the including file's path and an `include` pattern, reads the files that match.
 pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, ImportError>;
 
 /// Limits recursive includes.
@@ -75,6 +76,7 @@ const NAMES: &[&str] = &[
     "notification_email_from",
     "bfd_instance",
 ];
+/// Blocks whose statements are exempt for the same reason.
 const BLOCKS_OF_NAMES: &[&str] =
     &["group", "track_script", "track_process", "track_file", "track_bfd", "authentication"];
 
@@ -83,8 +85,9 @@ struct Reader<'a> {
     include: Include<'a>,
     /// The node's short name, if the user gave it.
     id: Option<String>,
+    /// The variables defined with `$NAME=VALUE`.
     values: BTreeMap<String, String>,
-    /// Lines for other nodes.
+    /// Lines for other nodes, each with its condition: `NODE` for `@NODE`, `^NODE` for `@^NODE`.
     excluded: Vec<(Directive, String)>,
 }
 
@@ -147,6 +150,8 @@ fn tokens(line: &str) -> Option<Vec<Token>> {
 }
 
 impl Reader<'_> {
+    /// Parses a file. `depth` counts nested includes. `open` is the stack of statements whose block
+    /// is not closed yet; `top` receives the complete top-level statements.
     fn file(
         &mut self,
         draft: &mut Draft,
@@ -388,7 +393,8 @@ fn is_definition(text: &str) -> bool {
     })
 }
 
-/// Numbers from the first to the last, by a step.
+/// The values of `~SEQ`, from the arguments `[FIRST, [STEP,]] LAST`. `None` if they are invalid or
+/// need more than 1000 steps.
 fn sequence(args: &[&str]) -> Option<Vec<String>> {
     let numbers: Vec<i64> = args.iter().map(|text| text.parse().ok()).collect::<Option<_>>()?;
     let (from, step, to) = match numbers.as_slice() {

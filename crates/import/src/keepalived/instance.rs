@@ -10,8 +10,10 @@ pub(super) struct Instance<'a> {
     /// Index of the node's file.
     pub host: usize,
     pub name: &'a str,
+    /// The `vrrp_instance` statement with its block.
     pub tree: &'a Statement,
     pub interface: &'a str,
+    /// `virtual_router_id`.
     router: &'a str,
     pub priority: i64,
     pub is_master: bool,
@@ -19,7 +21,8 @@ pub(super) struct Instance<'a> {
     pub silence: u64,
 }
 
-/// The same instance on all nodes.
+/// One virtual router: the same instance in the files of all nodes. This is neither a
+/// `vrrp_sync_group` nor a resource group.
 pub(super) struct Group<'a> {
     pub instances: Vec<Instance<'a>>,
 }
@@ -37,11 +40,15 @@ impl<'a> Group<'a> {
     }
 }
 
+/// keepalived's default `priority`.
 const PRIORITY: i64 = 100;
-/// Tolerated advert loss and skew, both in tenths of the advert interval.
+/// By default, a backup router takes over after three missed advertisements plus a skew time. Both
+/// constants are in tenths of the advertisement interval.
 const ADVERTS: u64 = 30;
 const SKEW: u64 = 5;
 
+/// Groups the instances of all files. Instances in different files belong together if they have the
+/// same `virtual_router_id`, and the same interface or the same addresses.
 pub(super) fn read(hosts: &[Host]) -> Result<Vec<Group<'_>>, ImportError> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     for (host, file) in hosts.iter().enumerate() {
@@ -94,7 +101,8 @@ fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, ImportError> 
     })
 }
 
-/// The addresses of an instance, whether inside the block or directly after its keyword.
+/// The entries of an instance's `virtual_ipaddress` and `virtual_ipaddress_excluded` blocks, each
+/// as its words.
 pub(super) fn addresses(tree: &Statement) -> Vec<Vec<&str>> {
     let mut found = Vec::new();
     for name in ["virtual_ipaddress", "virtual_ipaddress_excluded"] {

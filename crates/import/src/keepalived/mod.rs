@@ -23,10 +23,12 @@ struct Host {
     is_named: bool,
     path: String,
     text: String,
+    /// The top-level statements.
     top: Vec<Statement>,
 }
 
 impl Host {
+    /// The top-level statements with this keyword.
     fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Statement> {
         self.top.iter().filter(move |one| one.name() == name)
     }
@@ -78,7 +80,7 @@ pub fn import(
     Ok(())
 }
 
-/// Records an outcome for all remaining statements in a block.
+/// Calls `record` for a statement and each of its descendants, unless it already has an outcome.
 fn below(ledger: &mut Ledger, statement: &Statement, record: impl Fn(&mut Ledger, &Statement)) {
     for one in statement.all() {
         if !ledger.has_outcome(one.directive) {
@@ -131,6 +133,7 @@ fn other_statements(ledger: &mut Ledger, host: &Host, top: &Statement) {
     }
 }
 
+/// Records the outcome of one statement in `global_defs`.
 fn global(ledger: &mut Ledger, one: &Statement) {
     let name = one.name();
     let what = match name {

@@ -42,6 +42,7 @@ pub(super) fn import(
     groups: &[Group<'_>],
 ) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts: known } = draft;
+    // By index of the file: the node's own address, and its unicast peers.
     let mut own: Vec<Option<String>> = vec![None; hosts.len()];
     let mut peers: Vec<Vec<String>> = vec![Vec::new(); hosts.len()];
     for one in groups.iter().flat_map(|group| &group.instances) {
@@ -146,9 +147,11 @@ pub(super) fn import(
     Ok(())
 }
 
+/// Sets `token` from the shortest failure detection time of all instances.
 fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
     let Draft { cluster, ledger, .. } = draft;
     let all: Vec<_> = groups.iter().flat_map(|group| &group.instances).collect();
+    // 3500 ms is the detection time with the default `advert_int`.
     let silence = all.iter().map(|one| one.silence).min().unwrap_or(3500);
     let (token, is_least) = rules::token(silence, cluster.nodes.len());
     cluster.totem.push(pair("token", token));
@@ -159,6 +162,7 @@ fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
                 let what = format!(
                     "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
                      Shorter timeouts cause false failures under load",
+                    // Token plus consensus, which is 1.2 × token.
                     token * 11 / 5
                 );
                 ledger.different(statement.directive, Risk::Low, what);

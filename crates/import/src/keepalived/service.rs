@@ -12,7 +12,8 @@ use crate::ledger::{List, Risk};
 use crate::model::{Failback, Primitive, Score, pair};
 use crate::rules::{self, RANK};
 
-/// Instances that move together.
+/// Instances that move together and become one service: those of a `vrrp_sync_group`, or a single
+/// instance.
 struct Unit<'a> {
     name: String,
     groups: Vec<&'a Group<'a>>,
@@ -99,6 +100,8 @@ fn units<'a>(draft: &mut Draft, hosts: &'a [Host], groups: &'a [Group<'a>]) -> V
     units
 }
 
+/// Adds the resources and constraints of a unit. Returns its resource ID and addresses, or `None`
+/// if it has no resources.
 fn service(
     draft: &mut Draft,
     hosts: &[Host],
@@ -149,7 +152,8 @@ fn service(
     Ok(Some((target, ips)))
 }
 
-/// A resource for each address, in the order of the file.
+/// Adds a resource for each address, in the order of the file. Appends the resource IDs to
+/// `members` and the addresses to `ips`.
 fn address_resources(
     draft: &mut Draft,
     hosts: &[Host],
@@ -244,7 +248,8 @@ fn address(entry: &Statement) -> Result<(Primitive, String), ImportError> {
     Ok((agent, ip.to_owned()))
 }
 
-/// `[src S] [to] NET via GW dev D table T`.
+/// Adds a resource for each entry of `virtual_routes`: `[src SOURCE] [to] NETWORK via GATEWAY dev
+/// DEVICE table TABLE`.
 fn route_resources(
     draft: &mut Draft,
     group: &Group<'_>,
@@ -383,7 +388,8 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     let mut add = |found: Vec<Track>, has_weights: bool| {
         for track in found {
             let is_known = tracks.iter().any(|known| known.attribute == track.attribute);
-            // Weights apply to one instance; a group uses the highest priority of its instances.
+            // A service has only one priority per node, that of its highest instance. So only the
+            // weights of that instance and of the sync group apply.
             if !is_known && (track.weight == 0 || has_weights) {
                 tracks.push(track);
             }
@@ -410,7 +416,8 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     Ok(tracks)
 }
 
-/// `nopreempt` applies only on the node with the highest priority, and only with `state BACKUP`.
+/// Derives failback from `nopreempt`, which applies only on the node with the highest priority, and
+/// only with `state BACKUP`.
 fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback {
     let best = group.best();
     let mut failback = Failback::Returns;
@@ -436,7 +443,9 @@ fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback
     failback
 }
 
-/// Converts priorities to location constraints.
+/// Converts priorities to location constraints. If checks have weights, the scores are proportional
+/// to the priorities, so that weights can be added. Otherwise only the order of the priorities
+/// matters.
 fn place(
     draft: &mut Draft,
     hosts: &[Host],

@@ -1,4 +1,5 @@
-//! Upgrades a saved CIB.
+//! Reads the old cluster's CIB, upgrades it to the current schema, and renders it as crm shell
+//! text.
 
 use crm::grammar::AgentResolver;
 use crm::session::Session;
@@ -82,7 +83,8 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
 
-/// Collects node IDs and names from the node list and the constraints.
+/// Collects node IDs and names from the node list and the constraints. The ID is empty for a node
+/// that only a constraint names.
 pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     let mut found: Vec<(String, String)> = Vec::new();
     let mut add = |id: &str, name: Option<&str>| {
@@ -105,6 +107,7 @@ pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     found
 }
 
+/// Registers a child of a configuration section, or a single option, and records its outcome.
 fn register_object(
     draft: &mut Draft,
     input: &Input,
@@ -291,7 +294,8 @@ fn with_provider(line: &str) -> String {
     format!("{keyword} {id} ocf:heartbeat:{agent}{rest}")
 }
 
-/// Brings one element up to date.
+/// Removes generated options, and replaces `#id` expressions and obsolete agents in one element.
+/// `nodes` has the old node IDs and names.
 fn modernize(part: &mut Element, nodes: &[(String, String)], review_notes: &mut Vec<String>) {
     match part.name() {
         "cluster_property_set" => part.retain_children(|pair| {
@@ -317,7 +321,7 @@ fn modernize(part: &mut Element, nodes: &[(String, String)], review_notes: &mut 
     }
 }
 
-/// Newer schemas allow only one rule per location constraint.
+/// Splits location constraints with several rules, because newer schemas allow only one.
 fn split_location_rules(constraints: &mut Element) {
     let mut split = Vec::new();
     for constraint in constraints.shared_children() {
@@ -383,7 +387,7 @@ fn promotable(part: &mut Element) {
     }
 }
 
-/// `class="heartbeat"`: a script with numbered parameters.
+/// Replaces a resource of class `heartbeat`, a script with numbered parameters, with an agent.
 fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) {
     let mut args: Vec<(u32, String)> = part
         .children_named("instance_attributes")
@@ -437,7 +441,8 @@ fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) 
     }
 }
 
-/// Replaces node IDs derived from addresses with those of the node list.
+/// Replaces the old node IDs with those of the new `corosync.conf`. Nodes that it does not list get
+/// the next unused IDs.
 fn renumber(document: &mut Element, cluster: &Cluster) {
     let Some(nodes) = document.child_mut("configuration").and_then(|all| all.child_mut("nodes"))
     else {

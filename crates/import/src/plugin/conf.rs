@@ -11,7 +11,7 @@ use crate::ledger::{Directive, Ledger, List, Risk};
 use crate::model::{Node, Settings, pair};
 use crate::rules;
 
-/// The default of version 1, in milliseconds.
+/// Corosync 1's default token timeout, in milliseconds.
 const TOKEN: u64 = 1000;
 
 #[derive(Clone, Debug)]
@@ -51,6 +51,7 @@ impl Section {
 
 fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
     let file = input.file();
+    // The sections that are not closed yet, each with its first line. The first is the whole file.
     let mut open: Vec<(usize, Section)> = vec![(0, Section::default())];
     for (n, line) in input.text.lines().enumerate() {
         let line = line.trim();
@@ -168,7 +169,7 @@ pub(super) fn import(
     Ok(())
 }
 
-/// Reports the keys of obsolete sections.
+/// Reports a key of an obsolete section as not needed.
 fn other(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
         "ver" => "systemd starts Pacemaker now, however it was started before",
@@ -184,6 +185,8 @@ fn id_of(address: &str) -> Option<u32> {
     Some(u32::from_le_bytes(address.octets()))
 }
 
+/// Adds the nodes from the first source that has any: `nodelist`, the `member` sections of `totem`,
+/// or the CIB. `main` is the index of the first file with a `totem` section.
 fn nodes(
     draft: &mut Draft,
     files: &[(&Input, Section)],
@@ -221,6 +224,7 @@ fn nodes(
         let mut unnamed = Vec::new();
         for (at, member) in first.iter().enumerate() {
             let by_id = id_of(&member.value).and_then(|id| {
+                // `clear_node_high_bit` may have cleared the top bit.
                 let ids = [id, id & 0x7fff_ffff].map(|id| id.to_string());
                 known.iter().find(|(known, _)| ids.contains(known)).map(|(_, name)| name.clone())
             });
@@ -289,6 +293,7 @@ fn nodes(
     }
 }
 
+/// Converts the `totem` section.
 fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
     let is_old = totem.value("crypto_cipher").is_empty();
@@ -367,6 +372,7 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Imp
         let mut keys: Settings = Vec::new();
         for key in &interface.keys {
             match key.name.as_str() {
+                // 5405 is Corosync's default port.
                 "mcastport" if key.value != "5405" => {
                     keys.push(pair("mcastport", &key.value));
                     ledger.carried(key.directive, format!("mcastport of link {link}"));

@@ -49,6 +49,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
 
+/// Registers and parses one statement. Returns `None` for a shell command such as `commit`.
 fn statement(
     draft: &mut Draft,
     input: &Input,

@@ -48,7 +48,7 @@ pub fn import(
     Ok(())
 }
 
-/// The resources of a cluster that had them in a CIB, as text for the crm shell.
+/// Converts the old CIB to crm shell text, and stores the text in the draft.
 ///
 /// # Errors
 /// The CIB is not valid under any schema version.
