@@ -31,12 +31,12 @@ impl Hosts {
                 let text = line.split('#').next().unwrap_or("").trim();
                 let mut words = text.split_whitespace().map(str::to_owned);
                 // Many systems map their own name to 127.0.1.1, which other nodes cannot reach.
-                let is_own = |address: &String| {
+                let is_loopback = |address: &String| {
                     address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
                 };
                 if let Some(address) = words.next() {
                     let directive = ledger.read(&input.file(), n + 1, "", text);
-                    let names = if is_own(&address) { Vec::new() } else { words.collect() };
+                    let names = if is_loopback(&address) { Vec::new() } else { words.collect() };
                     hosts.lines.push((directive, address, names));
                 }
             }

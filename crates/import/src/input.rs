@@ -217,15 +217,15 @@ pub fn kind(text: &str) -> Option<Kind> {
     };
     // Both ha.cf and crm text have `node` lines, so other keywords must decide.
     let is_crm = |line: &&&str| begins(CRM, line) || line.starts_with("crm configure ");
-    let of_crm = lines.iter().filter(is_crm).count();
-    let of_heartbeat = lines.iter().filter(|line| begins(HA_CF, line)).count();
+    let crm_lines = lines.iter().filter(is_crm).count();
+    let ha_cf_lines = lines.iter().filter(|line| begins(HA_CF, line)).count();
     let is_node = |line: &&str| begins(&["node"], line);
     let nodes = lines.iter().filter(|line| is_node(line)).count();
     let has_attributes = lines.iter().any(|line| is_node(line) && line.contains(['=', ':', '\\']));
-    if of_crm > 0 && (of_crm >= of_heartbeat - nodes || word == "node") || has_attributes {
+    if crm_lines > 0 && (crm_lines >= ha_cf_lines - nodes || word == "node") || has_attributes {
         return Some(Kind::Crm);
     }
-    if of_heartbeat > 0 && begins(HA_CF, first) || of_heartbeat * 2 > lines.len() {
+    if ha_cf_lines > 0 && begins(HA_CF, first) || ha_cf_lines * 2 > lines.len() {
         return Some(Kind::HaCf);
     }
     let is_method = |word: &str| matches!(word, "crc" | "md5" | "sha1");
@@ -274,7 +274,7 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
         Err(xml::InputError::InvalidByte { .. })
             if !is_xml && !bytes.starts_with(&[0xff, 0xfe]) =>
         {
-            without_foreign_comments(file, &bytes)?
+            decode_with_invalid_comments(file, &bytes)?
         }
         Err(error) => return Err(ImportError::whole(file, error.to_string())),
     };
@@ -288,7 +288,7 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
 }
 
 /// Decodes text that has invalid UTF-8 in comments only. The invalid bytes become octal escapes.
-fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, ImportError> {
+fn decode_with_invalid_comments(file: &str, bytes: &[u8]) -> Result<String, ImportError> {
     let mut out = String::new();
     for (n, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if n > 0 {

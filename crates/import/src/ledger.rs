@@ -60,7 +60,7 @@ pub struct Entry {
     /// `None` if no rule handled the directive.
     pub outcome: Option<Outcome>,
     /// The latest [`File::reading`] in which the directive was found.
-    reads: usize,
+    last_reading: usize,
 }
 
 /// All directives, plus general notes for the user.
@@ -82,10 +82,10 @@ impl Ledger {
         // text may occur twice on one line.
         let again = same.iter().find(|at| {
             let entry: &Entry = &self.entries[**at];
-            entry.reads < file.reading
+            entry.last_reading < file.reading
         });
         if let Some(at) = again {
-            self.entries[*at].reads = file.reading;
+            self.entries[*at].last_reading = file.reading;
             return Directive(*at);
         }
         let at = self.entries.len();
@@ -96,7 +96,7 @@ impl Ledger {
             head: head.to_owned(),
             text: text.to_owned(),
             outcome: None,
-            reads: file.reading,
+            last_reading: file.reading,
         });
         Directive(at)
     }
@@ -185,7 +185,7 @@ pub struct File<'a> {
 }
 
 /// Returns the value for the report: asterisks if `name` suggests a secret.
-pub fn shown<'a>(name: &str, value: &'a str) -> &'a str {
+pub fn mask_secret<'a>(name: &str, value: &'a str) -> &'a str {
     let name = name.to_ascii_lowercase();
     let is_secret = ["pass", "secret", "community", "auth_key", "snmp_priv"]
         .iter()
@@ -215,8 +215,8 @@ mod tests {
 
     #[test]
     fn secrets_are_hidden() {
-        assert_eq!(shown("passwd", "x"), "******");
-        assert_eq!(shown("passwd_script", "/x"), "/x");
-        assert_eq!(shown("ip", "x"), "x");
+        assert_eq!(mask_secret("passwd", "x"), "******");
+        assert_eq!(mask_secret("passwd_script", "/x"), "/x");
+        assert_eq!(mask_secret("ip", "x"), "x");
     }
 }

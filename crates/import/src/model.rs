@@ -65,8 +65,8 @@ pub struct Resources {
     /// exclusive services, which need a node to themselves.
     pub capacity: Option<u32>,
     pub properties: Settings,
-    pub defaults: Settings,
-    pub operations: Settings,
+    pub rsc_defaults: Settings,
+    pub op_defaults: Settings,
     /// All services, for rules that apply to each of them.
     pub services: Vec<Service>,
     /// Ready-made crm shell text, if the old cluster ran Pacemaker.
@@ -347,7 +347,7 @@ impl Cluster {
     }
 
     /// Adds a location constraint for a node, unless the score is 0.
-    pub fn prefer(&mut self, preferred_id: &str, resource: &str, score: Score, node: &str) {
+    pub fn add_location(&mut self, preferred_id: &str, resource: &str, score: Score, node: &str) {
         if score == Score::Points(0) {
             return;
         }
@@ -357,21 +357,27 @@ impl Cluster {
     }
 
     /// Adds a location constraint with a rule.
-    pub fn rule(&mut self, preferred_id: &str, resource: &str, score: Score, test: Condition) {
+    pub fn add_location_rule(
+        &mut self,
+        preferred_id: &str,
+        resource: &str,
+        score: Score,
+        test: Condition,
+    ) {
         let id = self.names.claim(preferred_id, "location");
         let resource = resource.to_owned();
         self.resources.constraints.push(Constraint::Rule { id, resource, score, test });
     }
 
     /// Adds a mandatory colocation.
-    pub fn with(&mut self, preferred_id: &str, resource: &str, other: &str) {
+    pub fn add_colocation(&mut self, preferred_id: &str, resource: &str, other: &str) {
         let id = self.names.claim(preferred_id, "colocation");
         let (resource, other) = (resource.to_owned(), other.to_owned());
         self.resources.constraints.push(Constraint::Colocation { id, resource, other });
     }
 
     /// Adds an order constraint.
-    pub fn after(&mut self, preferred_id: &str, first: &str, then: &str, is_symmetrical: bool) {
+    pub fn add_order(&mut self, preferred_id: &str, first: &str, then: &str, is_symmetrical: bool) {
         let id = self.names.claim(preferred_id, "order");
         let (first, then) = (first.to_owned(), then.to_owned());
         self.resources.constraints.push(Constraint::Order { id, first, then, is_symmetrical });

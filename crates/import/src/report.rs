@@ -73,7 +73,7 @@ pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
         ),
     );
     for (list, title) in LISTS {
-        let mut lines = of_list(ledger, *list);
+        let mut lines = section_lines(ledger, *list);
         if lines.is_empty() {
             continue;
         }
@@ -104,7 +104,7 @@ fn name_of(node: &crate::model::Node) -> &str {
 
 /// The entries of one section: general notes first, then directives in input order. An element's
 /// attributes with the same outcome share an entry.
-fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
+fn section_lines(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
     let notes = ledger.notes().iter().filter(|outcome| outcome.list == list);
     let mut lines: Vec<Line<'_>> = notes
         .map(|outcome| Line { risk: outcome.risk, place: String::new(), outcome: &outcome.what })

@@ -149,9 +149,13 @@ pub fn drbd(cluster: &mut Cluster, ledger: &mut Ledger, resource: &str) -> Strin
 
 /// Constrains a service to the node where its DRBD device is promoted.
 pub fn follow_drbd(cluster: &mut Cluster, service: &str, resource: &str, clone: &str) {
-    cluster.with(&format!("{service}-with-{resource}"), service, &format!("{clone}:Promoted"));
+    cluster.add_colocation(
+        &format!("{service}-with-{resource}"),
+        service,
+        &format!("{clone}:Promoted"),
+    );
     let (first, then) = (format!("{clone}:promote"), format!("{service}:start"));
-    cluster.after(&format!("{resource}-before-{service}"), &first, &then, true);
+    cluster.add_order(&format!("{resource}-before-{service}"), &first, &then, true);
 }
 
 /// Adds a task to generate a new authkey.
@@ -183,7 +187,7 @@ pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool)
     quorum(cluster, ledger);
     let resources = &mut cluster.resources;
     if had_no_timeouts && resources.primitives.iter().any(Primitive::can_be_slow) {
-        resources.operations.push(pair("timeout", "180s"));
+        resources.op_defaults.push(pair("timeout", "180s"));
         let slow = |one: &&Primitive| {
             let database =
                 ["mysql", "pgsql", "oracle", "oralsnr", "db2", "sybaseASE", "SAPDatabase"];
@@ -229,7 +233,7 @@ fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
     values.dedup();
     match values.as_slice() {
         [] => {}
-        [only] => cluster.resources.defaults.push(pair("resource-stickiness", only)),
+        [only] => cluster.resources.rsc_defaults.push(pair("resource-stickiness", only)),
         _ => {
             for service in services {
                 let stickiness = pair("resource-stickiness", value(service.failback, service.size));

@@ -100,8 +100,8 @@ pub fn definitions(cluster: &Cluster) -> String {
     }
     for (keyword, settings) in [
         ("property", &resources.properties),
-        ("rsc_defaults", &resources.defaults),
-        ("op_defaults", &resources.operations),
+        ("rsc_defaults", &resources.rsc_defaults),
+        ("op_defaults", &resources.op_defaults),
     ] {
         if !settings.is_empty() {
             let _ = writeln!(out, "{keyword}{}", pairs(settings));
@@ -128,7 +128,7 @@ fn pairs(settings: &Settings) -> String {
 }
 
 fn primitive(one: &Primitive) -> String {
-    let mut out = format!("primitive {} {}", one.id, full(&one.agent));
+    let mut out = format!("primitive {} {}", one.id, qualified_agent(&one.agent));
     for (keyword, settings) in [("params", &one.params), ("meta", &one.meta)] {
         if !settings.is_empty() {
             let _ = write!(out, "{BREAK}{keyword}{}", pairs(settings));
@@ -146,7 +146,7 @@ fn primitive(one: &Primitive) -> String {
 
 /// The qualified agent name, quoted only if needed. The meaning of a short name would depend on
 /// which agents are installed.
-fn full(agent: &str) -> String {
+fn qualified_agent(agent: &str) -> String {
     if !agent.contains(':') {
         return format!("ocf:heartbeat:{agent}");
     }
@@ -174,17 +174,17 @@ fn score(score: &Score) -> String {
 
 fn constraint(one: &Constraint) -> String {
     match one {
-        Constraint::Location { id, resource, score: much, node } => {
-            format!("location {id} {resource} {}: {}", score(much), quote(node))
+        Constraint::Location { id, resource, score: preference, node } => {
+            format!("location {id} {resource} {}: {}", score(preference), quote(node))
         }
-        Constraint::Rule { id, resource, score: much, test } => {
+        Constraint::Rule { id, resource, score: preference, test } => {
             let test = match test {
                 Condition::Is(name, comparison, value) => {
                     format!("{name} {comparison} {}", quote(value))
                 }
                 Condition::Defined(name) => format!("defined {name}"),
             };
-            format!("location {id} {resource} rule {}: {test}", score(much))
+            format!("location {id} {resource} rule {}: {test}", score(preference))
         }
         Constraint::Colocation { id, resource, other } => {
             format!("colocation {id} inf: {resource} {other}")

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 use crate::input::{ImportError, Input, placeholder};
-use crate::ledger::{Directive, Ledger, shown};
+use crate::ledger::{Directive, Ledger, mask_secret};
 
 /// Line, column and name of an attribute. The name is empty for an element without attributes.
 type Location = (u32, u32, String);
@@ -40,7 +40,7 @@ impl Attributes {
                 {
                     return Err(ImportError::at(&input.file(), line, format!("{name}: {why}")));
                 }
-                let text = format!("{name}=\"{}\"", shown(name, value));
+                let text = format!("{name}=\"{}\"", mask_secret(name, value));
                 let id = ledger.read(&input.file(), line, element.name(), &text);
                 attrs.ids.insert(location(element, name), id);
             }
@@ -58,7 +58,7 @@ impl Attributes {
     }
 
     /// Records the outcome of an attribute, if present.
-    pub(super) fn one(
+    pub(super) fn record_one(
         &self,
         ledger: &mut Ledger,
         element: &Element,
@@ -79,12 +79,12 @@ impl Attributes {
         what: &str,
     ) {
         for name in names {
-            self.one(ledger, element, name, |ledger, id| ledger.carried(id, what));
+            self.record_one(ledger, element, name, |ledger, id| ledger.carried(id, what));
         }
     }
 
     /// Records the outcome of an element's remaining attributes.
-    pub(super) fn rest(
+    pub(super) fn record_rest(
         &self,
         ledger: &mut Ledger,
         element: &Element,
@@ -102,20 +102,20 @@ impl Attributes {
         }
     }
 
-    /// Like [`rest`](Self::rest), including all descendants.
-    pub(super) fn below(
+    /// Like [`record_rest`](Self::record_rest), including all descendants.
+    pub(super) fn record_subtree(
         &self,
         ledger: &mut Ledger,
         element: &Element,
         record: impl Fn(&mut Ledger, Directive),
     ) {
         for part in element.descendants() {
-            self.rest(ledger, part, &record);
+            self.record_rest(ledger, part, &record);
         }
     }
 
     /// Records the outcome of all remaining directives.
-    pub(super) fn all(&self, ledger: &mut Ledger, record: impl Fn(&mut Ledger, Directive)) {
+    pub(super) fn record_all(&self, ledger: &mut Ledger, record: impl Fn(&mut Ledger, Directive)) {
         for id in self.ids.values() {
             if !ledger.has_outcome(*id) {
                 record(ledger, *id);

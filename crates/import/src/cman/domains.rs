@@ -62,7 +62,7 @@ pub(super) fn read(
                 };
                 attrs.carried(ledger, member, &["priority"], what);
             } else {
-                attrs.rest(ledger, member, |ledger, id| {
+                attrs.record_rest(ledger, member, |ledger, id| {
                     ledger.dropped(id, Risk::Low, format!("{node} is not a node of the cluster"));
                 });
             }
@@ -85,11 +85,11 @@ pub(super) fn read(
                 &["restricted"],
                 "whether other nodes have the score -INFINITY",
             );
-            attrs.rest(ledger, element, |ledger, id| {
+            attrs.record_rest(ledger, element, |ledger, id| {
                 ledger.carried(id, "location constraints of its services")
             });
         } else {
-            attrs.below(ledger, element, |ledger, id| {
+            attrs.record_subtree(ledger, element, |ledger, id| {
                 ledger.no_effect(id, format!("no service uses the domain {name}"));
             });
         }
@@ -131,10 +131,10 @@ impl Domain {
                 (false, true) => 0,
                 (false, false) => RANK,
             };
-            cluster.prefer(&preferred_id, target, Score::Points(score), node);
+            cluster.add_location(&preferred_id, target, Score::Points(score), node);
         }
         for node in outside.into_iter().filter(|_| self.is_restricted) {
-            cluster.prefer(&preferred_id, target, Score::Never, node);
+            cluster.add_location(&preferred_id, target, Score::Never, node);
         }
     }
 }

@@ -69,7 +69,7 @@ pub(super) fn import(
                     uses.push((device.get("name").unwrap_or(""), Vec::new()));
                     uses.len() - 1
                 });
-                take(&mut uses[at].1, &name, device, used);
+                add_use(&mut uses[at].1, &name, device, used);
                 if !level.iter().any(|known| known == wanted) {
                     level.push(wanted.to_owned());
                 }
@@ -88,7 +88,7 @@ pub(super) fn import(
             let device = device.copied().unwrap_or(root);
             return Err(attrs.error_at(device, format!("the fencedevice `{name}` names no agent")));
         }
-        make(draft, name, agent, of_device, &mut ids);
+        add_device(draft, name, agent, of_device, &mut ids);
     }
     for (node, own) in levels {
         // A node with a single device needs no fencing topology.
@@ -105,7 +105,7 @@ pub(super) fn import(
 }
 
 /// Adds a node's reference to a device.
-fn take(uses: &mut Vec<DeviceUse>, node: &str, device: &Element, used: &Element) {
+fn add_use(uses: &mut Vec<DeviceUse>, node: &str, device: &Element, used: &Element) {
     let mut params: Settings = Vec::new();
     let mut plugs = Vec::new();
     let own = |name: &str| used.has(name);
@@ -135,7 +135,7 @@ fn take(uses: &mut Vec<DeviceUse>, node: &str, device: &Element, used: &Element)
 
 /// Adds the resources for a device: one for all nodes if they all use it with the same parameters,
 /// otherwise one per node. Stores the resource IDs in `ids`, by device name and node name.
-fn make(
+fn add_device(
     draft: &mut Draft,
     name: &str,
     agent: &str,
@@ -222,12 +222,12 @@ fn delay(draft: &mut Draft, attrs: &Attributes, root: &Element) {
         device.params.push(pair("pcmk_delay_base", format!("{delay}s")));
         count += 1;
     }
-    attrs.one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
+    attrs.record_one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
         (0, _) => ledger.carried(id, "a failed node is fenced at once"),
         (_, 0) => ledger.no_effect(id, "no device fences a node"),
         _ => ledger.carried(id, "pcmk_delay_base of every device"),
     });
-    attrs.rest(ledger, daemon, |ledger, id| {
+    attrs.record_rest(ledger, daemon, |ledger, id| {
         ledger.not_needed(id, "the cluster's defaults do the same")
     });
 }
@@ -240,17 +240,17 @@ fn record_outcome(
 ) {
     let ledger = &mut draft.ledger;
     for devices in root.children_named("fencedevices") {
-        attrs.rest(ledger, devices, |ledger, id| ledger.no_effect(id, "it names no device"));
+        attrs.record_rest(ledger, devices, |ledger, id| ledger.no_effect(id, "it names no device"));
     }
     for device in root.children_named("fencedevices").flat_map(Element::children) {
         let name = device.get("name").unwrap_or("");
         if uses.iter().any(|(known, _)| *known == name) {
             attrs.carried(ledger, device, &["option", "action"], "the cluster chooses the action");
-            attrs.rest(ledger, device, |ledger, id| {
+            attrs.record_rest(ledger, device, |ledger, id| {
                 ledger.carried(id, format!("the fence device {name}"))
             });
         } else {
-            attrs.rest(ledger, device, |ledger, id| {
+            attrs.record_rest(ledger, device, |ledger, id| {
                 let why = format!("no node refers to the device {name}, so it fenced nothing");
                 ledger.no_effect(id, why);
             });
@@ -260,14 +260,16 @@ fn record_outcome(
         for fence in node.children_named("fence") {
             for method in fence.children() {
                 if method.is_leaf() {
-                    attrs.rest(ledger, method, |ledger, id| {
+                    attrs.record_rest(ledger, method, |ledger, id| {
                         ledger.no_effect(id, "the method has no device")
                     });
                 }
-                attrs.rest(ledger, method, |ledger, id| ledger.carried(id, "a fencing level"));
+                attrs.record_rest(ledger, method, |ledger, id| {
+                    ledger.carried(id, "a fencing level")
+                });
                 for device in method.children() {
                     if device.get("domain").is_some_and(|domain| domain.contains(' ')) {
-                        attrs.one(ledger, device, "domain", |ledger, id| {
+                        attrs.record_one(ledger, device, "domain", |ledger, id| {
                             let what = "a command in place of the guest's name never worked: its \
                                         last word is used as the name";
                             ledger.different(id, Risk::Service, what);
@@ -280,15 +282,17 @@ fn record_outcome(
                         &["option", "action"],
                         "the cluster chooses the action",
                     );
-                    attrs.rest(ledger, device, |ledger, id| {
+                    attrs.record_rest(ledger, device, |ledger, id| {
                         ledger.carried(id, format!("the fence device {name}"))
                     });
                 }
             }
-            attrs.rest(ledger, fence, |ledger, id| ledger.no_effect(id, "it names no device"));
+            attrs.record_rest(ledger, fence, |ledger, id| {
+                ledger.no_effect(id, "it names no device")
+            });
         }
         for unfence in node.children_named("unfence") {
-            attrs.below(ledger, unfence, |ledger, id| {
+            attrs.record_subtree(ledger, unfence, |ledger, id| {
                 ledger.not_needed(id, "agents that need unfencing declare it in their metadata");
             });
         }

@@ -96,7 +96,7 @@ const DIRECT_MAPPINGS: &[(&str, &str, &[(&str, &str)])] = &[
 ];
 
 /// Attributes that are internal to rgmanager or handled elsewhere.
-const OWN: &[&str] = &[
+const NO_PARAMETERS: &[&str] = &[
     "name",
     "ref",
     "service_name",
@@ -298,9 +298,11 @@ pub(super) fn convert(
             one(rules::service("smb"), name, "samba")
         }
         "oracledb" => Ok(Converted::Resources(oracle(branch, ledger))),
-        "vm" => one(guest(branch, ledger), name, "vm"),
+        "vm" => one(virtual_domain(branch, ledger), name, "vm"),
         kind => match DIRECT_MAPPINGS.iter().find(|(known, ..)| *known == kind) {
-            Some((_, agent, renamed)) => one(plain(branch, agent, renamed, ledger), name, "script"),
+            Some((_, agent, renamed)) => {
+                one(map_directly(branch, agent, renamed, ledger), name, "script")
+            }
             None => Ok(Converted::Unknown),
         },
     }
@@ -316,7 +318,7 @@ fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
 }
 
 /// Converts an element listed in `DIRECT_MAPPINGS`: most attributes become parameters.
-fn plain(
+fn map_directly(
     branch: &Branch<'_>,
     agent: &str,
     renamed: &[(&str, &str)],
@@ -330,7 +332,7 @@ fn plain(
     }
     let mut seen: Vec<&str> = Vec::new();
     for (attribute, value) in branch.parts().flat_map(Element::attrs) {
-        let is_plain = !OWN.contains(&attribute)
+        let is_plain = !NO_PARAMETERS.contains(&attribute)
             && !attribute.starts_with("__")
             && renamed.iter().all(|(old, _)| *old != attribute)
             && !seen.contains(&attribute);
@@ -418,7 +420,7 @@ fn oracle(branch: &Branch<'_>, ledger: &mut Ledger) -> Vec<(Primitive, String, &
     vec![(database, name.to_owned(), "oracle"), (listener, format!("{name}-listener"), "oracle")]
 }
 
-fn guest(branch: &Branch<'_>, ledger: &mut Ledger) -> Primitive {
+fn virtual_domain(branch: &Branch<'_>, ledger: &mut Ledger) -> Primitive {
     let get = |name: &str| branch.get(name).unwrap_or("");
     let name = branch.name();
     let config = match (get("xmlfile"), get("path")) {

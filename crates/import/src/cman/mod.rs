@@ -34,7 +34,7 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
             );
             return Err(ImportError::whole(&other.path, why));
         }
-        their.all(&mut draft.ledger, |ledger, id| {
+        their.record_all(&mut draft.ledger, |ledger, id| {
             ledger.carried(id, format!("as in {}", input.path))
         });
     }
@@ -84,10 +84,10 @@ fn other_programs(draft: &mut Draft, attrs: &Attributes, part: &Element) {
                 .iter()
                 .filter_map(|name| Some(((*name).to_owned(), part.get(name)?.to_owned())));
             draft.cluster.sections.push(("uidgid".to_owned(), ids.collect()));
-            attrs.rest(ledger, part, |ledger, id| ledger.carried(id, "the section uidgid"));
+            attrs.record_rest(ledger, part, |ledger, id| ledger.carried(id, "the section uidgid"));
             return;
         }
         _ => return,
     };
-    attrs.below(ledger, part, |ledger, id| ledger.by_hand(id, Risk::Service, text));
+    attrs.record_subtree(ledger, part, |ledger, id| ledger.by_hand(id, Risk::Service, text));
 }

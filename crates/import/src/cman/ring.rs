@@ -36,7 +36,7 @@ pub(super) fn import(
         &["name"],
         "cluster_name; GFS2 file systems have it in their lock table",
     );
-    attrs.rest(ledger, root, |ledger, id| {
+    attrs.record_rest(ledger, root, |ledger, id| {
         ledger.not_needed(id, "corosync.conf has no such setting")
     });
     nodes(draft, attrs, root)?;
@@ -56,7 +56,7 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
         .children_named("clusternodes")
         .flat_map(|nodes| nodes.children_named("clusternode"))
         .collect();
-    let has_second = !all.is_empty() && all.iter().all(|node| node.child("altname").is_some());
+    let has_second_link = !all.is_empty() && all.iter().all(|node| node.child("altname").is_some());
     for element in &all {
         let name = element.get("name").filter(|name| !name.is_empty());
         let Some(name) = name else {
@@ -76,17 +76,17 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
         let votes = element.get("votes").and_then(|votes| votes.parse::<u32>().ok());
         node.votes = votes.filter(|votes| *votes != 1);
         if let Some(alternative) = element.child("altname") {
-            if has_second && let Some(name) = alternative.get("name") {
+            if has_second_link && let Some(name) = alternative.get("name") {
                 node.addresses.push(hosts.address_or_name(name));
                 attrs.carried(ledger, alternative, &["name"], "ring1_addr");
             } else {
-                attrs.one(ledger, alternative, "name", |ledger, id| {
+                attrs.record_one(ledger, alternative, "name", |ledger, id| {
                     let why = "not all nodes have an altname, and a second link needs an address \
                                of each. Add the missing ones to corosync.conf as ring1_addr";
                     ledger.dropped(id, Risk::Service, why);
                 });
             }
-            attrs.rest(ledger, alternative, |ledger, id| {
+            attrs.record_rest(ledger, alternative, |ledger, id| {
                 ledger.not_needed(id, "links of knet need no port of their own")
             });
         }
@@ -98,7 +98,7 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
         );
         attrs.carried(ledger, element, &["nodeid"], "nodeid");
         attrs.carried(ledger, element, &["votes"], "quorum_votes");
-        attrs.rest(ledger, element, |ledger, id| {
+        attrs.record_rest(ledger, element, |ledger, id| {
             ledger.by_hand(id, Risk::Low, "dlm has a file of its own now: /etc/dlm/dlm.conf");
         });
     }
@@ -134,7 +134,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
             cluster.totem.push(pair("consensus", consensus));
             attrs.carried(ledger, totem, &["consensus"], "consensus");
         } else {
-            attrs.one(ledger, totem, "consensus", |ledger, id| {
+            attrs.record_one(ledger, totem, "consensus", |ledger, id| {
                 let what = "consensus must be at least 1.2 × token, which is the default";
                 ledger.different(id, Risk::Low, what);
             });
@@ -170,11 +170,11 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
             cluster.links.push((link, vec![pair("mcastport", port)]));
         }
         attrs.carried(ledger, interface, &["mcastport"], "mcastport");
-        attrs.rest(ledger, interface, |ledger, id| {
+        attrs.record_rest(ledger, interface, |ledger, id| {
             ledger.not_needed(id, "the node list has the addresses")
         });
     }
-    attrs.rest(ledger, totem, |ledger, id| {
+    attrs.record_rest(ledger, totem, |ledger, id| {
         ledger.not_needed(id, "Corosync's default does the same")
     });
     Ok(())
@@ -212,7 +212,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         );
     }
     if !is_pair && two {
-        attrs.one(ledger, cman, "two_node", |ledger, id| {
+        attrs.record_one(ledger, cman, "two_node", |ledger, id| {
             ledger.no_effect(id, "the cluster does not have two nodes");
         });
     }
@@ -223,8 +223,8 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         "two_node, and wait_for_all: 0: a single node starts the services",
     );
     if let Some(expected) = cman.get("expected_votes") {
-        let is_own = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
-        if two || has_disk || is_pair || !is_own {
+        let differs_from_sum = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
+        if two || has_disk || is_pair || !differs_from_sum {
             attrs.carried(
                 ledger,
                 cman,
@@ -244,7 +244,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
     }
     attrs.carried(ledger, cman, &["port"], "mcastport");
     for part in cman.descendants() {
-        attrs.rest(ledger, part, |ledger, id| {
+        attrs.record_rest(ledger, part, |ledger, id| {
             ledger.not_needed(
                 id,
                 "the ring sends to the addresses of the node list, and has none of cman's settings",
@@ -291,7 +291,7 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
     }
     if is_on(daemon, "clean_start") {
         cluster.resources.properties.push(pair("startup-fencing", "false"));
-        attrs.one(ledger, daemon, "clean_start", |ledger, id| {
+        attrs.record_one(ledger, daemon, "clean_start", |ledger, id| {
             let what = "startup-fencing=false: nodes that are not seen at the start are assumed to \
                         be off, as before. If one of them runs its services, DATA CAN BE LOST. \
                         Safer: `crm configure property startup-fencing=true`";
@@ -300,7 +300,7 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
     }
     attrs.carried(ledger, daemon, &["clean_start"], "startup-fencing=true, the default");
     for name in ["skip_undefined", "override_path", "override_time"] {
-        attrs.one(ledger, daemon, name, |ledger, id| {
+        attrs.record_one(ledger, daemon, name, |ledger, id| {
             ledger.not_needed(
                 id,
                 "`stonith_admin --confirm NODE` does what `fence_ack_manual NODE` did",
@@ -358,11 +358,11 @@ fn logging(draft: &mut Draft, attrs: &Attributes, logging: &Element) {
                     own.extend(settings);
                 }
             }
-            attrs.rest(ledger, daemon, |ledger, id| {
+            attrs.record_rest(ledger, daemon, |ledger, id| {
                 ledger.carried(id, "the same key in logging or logger_subsys")
             });
         } else if is_on(daemon, "debug") {
-            attrs.rest(ledger, daemon, |ledger, id| {
+            attrs.record_rest(ledger, daemon, |ledger, id| {
                 let what = format!(
                     "{name} no longer exists. For debug logs of its replacement, set \
                      PCMK_debug=yes in /etc/default/pacemaker (/etc/sysconfig/pacemaker)"
@@ -370,11 +370,11 @@ fn logging(draft: &mut Draft, attrs: &Attributes, logging: &Element) {
                 ledger.by_hand(id, Risk::Low, what);
             });
         } else {
-            attrs.rest(ledger, daemon, |ledger, id| {
+            attrs.record_rest(ledger, daemon, |ledger, id| {
                 ledger.not_needed(id, "this daemon no longer exists")
             });
         }
     }
-    attrs.rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a logging setting"));
+    attrs.record_rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a logging setting"));
     cluster.logging = own;
 }

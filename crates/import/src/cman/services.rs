@@ -30,7 +30,7 @@ struct ServiceBuilder {
     /// DRBD devices: the DRBD resource name, and the ID of its promotable clone.
     devices: Vec<(String, String)>,
     /// Clones that must run where the service does.
-    bases: Vec<String>,
+    required_clones: Vec<String>,
     /// Network interfaces whose link must be up where the service runs.
     interfaces: Vec<String>,
     /// Non-critical subtrees, whose failure does not affect the service: a preferred group ID, and
@@ -84,10 +84,10 @@ pub(super) fn import(
         services.push((group, branch));
     }
     services.retain(|(_, branch)| !only_starts_drbd(draft, attrs, branch, manager));
-    let everywhere = clones(draft, attrs, &mut shared, &services)?;
+    let cloned_services = clones(draft, attrs, &mut shared, &services)?;
     let mut targets = BTreeMap::new();
     for (group, branch) in &services {
-        if everywhere.contains(group) {
+        if cloned_services.contains(group) {
             continue;
         }
         let target = service(draft, attrs, &mut shared, group, branch)?;
@@ -129,7 +129,7 @@ fn only_starts_drbd(
     if has_only_scripts {
         let parts = branch.parts().chain(branch.children.iter().flat_map(Branch::parts));
         for part in parts {
-            attrs.rest(&mut draft.ledger, part, |ledger, id| {
+            attrs.record_rest(&mut draft.ledger, part, |ledger, id| {
                 ledger.not_needed(id, "the agent starts DRBD on all nodes")
             });
         }
@@ -150,12 +150,12 @@ impl<'a> Shared<'a> {
         let definition = match element.get("ref") {
             None => None,
             Some(wanted) => {
-                let has_only_scripts = |known: &&&Element| {
+                let is_referenced = |known: &&&Element| {
                     known.name() == element.name()
                         && PRIMARY.iter().any(|primary| known.get(primary) == Some(wanted))
                 };
                 let found =
-                    self.definitions.iter().find(has_only_scripts).copied().ok_or_else(|| {
+                    self.definitions.iter().find(is_referenced).copied().ok_or_else(|| {
                         let why = format!(
                             "no `{}` in <resources> is called \"{wanted}\"",
                             element.name()
@@ -204,7 +204,7 @@ fn clones(
         let Some((group, branch, _)) = same.first() else { continue };
         let mut build = ServiceBuilder::default();
         for child in &branch.children {
-            take(draft, attrs, shared, group, child, &Inherited::default(), &mut build)?;
+            add_subtree(draft, attrs, shared, group, child, &Inherited::default(), &mut build)?;
         }
         let Draft { cluster, ledger, .. } = draft;
         let member = match build.members.as_slice() {
@@ -223,7 +223,7 @@ fn clones(
         let clone = cluster.add_clone(&member, recovery(branch));
         let nodes: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
         for node in nodes.iter().filter(|name| same.iter().all(|(.., node)| node != *name)) {
-            cluster.prefer(&format!("{clone}-not-on-{node}"), &clone, Score::Never, node);
+            cluster.add_location(&format!("{clone}-not-on-{node}"), &clone, Score::Never, node);
         }
         for (group, branch, node) in same {
             done.push(group.clone());
@@ -232,11 +232,12 @@ fn clones(
                  now"
             );
             branch.parts().for_each(|part| {
-                attrs
-                    .rest(ledger, part, |ledger, id| ledger.different(id, Risk::Low, what.clone()));
+                attrs.record_rest(ledger, part, |ledger, id| {
+                    ledger.different(id, Risk::Low, what.clone())
+                });
             });
             for part in branch.children.iter().flat_map(Branch::parts) {
-                attrs.rest(ledger, part, |ledger, id| ledger.carried(id, clone.clone()));
+                attrs.record_rest(ledger, part, |ledger, id| ledger.carried(id, clone.clone()));
             }
         }
     }
@@ -267,7 +268,7 @@ fn service(
     let mut build = ServiceBuilder::default();
     let above = Inherited { has_locks: branch.is_on("nfslock"), ..Inherited::default() };
     if branch.kind() == "vm" {
-        take(draft, attrs, shared, group, branch, &above, &mut build)?;
+        add_subtree(draft, attrs, shared, group, branch, &above, &mut build)?;
     } else {
         let mut children: Vec<&Branch<'_>> = branch.children.iter().collect();
         children.sort_by_key(|child| {
@@ -283,7 +284,7 @@ fn service(
             .unwrap_or("")
             .clone_into(&mut above.address);
         for child in children {
-            take(draft, attrs, shared, group, child, &above, &mut build)?;
+            add_subtree(draft, attrs, shared, group, child, &above, &mut build)?;
         }
     }
     let ledger = &mut draft.ledger;
@@ -293,7 +294,7 @@ fn service(
     let mut meta = recovery(branch);
     if branch.get("autostart").is_some_and(|text| rules::boolean(text) == Some(false)) {
         meta.push(pair("target-role", "Stopped"));
-        attrs.one(ledger, branch.element, "autostart", |ledger, id| {
+        attrs.record_one(ledger, branch.element, "autostart", |ledger, id| {
             let what = "target-role=Stopped: `crm resource start` starts it; from then on it \
                         starts after a restart of the whole cluster, too";
             ledger.different(id, Risk::Service, what);
@@ -303,12 +304,12 @@ fn service(
     on_fail(draft, branch, &members);
     let Draft { cluster, ledger, .. } = draft;
     let Some(target) = cluster.add_service(group.to_owned(), members, failback, meta) else {
-        report(draft, attrs, branch, known, None);
+        record_service_outcome(draft, attrs, branch, known, None);
         return Ok(None);
     };
     match known {
         Some(domain) => domain.place(cluster, group, &target),
-        None => attrs.one(ledger, branch.element, "domain", |ledger, id| {
+        None => attrs.record_one(ledger, branch.element, "domain", |ledger, id| {
             let why = "no such failover domain is defined: the service stays where it is until \
                        its node fails";
             ledger.no_effect(id, why);
@@ -317,14 +318,14 @@ fn service(
     for (resource, clone) in &build.devices {
         rules::follow_drbd(cluster, &target, &format!("drbd-{resource}"), clone);
     }
-    for base in &build.bases {
-        cluster.with(&format!("{target}-with-{base}"), &target, base);
-        cluster.after(&format!("{base}-before-{target}"), base, &target, true);
+    for base in &build.required_clones {
+        cluster.add_colocation(&format!("{target}-with-{base}"), &target, base);
+        cluster.add_order(&format!("{base}-before-{target}"), base, &target, true);
     }
     for interface in &build.interfaces {
         let attribute = rules::watch_link(cluster, interface);
         let test = Condition::Is(attribute, "eq", "0".into());
-        cluster.rule(&format!("{target}-{interface}"), &target, Score::Never, test);
+        cluster.add_location_rule(&format!("{target}-{interface}"), &target, Score::Never, test);
     }
     for (name, members) in build.non_critical {
         let id = match members.as_slice() {
@@ -341,10 +342,10 @@ fn service(
                 id
             }
         };
-        cluster.with(&format!("{id}-with-{target}"), &id, &target);
-        cluster.after(&format!("{target}-before-{id}"), &target, &id, true);
+        cluster.add_colocation(&format!("{id}-with-{target}"), &id, &target);
+        cluster.add_order(&format!("{target}-before-{id}"), &target, &id, true);
     }
-    report(draft, attrs, branch, known, Some(&target));
+    record_service_outcome(draft, attrs, branch, known, Some(&target));
     Ok(Some(target))
 }
 
@@ -402,7 +403,7 @@ fn stop_on_fail(member: &mut Primitive, operations: &[&str]) {
 }
 
 /// Adds an element and its descendants, depth first.
-fn take(
+fn add_subtree(
     draft: &mut Draft,
     attrs: &Attributes,
     shared: &mut Shared<'_>,
@@ -424,14 +425,14 @@ fn take(
             definition
         });
         plain.definition = definition.as_ref();
-        take(draft, attrs, shared, group, &plain, above, &mut own)?;
+        add_subtree(draft, attrs, shared, group, &plain, above, &mut own)?;
         for id in &own.members {
             if let Some(member) = draft.cluster.primitive(id) {
                 stop_on_fail(member, &["monitor"]);
             }
         }
         build.devices.append(&mut own.devices);
-        build.bases.append(&mut own.bases);
+        build.required_clones.append(&mut own.required_clones);
         build.interfaces.append(&mut own.interfaces);
         build.non_critical.push((format!("{group}-{}", branch.name()), own.members));
         build.non_critical.append(&mut own.non_critical);
@@ -442,7 +443,7 @@ fn take(
     match converted {
         Converted::Nothing => {
             for part in branch.parts() {
-                attrs.rest(&mut draft.ledger, part, |ledger, id| {
+                attrs.record_rest(&mut draft.ledger, part, |ledger, id| {
                     ledger.carried(id, "the resources nested in it are exported")
                 });
             }
@@ -450,7 +451,7 @@ fn take(
         Converted::Unknown => {
             let Draft { ledger, .. } = draft;
             for part in branch.parts() {
-                attrs.rest(ledger, part, |ledger, id| {
+                attrs.record_rest(ledger, part, |ledger, id| {
                     let what = format!(
                         "`{}` is an agent of your own in /usr/share/cluster: nothing starts {} \
                          now. Make it a resource of {group}, for instance with ocf:quorate:Script",
@@ -465,7 +466,7 @@ fn take(
             let clone = rules::drbd(&mut draft.cluster, &mut draft.ledger, &resource);
             build.devices.push((resource, clone.clone()));
             for part in branch.parts() {
-                attrs.rest(&mut draft.ledger, part, |ledger, id| {
+                attrs.record_rest(&mut draft.ledger, part, |ledger, id| {
                     ledger.carried(id, format!("{clone}, promoted where {group} runs"))
                 });
             }
@@ -488,13 +489,13 @@ fn take(
                 shared.started.push((agent.agent.clone(), agent.params.clone(), group.to_owned()));
                 let name = agent.agent.clone();
                 let id = draft.cluster.add(agent, &preferred_id, kind);
-                link(draft, attrs, branch, build, &id);
+                convert_monitor_link(draft, attrs, branch, build, &id);
                 for part in branch.parts() {
                     not_needed(draft, attrs, part);
                     // A virtual machine is also a service; its other attributes are reported there.
                     if branch.kind() != "vm" {
                         let what = format!("{id} ({name})");
-                        attrs.rest(&mut draft.ledger, part, |ledger, id| {
+                        attrs.record_rest(&mut draft.ledger, part, |ledger, id| {
                             ledger.carried(id, what.clone())
                         });
                     }
@@ -513,7 +514,7 @@ fn take(
         address.split('/').next().unwrap_or("").clone_into(&mut inner.address);
     }
     for child in &branch.children {
-        take(draft, attrs, shared, group, child, &inner, build)?;
+        add_subtree(draft, attrs, shared, group, child, &inner, build)?;
     }
     Ok(())
 }
@@ -531,21 +532,21 @@ fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
         "nfs_client_cache",
     ];
     for name in NOT_NEEDED {
-        attrs.one(&mut draft.ledger, part, name, |ledger, id| {
+        attrs.record_one(&mut draft.ledger, part, name, |ledger, id| {
             ledger.not_needed(id, "the agent does this automatically");
         });
     }
-    attrs.one(&mut draft.ledger, part, "self_fence", |ledger, id| {
+    attrs.record_one(&mut draft.ledger, part, "self_fence", |ledger, id| {
         ledger.carried(id, "with fencing, a node where a stop fails is fenced");
     });
     for name in ["__max_failures", "__failure_expire_time"] {
-        attrs.one(&mut draft.ledger, part, name, |ledger, id| {
+        attrs.record_one(&mut draft.ledger, part, name, |ledger, id| {
             let why = "ignoring a number of failed checks has no counterpart. A longer `op \
                        monitor` interval has a similar effect";
             ledger.dropped(id, Risk::Service, why);
         });
     }
-    attrs.one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
+    attrs.record_one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
         let what = "set the timeouts that the agent of rgmanager had in its meta-data: `op start \
                     timeout=…`, `op stop timeout=…`; without them it is 180 s";
         ledger.by_hand(id, Risk::Low, what);
@@ -553,7 +554,7 @@ fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
 }
 
 /// Converts the link monitoring of an IP address.
-fn link(
+fn convert_monitor_link(
     draft: &mut Draft,
     attrs: &Attributes,
     branch: &Branch<'_>,
@@ -652,15 +653,15 @@ fn mount(
     build: &mut ServiceBuilder,
 ) {
     let Draft { cluster, ledger, .. } = draft;
-    const LOCKS: &str = "ocf:pacemaker:controld";
+    const DLM_AGENT: &str = "ocf:pacemaker:controld";
     let known = cluster
         .resources
         .primitives
         .iter()
-        .find(|one| one.agent == LOCKS)
+        .find(|one| one.agent == DLM_AGENT)
         .map(|one| one.id.clone());
     let locks = known.map(|id| format!("{id}-clone")).unwrap_or_else(|| {
-        let id = cluster.add(Primitive::new(LOCKS).monitor("30s"), "dlm", "locks");
+        let id = cluster.add(Primitive::new(DLM_AGENT).monitor("30s"), "dlm", "locks");
         cluster.add_clone(&id, vec![pair("interleave", "true")])
     });
     let mount = agent.get("directory").unwrap_or("").to_owned();
@@ -669,8 +670,8 @@ fn mount(
         let clone = shared.mounted.get(&mount).cloned().unwrap_or_else(|| {
             let id = cluster.add(agent, name, "fs");
             let clone = cluster.add_clone(&id, vec![pair("interleave", "true")]);
-            cluster.with(&format!("{clone}-with-{locks}"), &clone, &locks);
-            cluster.after(&format!("{locks}-before-{clone}"), &locks, &clone, true);
+            cluster.add_colocation(&format!("{clone}-with-{locks}"), &clone, &locks);
+            cluster.add_order(&format!("{locks}-before-{clone}"), &locks, &clone, true);
             shared.mounted.insert(mount, clone.clone());
             clone
         });
@@ -685,11 +686,11 @@ fn mount(
         build.members.push(id);
         locks
     };
-    if !build.bases.contains(&base) {
-        build.bases.push(base);
+    if !build.required_clones.contains(&base) {
+        build.required_clones.push(base);
     }
     for part in branch.parts() {
-        attrs.rest(ledger, part, |ledger, id| {
+        attrs.record_rest(ledger, part, |ledger, id| {
             ledger.carried(id, format!("{name} (Filesystem), behind dlm"))
         });
     }
@@ -708,10 +709,10 @@ fn depend(
     let Draft { cluster, ledger, .. } = draft;
     if let (Some(first), Some(then)) = (targets.get(other), targets.get(branch.name())) {
         let is_hard = branch.element.get("depend_mode") != Some("soft");
-        cluster.after(&format!("{first}-before-{then}"), first, then, is_hard);
+        cluster.add_order(&format!("{first}-before-{then}"), first, then, is_hard);
         attrs.carried(ledger, branch.element, &["depend", "depend_mode"], "an order constraint");
     } else {
-        attrs.one(ledger, branch.element, "depend", |ledger, id| {
+        attrs.record_one(ledger, branch.element, "depend", |ledger, id| {
             ledger.dropped(id, Risk::Service, format!("there is no service {other}"));
         });
     }
@@ -728,13 +729,13 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
                     (corosync-qnetd, section `device` in `quorum` of corosync.conf), or sbd on the \
                     same disk (docs/fencing.md)";
         ledger.headline(Risk::Data, what);
-        attrs.rest(ledger, disk, |ledger, id| {
+        attrs.record_rest(ledger, disk, |ledger, id| {
             ledger.dropped(id, Risk::Data, "see the top of this report")
         });
         for (n, heuristic) in disk.children_named("heuristic").enumerate() {
             let program = heuristic.get("program").unwrap_or("");
             if program.is_empty() {
-                attrs.rest(ledger, heuristic, |ledger, id| {
+                attrs.record_rest(ledger, heuristic, |ledger, id| {
                     ledger.no_effect(id, "it names no program")
                 });
                 continue;
@@ -750,13 +751,13 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
             cluster.add_clone(&id, Vec::new());
             for target in &targets {
                 let test = Condition::Is(name.clone(), "eq", "0".into());
-                cluster.rule(&format!("{target}-{name}"), target, Score::Never, test);
+                cluster.add_location_rule(&format!("{target}-{name}"), target, Score::Never, test);
             }
             let what = format!(
                 "{id}: services move away from a node where this check fails; rgmanager rebooted \
                  that node"
             );
-            attrs.rest(ledger, heuristic, |ledger, id| {
+            attrs.record_rest(ledger, heuristic, |ledger, id| {
                 ledger.different(id, Risk::Service, what.clone())
             });
         }
@@ -764,7 +765,7 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
 }
 
 /// Records the outcome of a service's own attributes.
-fn report(
+fn record_service_outcome(
     draft: &mut Draft,
     attrs: &Attributes,
     branch: &Branch<'_>,
@@ -774,18 +775,19 @@ fn report(
     let ledger = &mut draft.ledger;
     let element = branch.element;
     let Some(target) = target else {
-        attrs
-            .rest(ledger, element, |ledger, id| ledger.no_effect(id, "the service starts nothing"));
+        attrs.record_rest(ledger, element, |ledger, id| {
+            ledger.no_effect(id, "the service starts nothing")
+        });
         return;
     };
     for name in ["hardrecovery", "nfs_client_cache"] {
-        attrs.one(ledger, element, name, |ledger, id| {
+        attrs.record_one(ledger, element, name, |ledger, id| {
             ledger.not_needed(id, "the cluster's defaults do the same")
         });
     }
     let returns =
         domain.is_some_and(|domain| domain.is_ordered && domain.failback == Failback::Returns);
-    attrs.one(ledger, element, "recovery", |ledger, id| {
+    attrs.record_one(ledger, element, "recovery", |ledger, id| {
         match element.get("recovery").unwrap_or("") {
             "relocate" if returns => ledger.different(
                 id,
@@ -816,7 +818,7 @@ fn report(
     });
     if element.get("max_restarts").is_some_and(|text| text != "0") {
         for name in ["max_restarts", "restart_expire_time"] {
-            attrs.one(ledger, element, name, |ledger, id| {
+            attrs.record_one(ledger, element, name, |ledger, id| {
                 let what = "migration-threshold and failure-timeout, counted for each resource, \
                             not for the service";
                 ledger.different(id, Risk::Low, what);
@@ -838,7 +840,7 @@ fn report(
         "the default"
     };
     attrs.carried(ledger, element, &["exclusive"], exclusive);
-    attrs.one(ledger, element, "priority", |ledger, id| {
+    attrs.record_one(ledger, element, "priority", |ledger, id| {
         ledger.dropped(
             id,
             Risk::Low,
@@ -857,33 +859,33 @@ fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shar
         cluster.resources.properties.push(pair("stop-all-resources", "true"));
         attrs.carried(ledger, manager, &["disabled"], "stop-all-resources=true");
     }
-    attrs.one(ledger, manager, "central_processing", |ledger, id| {
+    attrs.record_one(ledger, manager, "central_processing", |ledger, id| {
         let why = "S-Lang scripts decided where services run. For `follow_service`: `crm \
                    configure colocation`";
         ledger.dropped(id, Risk::Service, why);
     });
-    attrs.rest(ledger, manager, |ledger, id| {
+    attrs.record_rest(ledger, manager, |ledger, id| {
         ledger.not_needed(id, "it only affected rgmanager itself")
     });
     for events in manager.children_named("events") {
-        attrs.below(ledger, events, |ledger, id| {
+        attrs.record_subtree(ledger, events, |ledger, id| {
             let why = "S-Lang scripts have no counterpart. Check what this one does; \
                        `follow_service` corresponds to a colocation";
             ledger.dropped(id, Risk::Service, why);
         });
     }
     for definition in &shared.definitions {
-        attrs.below(ledger, definition, |ledger, id| {
+        attrs.record_subtree(ledger, definition, |ledger, id| {
             ledger.no_effect(id, "no service uses the resource")
         });
     }
     let structure = ["failoverdomains", "resources"];
     for part in manager.children().filter(|part| structure.contains(&part.name())) {
-        attrs.rest(ledger, part, |ledger, id| ledger.no_effect(id, "it is empty"));
+        attrs.record_rest(ledger, part, |ledger, id| ledger.no_effect(id, "it is empty"));
     }
     for service in manager.children().filter(|part| matches!(part.name(), "service" | "vm")) {
         for action in service.descendants().filter(|part| part.name() == "action") {
-            attrs.rest(ledger, action, |ledger, id| {
+            attrs.record_rest(ledger, action, |ledger, id| {
                 ledger.carried(id, "the resource's monitor operation")
             });
         }

@@ -1,6 +1,6 @@
 //! Converts `ha.cf`: nodes, networks and timeouts.
 
-use super::{Line, Node, boolean, lines, stonith, time};
+use super::{HaCfSettings, Line, boolean, lines, stonith, time};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
 use crate::ledger::{Directive, File, List, Risk};
@@ -26,8 +26,8 @@ pub(super) fn import(
     draft: &mut Draft,
     inputs: &[&Input],
     has_cib: bool,
-) -> Result<Node, ImportError> {
-    let mut node = Node { fails_back: true, ..Node::default() };
+) -> Result<HaCfSettings, ImportError> {
+    let mut config = HaCfSettings { fails_back: true, ..HaCfSettings::default() };
     let mut media: Vec<Medium> = Vec::new();
     let Some((first, others)) = inputs.split_first() else {
         draft.cluster.lacks_nodes = true;
@@ -36,10 +36,10 @@ pub(super) fn import(
             "ha.cf, which lists the nodes, is missing, so no corosync.conf was written. Repeat the \
              import with ha.cf",
         );
-        return Ok(node);
+        return Ok(config);
     };
-    let own = lines(first, draft)?;
-    names(draft, &own);
+    let first_lines = lines(first, draft)?;
+    names(draft, &first_lines);
     if draft.cluster.nodes.is_empty() {
         draft.cluster.lacks_nodes = true;
         draft.ledger.to_do(
@@ -52,25 +52,25 @@ pub(super) fn import(
             ),
         );
     }
-    for line in &own {
-        take_medium(&mut media, first, line);
+    for line in &first_lines {
+        add_medium(&mut media, first, line);
     }
     let is_managed = |line: &Line| {
         let word = line.arg(0).to_ascii_lowercase();
         matches!(line.name.as_str(), "crm" | "pacemaker")
             && matches!(word.as_str(), "yes" | "on" | "true" | "y" | "1" | "respawn" | "manual")
     };
-    node.has_manager = own.iter().any(is_managed);
-    times(draft, &first.file(), &own)?;
-    for line in &own {
-        directive(draft, &mut node, &first.file(), line, has_cib)?;
+    config.uses_cib = first_lines.iter().any(is_managed);
+    times(draft, &first.file(), &first_lines)?;
+    for line in &first_lines {
+        directive(draft, &mut config, &first.file(), line, has_cib)?;
     }
     for other in others {
-        compare(draft, &mut media, first, &own, other)?;
+        compare(draft, &mut media, first, &first_lines, other)?;
     }
     addresses(draft, &media);
-    logging(draft, &own);
-    if draft.cluster.nodes.len() > 2 && !node.has_manager {
+    logging(draft, &first_lines);
+    if draft.cluster.nodes.len() > 2 && !config.uses_cib {
         draft.ledger.note(
             List::Different,
             Risk::Service,
@@ -78,13 +78,13 @@ pub(super) fn import(
              exclude a node, use `crm configure location` with -inf",
         );
     }
-    Ok(node)
+    Ok(config)
 }
 
 /// Adds the nodes. A `node` line may list several names, sometimes separated by commas.
-fn names(draft: &mut Draft, own: &[Line]) {
+fn names(draft: &mut Draft, first_lines: &[Line]) {
     let Draft { cluster, ledger, hosts } = draft;
-    for line in own.iter().filter(|line| line.name == "node") {
+    for line in first_lines.iter().filter(|line| line.name == "node") {
         let words = line.args.iter().flat_map(|word| word.split(','));
         let mut added = Vec::new();
         for name in words.filter(|name| !name.is_empty()) {
@@ -106,7 +106,7 @@ fn names(draft: &mut Draft, own: &[Line]) {
 }
 
 /// Adds the interfaces and the peer address of a `bcast`, `mcast` or `ucast` line to `media`.
-fn take_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
+fn add_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
     let (interfaces, peer) = match line.name.as_str() {
         "bcast" => (line.args.as_slice(), None),
         "mcast" | "mcast6" => (line.args.get(..1).unwrap_or_default(), None),
@@ -134,15 +134,16 @@ fn compare(
     draft: &mut Draft,
     media: &mut Vec<Medium>,
     first: &Input,
-    own: &[Line],
+    first_lines: &[Line],
     other: &Input,
 ) -> Result<(), ImportError> {
     for line in lines(other, draft)? {
         if matches!(line.name.as_str(), "bcast" | "mcast" | "mcast6" | "ucast" | "ucast6") {
-            take_medium(media, other, &line);
+            add_medium(media, other, &line);
         } else if draft.ledger.has_outcome(line.directive) {
             // The same file, given for another node.
-        } else if own.iter().any(|known| known.name == line.name && known.args == line.args) {
+        } else if first_lines.iter().any(|known| known.name == line.name && known.args == line.args)
+        {
             draft.ledger.carried(line.directive, format!("as in {}", first.path));
         } else {
             let text = format!("{} differs, and takes precedence", first.path);
@@ -168,9 +169,9 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             of_other.next().filter(|_| has_peers(&from) == 1).map(|(_, peer)| peer.clone())
         };
         let found: Vec<Option<String>> = names.iter().map(address_of).collect();
-        let is_whole = !found.is_empty() && found.iter().all(Option::is_some);
+        let has_all_addresses = !found.is_empty() && found.iter().all(Option::is_some);
         let interface = &medium.interface;
-        if link == 0 || is_whole {
+        if link == 0 || has_all_addresses {
             for (node, address) in cluster.nodes.iter_mut().zip(&found) {
                 match (address, link) {
                     (Some(address), 0) => node.addresses[0].clone_from(address),
@@ -180,7 +181,7 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             }
         }
         for directive in &medium.directives {
-            if is_whole {
+            if has_all_addresses {
                 ledger.carried(
                     *directive,
                     format!("ring{link}_addr: the nodes' addresses on {interface}"),
@@ -211,7 +212,7 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             };
             ledger.by_hand(*directive, Risk::Low, text);
         }
-        if link == 0 || is_whole || !medium.directives.is_empty() {
+        if link == 0 || has_all_addresses || !medium.directives.is_empty() {
             link += 1;
         }
     }
@@ -219,16 +220,16 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
 
 /// Converts `deadtime` and `warntime` together, since the warning is a percentage of the token
 /// timeout.
-fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportError> {
+fn times(draft: &mut Draft, file: &File<'_>, first_lines: &[Line]) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
-    let last = |name: &str| own.iter().rev().find(|line| line.name == name);
+    let last = |name: &str| first_lines.iter().rev().find(|line| line.name == name);
     let dead = last("deadtime");
     let silence = dead.map(|line| time(file, line)).transpose()?.unwrap_or(DEADTIME);
-    let (token, is_least) = rules::token(silence, cluster.nodes.len());
+    let (token, was_raised) = rules::token(silence, cluster.nodes.len());
     cluster.totem.push(pair("token", token));
     let consensus = token * 6 / 5;
     match dead {
-        Some(line) if is_least => ledger.different(
+        Some(line) if was_raised => ledger.different(
             line.directive,
             Risk::Low,
             format!(
@@ -255,7 +256,9 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
         cluster.totem.push(pair("token_warning", percent));
         ledger.carried(line.directive, format!("token_warning: {percent} (percent of the token)"));
     }
-    for line in own.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime")) {
+    for line in
+        first_lines.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime"))
+    {
         if !ledger.has_outcome(line.directive) {
             ledger.no_effect(line.directive, "a later line overrides it");
         }
@@ -267,7 +270,7 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
 /// destination. Other functions convert those.
 fn directive(
     draft: &mut Draft,
-    node: &mut Node,
+    config: &mut HaCfSettings,
     file: &File<'_>,
     line: &Line,
     has_cib: bool,
@@ -302,25 +305,25 @@ fn directive(
             );
         }
         "auto_failback" | "failback" => {
-            node.fails_back = match line.arg(0).to_ascii_lowercase().as_str() {
+            config.fails_back = match line.arg(0).to_ascii_lowercase().as_str() {
                 "legacy" => true,
                 _ => boolean(file, line)?,
             };
-            ledger.carried(id, stickiness(node.fails_back));
+            ledger.carried(id, stickiness(config.fails_back));
         }
         "nice_failback" => {
             // This directive is the inverse of `auto_failback`.
-            node.fails_back = !boolean(file, line)?;
-            ledger.carried(id, stickiness(node.fails_back));
+            config.fails_back = !boolean(file, line)?;
+            ledger.carried(id, stickiness(config.fails_back));
         }
-        "ping" | "ping6" => node.pings.push((id, line.args.clone())),
+        "ping" | "ping6" => config.pings.push((id, line.args.clone())),
         "ping_group" => {
             let members = line.args.get(1..).unwrap_or_default().to_vec();
-            node.ping_groups.push((id, line.arg(0).to_owned(), members));
+            config.ping_groups.push((id, line.arg(0).to_owned(), members));
         }
-        "deadping" => node.deadping = Some((id, time(file, line)?)),
+        "deadping" => config.deadping = Some((id, time(file, line)?)),
         "hbaping" => ledger.no_effect(id, "it never worked without patches"),
-        "respawn" => respawn(draft, node, line),
+        "respawn" => respawn(draft, config, line),
         "stonith_host" => stonith::host(draft, line),
         "stonith" => stonith::from_file(draft, line),
         "watchdog" => {
@@ -335,7 +338,7 @@ fn directive(
             );
         }
         "crm" | "pacemaker" => {
-            let text = if node.has_manager {
+            let text = if config.uses_cib {
                 "the resources are in the CIB, as before"
             } else {
                 "the resources are in haresources"
@@ -360,7 +363,7 @@ fn directive(
                 ledger.carried(id, "debug: off, the default");
             }
         }
-        "compression" | "compression_threshold" if node.has_manager => compression(draft, line),
+        "compression" | "compression_threshold" if config.uses_cib => compression(draft, line),
         "compression" | "compression_threshold" => {
             ledger.not_needed(id, "it helped large CIBs, and this cluster had none");
         }
@@ -415,15 +418,15 @@ fn compression(draft: &mut Draft, line: &Line) {
 }
 
 /// `respawn USER PROGRAM ARG…`: programs that ran on every node.
-fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
+fn respawn(draft: &mut Draft, config: &mut HaCfSettings, line: &Line) {
     let Draft { cluster, ledger, .. } = draft;
     let id = line.directive;
     let program = line.arg(1);
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
         "" => ledger.no_effect(id, "it names no program"),
-        "ipfail" if node.ipfail.is_some() => ledger.no_effect(id, "ipfail runs already"),
-        "ipfail" => node.ipfail = Some(id),
+        "ipfail" if config.ipfail.is_some() => ledger.no_effect(id, "ipfail runs already"),
+        "ipfail" => config.ipfail = Some(id),
         "dopd" => ledger.by_hand(
             id,
             Risk::Data,
@@ -455,15 +458,15 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
 }
 
 /// Converts the logging directives, emitting the keys in their customary order.
-fn logging(draft: &mut Draft, own: &[Line]) {
+fn logging(draft: &mut Draft, first_lines: &[Line]) {
     let Draft { cluster, ledger, .. } = draft;
     let mut keys = Vec::new();
     let is_quiet =
         |line: &&Line| line.name == "logfacility" && line.arg(0).eq_ignore_ascii_case("none");
-    let quiet = own.iter().any(|line| is_quiet(&line));
+    let quiet = first_lines.iter().any(|line| is_quiet(&line));
     keys.push(pair("to_syslog", if quiet { "no" } else { "yes" }));
     for name in ["logfacility", "logfile"] {
-        let mut of_name = own.iter().filter(|line| line.name == name).rev();
+        let mut of_name = first_lines.iter().filter(|line| line.name == name).rev();
         let Some(line) = of_name.next() else { continue };
         let value = line.arg(0);
         if name == "logfile" {

@@ -1,7 +1,7 @@
 //! Converts `haresources`. Each line names a preferred node and resources that move together.
 
 use super::scripts::{Converted, convert};
-use super::{Node, refuse_templates};
+use super::{HaCfSettings, refuse_templates};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
 use crate::ledger::{Directive, List, Risk};
@@ -22,9 +22,10 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Vec<Line>, ImportError> {
     let mut texts = input.text.lines().enumerate().peekable();
     while let Some((n, line)) = texts.next() {
         let text = line.split('#').next().unwrap_or("").trim_end();
-        let (text, goes_on) = text.strip_suffix('\\').map_or((text, false), |text| (text, true));
+        let (text, is_continued) =
+            text.strip_suffix('\\').map_or((text, false), |text| (text, true));
         words.extend(text.split_whitespace().map(|word| (n + 1, word.to_owned())));
-        if goes_on && texts.peek().is_some() {
+        if is_continued && texts.peek().is_some() {
             continue;
         }
         let mut found = Vec::new();
@@ -53,7 +54,11 @@ pub(super) fn unused(draft: &mut Draft, inputs: &[&Input]) {
     }
 }
 
-pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Result<(), ImportError> {
+pub(super) fn import(
+    draft: &mut Draft,
+    inputs: &[&Input],
+    config: &HaCfSettings,
+) -> Result<(), ImportError> {
     let Some((first, others)) = inputs.split_first() else {
         draft.ledger.to_do(
             Risk::Service,
@@ -73,7 +78,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
         .any(|(_, word)| word.starts_with("ldirectord"));
     for (at, line) in lines.iter().enumerate() {
         let is_ownerless = ownerless.contains(&at);
-        service(draft, first, line, node, is_ownerless, has_ldirectord)?;
+        service(draft, first, line, config, is_ownerless, has_ldirectord)?;
     }
     Ok(())
 }
@@ -139,7 +144,7 @@ fn service(
     draft: &mut Draft,
     input: &Input,
     line: &Line,
-    node: &Node,
+    config: &HaCfSettings,
     is_ownerless: bool,
     has_ldirectord: bool,
 ) -> Result<(), ImportError> {
@@ -181,17 +186,17 @@ fn service(
             continue;
         }
         addresses.extend(agent.get("ip").map(str::to_owned));
-        let watched = interval(&agent);
-        let (agent_name, has_service) =
+        let monitor_interval = interval(&agent);
+        let (agent_name, service_name) =
             (agent.agent.clone(), agent.agent.strip_prefix("service:").map(str::to_owned));
         let resource = cluster.add(agent, &preferred_id, kind);
-        if let Some(name) = has_service {
+        if let Some(name) = service_name {
             rules::check_script(ledger, &name);
         }
         if let Some(review_note) = review_note {
             ledger.to_do(Risk::Service, format!("{resource}: {review_note}"));
         }
-        match watched {
+        match monitor_interval {
             Some(interval) => ledger.different(
                 *id,
                 Risk::Low,
@@ -204,7 +209,7 @@ fn service(
         }
         members.push(resource);
     }
-    place(draft, line, node, is_ownerless, group, members, &devices);
+    place(draft, line, config, is_ownerless, group, members, &devices);
     Ok(())
 }
 
@@ -218,7 +223,7 @@ fn interval(agent: &Primitive) -> Option<String> {
 fn place(
     draft: &mut Draft,
     line: &Line,
-    node: &Node,
+    config: &HaCfSettings,
     is_ownerless: bool,
     group: String,
     members: Vec<String>,
@@ -226,7 +231,7 @@ fn place(
 ) {
     let Draft { cluster, ledger, .. } = draft;
     let (id, owner) = &line.owner;
-    let failback = if node.fails_back { Failback::Returns } else { Failback::Stays };
+    let failback = if config.fails_back { Failback::Returns } else { Failback::Stays };
     let name = group.clone();
     let target = cluster.add_service(group, members, failback, Vec::new());
     // A line may contain only a DRBD device.
@@ -253,7 +258,7 @@ fn place(
             ),
         );
     } else if cluster.has_node(owner) || cluster.lacks_nodes {
-        cluster.prefer(&format!("{name}-home"), &target, Score::Points(RANK), owner);
+        cluster.add_location(&format!("{name}-home"), &target, Score::Points(RANK), owner);
         ledger.carried(*id, format!("{target} prefers {owner}"));
     } else {
         ledger.note(

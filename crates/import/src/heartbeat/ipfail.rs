@@ -1,24 +1,24 @@
 //! Converts Heartbeat's ipfail, which moved all resources to the node that reached the most ping
 //! nodes (addresses that are pinged to test connectivity).
 
-use super::Node;
+use super::HaCfSettings;
 use crate::draft::Draft;
 use crate::ledger::{Directive, Ledger, List, Risk};
 use crate::model::{Cluster, Condition, Primitive, Score, pair};
 use crate::rules::{PING, PINGS_MAX, interval};
 
-pub(super) fn import(draft: &mut Draft, node: &Node) {
+pub(super) fn import(draft: &mut Draft, config: &HaCfSettings) {
     let Draft { cluster, ledger, .. } = draft;
-    let directives: Vec<_> = node
+    let directives: Vec<_> = config
         .pings
         .iter()
         .map(|(id, _)| *id)
-        .chain(node.ping_groups.iter().map(|(id, ..)| *id))
-        .chain(node.deadping.iter().map(|(id, _)| *id))
+        .chain(config.ping_groups.iter().map(|(id, ..)| *id))
+        .chain(config.deadping.iter().map(|(id, _)| *id))
         .collect();
-    let hosts: Vec<String> = node.pings.iter().flat_map(|(_, hosts)| hosts.clone()).collect();
-    let count = hosts.len() + node.ping_groups.len();
-    let Some(ipfail) = node.ipfail else {
+    let hosts: Vec<String> = config.pings.iter().flat_map(|(_, hosts)| hosts.clone()).collect();
+    let count = hosts.len() + config.ping_groups.len();
+    let Some(ipfail) = config.ipfail else {
         all(ledger, &directives, |ledger, id| {
             let why = "ipfail did not run, so nothing moved when a ping node was lost. To move \
                        services in that case, add a clone of ocf:pacemaker:ping (`crm ra info \
@@ -41,7 +41,7 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         all(ledger, &directives, |ledger, id| ledger.dropped(id, Risk::Service, why.clone()));
         return;
     }
-    let dead_time = node.deadping.map(|(_, time)| time.div_ceil(1000).max(1));
+    let dead_time = config.deadping.map(|(_, time)| time.div_ceil(1000).max(1));
     let targets: Vec<String> =
         cluster.resources.services.iter().map(|service| service.target.clone()).collect();
     if !hosts.is_empty() {
@@ -53,10 +53,10 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         for target in &targets {
             let (score, test) =
                 (Score::Attribute("pingd".into()), Condition::Defined("pingd".into()));
-            cluster.rule(&format!("{target}-connected"), target, score, test);
+            cluster.add_location_rule(&format!("{target}-connected"), target, score, test);
         }
     }
-    for (id, name, members) in &node.ping_groups {
+    for (id, name, members) in &config.ping_groups {
         let agent = Primitive::new("ocf:pacemaker:ping")
             .param("name", name)
             .param("host_list", members.join(" "))
@@ -65,17 +65,17 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         for target in &targets {
             let test = Condition::Is(name.clone(), "gt", "0".into());
             let score = Score::Points(PING.parse().unwrap_or(100_000));
-            cluster.rule(&format!("{target}-{name}"), target, score, test);
+            cluster.add_location_rule(&format!("{target}-{name}"), target, score, test);
         }
         ledger.carried(
             *id,
             format!("a clone of ping; {name} counts as long as one of its hosts answers"),
         );
     }
-    for (id, hosts) in &node.pings {
+    for (id, hosts) in &config.pings {
         ledger.carried(*id, format!("a clone of ping checks {}", hosts.join(", ")));
     }
-    if let Some((id, time)) = node.deadping {
+    if let Some((id, time)) = config.deadping {
         ledger.carried(id, format!("attempts and timeout of ping: {} in all", interval(time)));
     }
     ledger.carried(

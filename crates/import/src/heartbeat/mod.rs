@@ -37,10 +37,10 @@ pub fn import(
     let of = |wanted: Kind| -> Vec<&Input> {
         inputs.iter().filter(|(kind, _)| *kind == wanted).map(|(_, input)| input).collect()
     };
-    let node = ha_cf::import(draft, &of(Kind::HaCf), has_cib)?;
+    let config = ha_cf::import(draft, &of(Kind::HaCf), has_cib)?;
     authkeys::import(draft, &of(Kind::Authkeys))?;
     let tables = of(Kind::Haresources);
-    if node.has_manager {
+    if config.uses_cib {
         haresources::unused(draft, &tables);
         if !has_cib {
             draft.ledger.to_do(
@@ -52,8 +52,8 @@ pub fn import(
         }
         return Ok(());
     }
-    haresources::import(draft, &tables, &node)?;
-    ipfail::import(draft, &node);
+    haresources::import(draft, &tables, &config)?;
+    ipfail::import(draft, &config);
     Ok(())
 }
 
@@ -81,9 +81,9 @@ fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<()
 
 /// The `ha.cf` settings that later steps need.
 #[derive(Default, Debug)]
-struct Node {
+struct HaCfSettings {
     /// Resources are in a CIB.
-    has_manager: bool,
+    uses_cib: bool,
     /// Services fail back when their preferred node returns.
     fails_back: bool,
     /// The directive that starts ipfail, the program that moved resources when ping nodes were

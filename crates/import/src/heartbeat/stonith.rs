@@ -65,7 +65,7 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     let id = cluster.add(agent, &format!("fence-{short}"), "fence");
     if from != "*" && !from.is_empty() {
         let test = Condition::Is("#uname".into(), "ne", from.clone());
-        cluster.rule(&format!("{id}-at-{from}"), &id, Score::Never, test);
+        cluster.add_location_rule(&format!("{id}-at-{from}"), &id, Score::Never, test);
     }
     if known.is_none() || !left.is_empty() {
         let text = format!(

@@ -5,7 +5,7 @@
 use std::fmt::Write as _;
 
 use super::grammar::Statement;
-use super::{Host, below};
+use super::{Host, record_subtree};
 use crate::draft::Draft;
 use crate::ledger::Risk;
 
@@ -59,7 +59,7 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
             matches!(one.name(), "virtual_server" | "virtual_server_group" | "real_server_group")
         });
         for one in stays {
-            below(&mut draft.ledger, one, |ledger, one| {
+            record_subtree(&mut draft.ledger, one, |ledger, one| {
                 ledger.carried(one.directive, "it stays in keepalived.conf")
             });
         }
@@ -91,8 +91,10 @@ fn ldirectord(draft: &mut Draft, host: &Host) -> String {
         let group = (server.arg(0) == "group")
             .then(|| host.all("virtual_server_group").find(|group| group.arg(0) == server.arg(1)));
         let heads: Vec<String> = match group.flatten() {
-            Some(group) => group.block.iter().map(|one| head(one.name(), one.arg(0))).collect(),
-            None => vec![head(server.arg(0), server.arg(1))],
+            Some(group) => {
+                group.block.iter().map(|one| virtual_address(one.name(), one.arg(0))).collect()
+            }
+            None => vec![virtual_address(server.arg(0), server.arg(1))],
         };
         for head in heads {
             let _ = writeln!(out, "virtual={head}");
@@ -106,12 +108,12 @@ fn ldirectord(draft: &mut Draft, host: &Host) -> String {
 }
 
 /// Converts `IP PORT` or `fwmark MARK` to the value of `virtual=`.
-fn head(first: &str, second: &str) -> String {
-    if first == "fwmark" { second.to_owned() } else { at(first, second) }
+fn virtual_address(first: &str, second: &str) -> String {
+    if first == "fwmark" { second.to_owned() } else { endpoint(first, second) }
 }
 
 /// Formats an address and port, with brackets for IPv6.
-fn at(ip: &str, port: &str) -> String {
+fn endpoint(ip: &str, port: &str) -> String {
     if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") }
 }
 
@@ -130,10 +132,10 @@ fn settings(draft: &mut Draft, server: &Statement) -> Vec<String> {
         server.block.iter().filter(|one| one.name() == "real_server").collect();
     for real in &reals {
         let weight = real.get("weight").map_or("1", |one| one.arg(0));
-        lines.push(format!("real={} {method} {weight}", at(real.arg(0), real.arg(1))));
+        lines.push(format!("real={} {method} {weight}", endpoint(real.arg(0), real.arg(1))));
     }
     if let Some(sorry) = server.get("sorry_server") {
-        lines.push(format!("fallback={}", at(sorry.arg(0), sorry.arg(1))));
+        lines.push(format!("fallback={}", endpoint(sorry.arg(0), sorry.arg(1))));
     }
     let mut add = |name: &str, value: String| {
         if !value.is_empty() {

@@ -1,7 +1,7 @@
 //! Converts the scripts, processes, files and interfaces that VRRP instances track.
 
 use super::grammar::Statement;
-use super::{Host, below};
+use super::{Host, record_subtree};
 use crate::draft::Draft;
 use crate::input::ImportError;
 use crate::ledger::Risk;
@@ -66,7 +66,7 @@ pub(super) fn read(
             "track_file" => &["vrrp_track_file", "track_file"],
             "track_interface" => &[],
             "track_bfd" => {
-                below(&mut draft.ledger, statement, |ledger, one| {
+                record_subtree(&mut draft.ledger, statement, |ledger, one| {
                     ledger.dropped(
                         one.directive,
                         Risk::Service,
@@ -176,7 +176,7 @@ fn agent(
                 check.param("command", format!("test \"$(cat {file})\" = 0")).param("name", name);
         }
         _ => {
-            below(&mut draft.ledger, definition, |ledger, one| {
+            record_subtree(&mut draft.ledger, definition, |ledger, one| {
                 let why = "a number in a file that is added to the priority has no counterpart. \
                            Use a node attribute instead: `attrd_updater -n NAME -U VALUE`, and \
                            `location … rule NAME: defined NAME`";
@@ -193,7 +193,7 @@ fn agent(
                 "{name} has another command in the file of another node; all nodes now use the \
                  first one"
             );
-            below(ledger, definition, |ledger, one| {
+            record_subtree(ledger, definition, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())
             });
         }
@@ -201,7 +201,7 @@ fn agent(
         let id = cluster.add(check.monitor(&interval), name, "check");
         cluster.add_clone(&id, Vec::new());
     }
-    below(ledger, definition, |ledger, one| {
+    record_subtree(ledger, definition, |ledger, one| {
         ledger.carried(one.directive, format!("ocf:quorate:Check, attribute {name}"))
     });
     Ok(Some(name.to_owned()))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::draft::Draft;
 use crate::input::{ImportError, Input, placeholder};
-use crate::ledger::{Directive, shown};
+use crate::ledger::{Directive, mask_secret};
 
 /// A statement, with its block if it has one.
 #[derive(Clone, Debug)]
@@ -195,8 +195,12 @@ impl Reader<'_> {
         let value = value.split(['#', '!']).next().unwrap_or("").trim();
         let value = value.trim_matches('"').to_owned();
         let value = self.substitute(input, line, &value)?;
-        let directive =
-            draft.ledger.read(&input.file(), line, "", &format!("${name}={}", shown(name, &value)));
+        let directive = draft.ledger.read(
+            &input.file(),
+            line,
+            "",
+            &format!("${name}={}", mask_secret(name, &value)),
+        );
         draft.ledger.carried(directive, "its value was substituted wherever it was used");
         self.values.insert(name.trim().to_owned(), value);
         Ok(())
@@ -342,13 +346,19 @@ impl Reader<'_> {
                     open.push(statement);
                 }
                 Token::Open => {
-                    let statement = enter(draft, input, line, std::mem::take(&mut words), open)?;
+                    let statement =
+                        register_statement(draft, input, line, std::mem::take(&mut words), open)?;
                     open.push(statement);
                 }
                 Token::Close => {
                     if !words.is_empty() {
-                        let statement =
-                            enter(draft, input, line, std::mem::take(&mut words), open)?;
+                        let statement = register_statement(
+                            draft,
+                            input,
+                            line,
+                            std::mem::take(&mut words),
+                            open,
+                        )?;
                         open.last_mut().map_or(&mut *top, |outer| &mut outer.block).push(statement);
                     }
                     let Some(mut statement) = open.pop() else {
@@ -380,7 +390,7 @@ impl Reader<'_> {
             }
             return Ok(());
         }
-        let statement = enter(draft, input, line, words, open)?;
+        let statement = register_statement(draft, input, line, words, open)?;
         open.last_mut().map_or(&mut *top, |outer| &mut outer.block).push(statement);
         Ok(())
     }
@@ -410,7 +420,7 @@ fn sequence(args: &[&str]) -> Option<Vec<String>> {
 }
 
 /// Builds a statement and registers it in the ledger.
-fn enter(
+fn register_statement(
     draft: &mut Draft,
     input: &Input,
     line: usize,
@@ -426,7 +436,7 @@ fn enter(
     }
     let shown: Vec<&str> = match words.as_slice() {
         [name, rest @ ..] => std::iter::once(name.as_str())
-            .chain(rest.iter().map(|word| shown(name, word)))
+            .chain(rest.iter().map(|word| mask_secret(name, word)))
             .collect(),
         [] => Vec::new(),
     };

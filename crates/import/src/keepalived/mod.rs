@@ -81,7 +81,11 @@ pub fn import(
 }
 
 /// Calls `record` for a statement and each of its descendants, unless it already has an outcome.
-fn below(ledger: &mut Ledger, statement: &Statement, record: impl Fn(&mut Ledger, &Statement)) {
+fn record_subtree(
+    ledger: &mut Ledger,
+    statement: &Statement,
+    record: impl Fn(&mut Ledger, &Statement),
+) {
     for one in statement.all() {
         if !ledger.has_outcome(one.directive) {
             record(ledger, one);
@@ -96,10 +100,12 @@ fn other_statements(ledger: &mut Ledger, host: &Host, top: &Statement) {
             for one in &top.block {
                 global(ledger, one);
             }
-            below(ledger, top, |ledger, one| ledger.carried(one.directive, "see its settings"));
+            record_subtree(ledger, top, |ledger, one| {
+                ledger.carried(one.directive, "see its settings")
+            });
         }
         "static_ipaddress" | "static_routes" | "static_rules" => {
-            below(ledger, top, |ledger, one| {
+            record_subtree(ledger, top, |ledger, one| {
                 let what = format!(
                     "it belongs to the machine, not to the cluster: put it into the network \
                      configuration of {}",
@@ -109,22 +115,22 @@ fn other_statements(ledger: &mut Ledger, host: &Host, top: &Statement) {
             })
         }
         "vrrp_script" | "vrrp_track_process" | "vrrp_track_file" | "track_file" => {
-            below(ledger, top, |ledger, one| {
+            record_subtree(ledger, top, |ledger, one| {
                 let why = format!("no instance tracks {}, so it never ran", top.arg(0));
                 ledger.no_effect(one.directive, why);
             })
         }
-        "bfd_instance" => below(ledger, top, |ledger, one| {
+        "bfd_instance" => record_subtree(ledger, top, |ledger, one| {
             ledger.dropped(
                 one.directive,
                 Risk::Service,
                 "BFD has no counterpart: the ring detects a failed node within the token timeout",
             );
         }),
-        "vrrp_sync_group" => below(ledger, top, |ledger, one| {
+        "vrrp_sync_group" => record_subtree(ledger, top, |ledger, one| {
             ledger.no_effect(one.directive, "none of its instances is defined");
         }),
-        name => below(ledger, top, |ledger, one| {
+        name => record_subtree(ledger, top, |ledger, one| {
             let why = format!(
                 "`{name}` is not a known keepalived keyword: keepalived logs and ignores it"
             );
@@ -139,7 +145,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
     let what = match name {
         "script_user" => "`user` of the agents that run scripts",
         "startup_script" | "shutdown_script" => {
-            below(ledger, one, |ledger, one| {
+            record_subtree(ledger, one, |ledger, one| {
                 ledger.by_hand(
                     one.directive,
                     Risk::Service,
@@ -156,7 +162,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
         | "smtp_server"
         | "smtp_connect_timeout"
         | "smtp_helo_name" => {
-            below(ledger, one, |ledger, one| {
+            record_subtree(ledger, one, |ledger, one| {
                 ledger.no_effect(
                     one.directive,
                     "no instance has smtp_alert, so fail-overs sent no mail",
@@ -169,7 +175,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
             || name.contains("fifo")
             || name.contains("dbus") =>
         {
-            below(ledger, one, |ledger, one| {
+            record_subtree(ledger, one, |ledger, one| {
                 let why = "cluster events are reported by `crm_mon` and by alerts (`crm \
                            configure alert`)";
                 ledger.dropped(one.directive, Risk::Low, why);
@@ -177,13 +183,13 @@ fn global(ledger: &mut Ledger, one: &Statement) {
             return;
         }
         _ => {
-            below(ledger, one, |ledger, one| {
+            record_subtree(ledger, one, |ledger, one| {
                 ledger.not_needed(one.directive, "it only affected keepalived itself")
             });
             return;
         }
     };
-    below(ledger, one, |ledger, one| ledger.carried(one.directive, what));
+    record_subtree(ledger, one, |ledger, one| ledger.carried(one.directive, what));
 }
 
 /// Adds a mail alert if any instance had `smtp_alert`.
@@ -217,7 +223,7 @@ fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
                     recipients.push(word.clone());
                 }
             }
-            below(ledger, block, |ledger, one| {
+            record_subtree(ledger, block, |ledger, one| {
                 ledger.carried(one.directive, "recipients of the alert")
             });
         }

@@ -153,12 +153,12 @@ fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
     let all: Vec<_> = groups.iter().flat_map(|group| &group.instances).collect();
     // 3500 ms is the detection time with the default `advert_int`.
     let silence = all.iter().map(|one| one.silence).min().unwrap_or(3500);
-    let (token, is_least) = rules::token(silence, cluster.nodes.len());
+    let (token, was_raised) = rules::token(silence, cluster.nodes.len());
     cluster.totem.push(pair("token", token));
     for one in all {
         for name in ["advert_int", "down_timer_adverts"] {
             let Some(statement) = one.tree.get(name) else { continue };
-            if is_least {
+            if was_raised {
                 let what = format!(
                     "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
                      Shorter timeouts cause false failures under load",

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use super::checks::{self, Track};
 use super::grammar::Statement;
 use super::instance::{Group, Instance, addresses};
-use super::{Host, below, mail};
+use super::{Host, mail, record_subtree};
 use crate::draft::Draft;
 use crate::input::ImportError;
 use crate::ledger::{List, Risk};
@@ -78,7 +78,7 @@ fn units<'a>(draft: &mut Draft, hosts: &'a [Host], groups: &'a [Group<'a>]) -> V
                     });
                 }
             }
-            below(&mut draft.ledger, sync, |ledger, one| {
+            record_subtree(&mut draft.ledger, sync, |ledger, one| {
                 if matches!(one.name(), "group" | "vrrp_sync_group") || one.words.len() == 1 {
                     ledger.carried(
                         one.directive,
@@ -125,7 +125,7 @@ fn service(
     let Some(target) = draft.cluster.add_service(group.clone(), members, failback, Vec::new())
     else {
         for one in unit.groups.iter().flat_map(|group| &group.instances) {
-            below(&mut draft.ledger, one.tree, |ledger, statement| {
+            record_subtree(&mut draft.ledger, one.tree, |ledger, statement| {
                 ledger.no_effect(
                     statement.directive,
                     "the instance has neither addresses nor scripts",
@@ -137,7 +137,7 @@ fn service(
     place(draft, hosts, best, &group, &target, has_weights);
     for track in &tracks {
         let (score, test) = track.rule();
-        draft.cluster.rule(&format!("{group}-{}", track.name), &target, score, test);
+        draft.cluster.add_location_rule(&format!("{group}-{}", track.name), &target, score, test);
         check_weight(draft, best, track);
     }
     for one in unit.groups.iter().flat_map(|group| &group.instances) {
@@ -145,7 +145,7 @@ fn service(
         draft.ledger.carried(one.tree.directive, target.clone());
     }
     for (_, sync) in &unit.sync {
-        below(&mut draft.ledger, sync, |ledger, one| {
+        record_subtree(&mut draft.ledger, sync, |ledger, one| {
             ledger.not_needed(one.directive, "a group of resources moves as a whole");
         });
     }
@@ -264,7 +264,7 @@ fn route_resources(
     {
         let mut agent = Primitive::new("Route");
         let (mut destination, mut rest, mut source) = (String::new(), Vec::new(), String::new());
-        let mut cannot = Vec::new();
+        let mut unsupported = Vec::new();
         let mut words = entry.words.iter();
         while let Some(word) = words.next() {
             let mut value = || words.next().cloned().unwrap_or_default();
@@ -279,7 +279,7 @@ fn route_resources(
                 {
                     word.clone_into(&mut destination);
                 }
-                word => cannot.push(word.to_owned()),
+                word => unsupported.push(word.to_owned()),
             }
         }
         if destination.is_empty() {
@@ -301,10 +301,11 @@ fn route_resources(
         }
         let id =
             draft.cluster.add(agent, &format!("route-{}", destination.replace('/', "-")), "route");
-        if cannot.is_empty() {
+        if unsupported.is_empty() {
             draft.ledger.carried(entry.directive, id.clone());
         } else {
-            let what = format!("{id}, without `{}`, which the agent cannot set", cannot.join(" "));
+            let what =
+                format!("{id}, without `{}`, which the agent cannot set", unsupported.join(" "));
             draft.ledger.different(entry.directive, Risk::Service, what);
         }
         members.push(id);
@@ -465,7 +466,12 @@ fn place(
             (true, priority) => Score::Points(RANK * priority),
             (false, _) => Score::Points(RANK * i64::try_from(rank).unwrap_or(0)),
         };
-        draft.cluster.prefer(&format!("{name}-priority"), target, score, &hosts[one.host].name);
+        draft.cluster.add_location(
+            &format!("{name}-priority"),
+            target,
+            score,
+            &hosts[one.host].name,
+        );
     }
 }
 
@@ -499,7 +505,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         "priority" => "the score of a location constraint".to_owned(),
         "virtual_ipaddress" | "virtual_ipaddress_excluded" => {
             for entry in &statement.block {
-                let odd: Vec<&str> = entry
+                let unsupported_words: Vec<&str> = entry
                     .words
                     .iter()
                     .map(String::as_str)
@@ -511,7 +517,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                     })
                     .collect();
                 let ip = entry.name().split('/').next().unwrap_or("");
-                if odd.is_empty() {
+                if unsupported_words.is_empty() {
                     ledger.carried(
                         entry.directive,
                         format!("ip-{ip} (IPaddr2), monitored every 10 s"),
@@ -519,7 +525,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                 } else {
                     let what = format!(
                         "ip-{ip} (IPaddr2), without `{}`, which the agent cannot set",
-                        odd.join(" ")
+                        unsupported_words.join(" ")
                     );
                     ledger.different(entry.directive, Risk::Low, what);
                 }
@@ -528,7 +534,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         }
         "virtual_routes" => format!("resources of {target}"),
         "virtual_rules" => {
-            below(ledger, statement, |ledger, one| {
+            record_subtree(ledger, statement, |ledger, one| {
                 let why = "no agent sets rules: ocf:quorate:Script can, with `ip rule add …` and \
                            `ip rule del …`";
                 ledger.by_hand(one.directive, Risk::Service, why);
@@ -590,7 +596,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                  the network of a move. For devices that ignore it: ocf:heartbeat:iface-macvlan \
                  with mac=00:00:5e:00:01:{id:02x} in front of the addresses"
             );
-            below(ledger, statement, |ledger, one| {
+            record_subtree(ledger, statement, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())
             });
             return;
@@ -610,7 +616,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             return;
         }
         "authentication" => {
-            below(ledger, statement, |ledger, one| {
+            record_subtree(ledger, statement, |ledger, one| {
                 ledger.not_needed(one.directive, "the ring has a key of its own")
             });
             return;
@@ -653,14 +659,14 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         | "rotate_mac"
         | "mcast_src_ip"
         | "preempt_mode" => {
-            below(ledger, statement, |ledger, one| {
+            record_subtree(ledger, statement, |ledger, one| {
                 ledger
                     .not_needed(one.directive, "the agents and the ring handle this automatically")
             });
             return;
         }
         _ => {
-            below(ledger, statement, |ledger, one| {
+            record_subtree(ledger, statement, |ledger, one| {
                 let why = format!(
                     "`{name}` is not a known keepalived keyword: keepalived logs and ignores it"
                 );
@@ -669,5 +675,5 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             return;
         }
     };
-    below(ledger, statement, |ledger, one| ledger.carried(one.directive, carried.clone()));
+    record_subtree(ledger, statement, |ledger, one| ledger.carried(one.directive, carried.clone()));
 }

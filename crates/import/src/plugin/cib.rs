@@ -9,7 +9,7 @@ use xml::Element;
 use crate::draft::Draft;
 use crate::heartbeat::{Script, script};
 use crate::input::{ImportError, Input, is_bracketed, placeholder};
-use crate::ledger::{Directive, Risk, shown};
+use crate::ledger::{Directive, Risk, mask_secret};
 use crate::model::Cluster;
 
 /// The old cluster's CIB.
@@ -24,9 +24,9 @@ pub struct Configuration {
 
 /// Leaves agent names unresolved, so that the result does not depend on what is installed.
 /// [`with_provider`] then qualifies them.
-pub(super) struct Heartbeat;
+pub(super) struct NoResolver;
 
-impl AgentResolver for Heartbeat {
+impl AgentResolver for NoResolver {
     fn resolve_agent(&self, _: &str) -> Option<(String, Option<String>, String)> {
         None
     }
@@ -123,7 +123,7 @@ fn register_object(
     let text = match part.name() {
         "nvpair" => {
             let (name, value) = (part.get("name").unwrap_or(""), part.get("value").unwrap_or(""));
-            format!("{name}={}", shown(name, value))
+            format!("{name}={}", mask_secret(name, value))
         }
         "node" => format!("node {}", part.get("uname").unwrap_or("")),
         kind => format!("{kind} {}", part.id().unwrap_or("")),
@@ -145,7 +145,7 @@ pub(super) fn check_placeholder(
         return Err(ImportError::at(&input.file(), line, format!("{name}: {why}")));
     }
     if is_bracketed(value) {
-        let value = shown(name, value);
+        let value = mask_secret(name, value);
         draft.ledger.to_do(
             Risk::Service,
             format!(
@@ -275,7 +275,7 @@ pub(super) fn text(
     }
     let session = Session::new(document);
     let text =
-        show::render(&session, &[], &Heartbeat).map_err(|error| refuse(error.to_string()))?;
+        show::render(&session, &[], &NoResolver).map_err(|error| refuse(error.to_string()))?;
     Ok(text.lines().map(|line| with_provider(line) + "\n").collect())
 }
 

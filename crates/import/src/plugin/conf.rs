@@ -132,7 +132,7 @@ pub(super) fn import(
             .ledger
             .to_do(Risk::Service, "corosync.conf is missing: repeat the import and include it");
         for (_, file) in &files {
-            file.each(&mut |key| other(&mut draft.ledger, key));
+            file.each(&mut |key| record_obsolete(&mut draft.ledger, key));
         }
         return Ok(());
     };
@@ -140,7 +140,7 @@ pub(super) fn import(
     let none = Section::default();
     let totem = file.all("totem").next().unwrap_or(&none);
     nodes(draft, &files, main, totem, configuration);
-    settings(draft, inputs[main], totem)?;
+    convert_totem(draft, inputs[main], totem)?;
     logging(draft, file);
     quorum(draft, file);
     for section in file.all("uidgid") {
@@ -162,7 +162,7 @@ pub(super) fn import(
                 draft.ledger.carried(key.directive, what);
             } else {
                 let _ = input;
-                other(&mut draft.ledger, key);
+                record_obsolete(&mut draft.ledger, key);
             }
         });
     }
@@ -170,7 +170,7 @@ pub(super) fn import(
 }
 
 /// Reports a key of an obsolete section as not needed.
-fn other(ledger: &mut Ledger, key: &Key) {
+fn record_obsolete(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
         "ver" => "systemd starts Pacemaker now, however it was started before",
         "compatibility" => "it was for versions before 1.0",
@@ -294,7 +294,7 @@ fn nodes(
 }
 
 /// Converts the `totem` section.
-fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), ImportError> {
+fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
     let is_old = totem.value("crypto_cipher").is_empty();
     cluster.is_encrypted = if is_old {

@@ -5,10 +5,10 @@ use crm::session::{Scope, Session};
 use crm::words;
 
 use super::Configuration;
-use super::cib::{Heartbeat, check_placeholder, nodes, record_outcome};
+use super::cib::{NoResolver, check_placeholder, nodes, record_outcome};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
-use crate::ledger::shown;
+use crate::ledger::mask_secret;
 
 /// Shell commands that define no objects.
 const SHELL: &[&str] =
@@ -26,7 +26,8 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
             }
             first = n + 1;
         }
-        let (text, goes_on) = line.strip_suffix('\\').map_or((line, false), |text| (text, true));
+        let (text, is_continued) =
+            line.strip_suffix('\\').map_or((line, false), |text| (text, true));
         // Check values line by line, so that an error has the right line number.
         for word in words::split(text).unwrap_or_default() {
             if let Some((name, value)) = word.split_once('=') {
@@ -35,7 +36,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
         }
         pending.push_str(text);
         pending.push(' ');
-        if goes_on && lines.peek().is_some() {
+        if is_continued && lines.peek().is_some() {
             continue;
         }
         let whole = std::mem::take(&mut pending);
@@ -67,7 +68,7 @@ fn statement(
     }
     let head = all.iter().take(2).cloned().collect::<Vec<_>>().join(" ");
     let rest = all.iter().skip(2).map(|word| match word.split_once('=') {
-        Some((name, value)) => format!(" {name}={}", shown(name, value)),
+        Some((name, value)) => format!(" {name}={}", mask_secret(name, value)),
         None => format!(" {word}"),
     });
     let id = draft.ledger.read(&input.file(), line, "", &(head + &rest.collect::<String>()));
@@ -75,7 +76,8 @@ fn statement(
         draft.ledger.not_needed(id, "it is a shell command, not a definition");
         return Ok(None);
     }
-    let definition = grammar::parse(&all, &Heartbeat).map_err(|error| refuse(error.to_string()))?;
+    let definition =
+        grammar::parse(&all, &NoResolver).map_err(|error| refuse(error.to_string()))?;
     match &definition {
         Definition::Object { element, .. } => record_outcome(draft, id, "", element),
         Definition::Defaults { set, kind } => {
