@@ -118,9 +118,9 @@ const REPORT: &str = "report.txt";
 fn results(imported: &Imported) -> Vec<(&str, &str, u32)> {
     let conf = imported.corosync_conf.as_deref().map(|text| ("corosync.conf", text, 0o644));
     let more = imported.files.iter().map(|(name, text)| (name.as_str(), text.as_str(), 0o600));
-    // The definitions contain the passwords of fence devices.
+    // The definitions contain the passwords of fence devices, and the report quotes the input.
     let own =
-        [("cluster.crm", imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o644)];
+        [("cluster.crm", imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o600)];
     conf.into_iter().chain(own).chain(more).collect()
 }
 
@@ -272,6 +272,22 @@ mod tests {
         for bad in ["--what a", "a --output", "--output= a", "-o x"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn files_that_may_contain_passwords_are_private() {
+        let input = |path: &str, text: &str| crate::Input {
+            path: path.into(),
+            node: None,
+            text: text.into(),
+            reading: 1,
+        };
+        let ha_cf = "node a b\nbcast eth0\nstonith_host * apcmaster 10.0.0.9 apc S3CRET\n";
+        let inputs = vec![input("ha.cf", ha_cf), input("haresources", "a httpd\n")];
+        let imported = crate::import(inputs, &|_, _| Ok(Vec::new())).unwrap();
+        let mut files = results(&imported);
+        files.retain(|(_, text, _)| text.contains("S3CRET"));
+        assert!(!files.is_empty() && files.iter().all(|(.., mode)| *mode == 0o600), "{files:?}");
     }
 
     #[test]

@@ -524,3 +524,18 @@ fn any_text_is_read_or_refused() {
         }
     }
 }
+
+#[test]
+fn a_notify_script_keeps_its_user() {
+    let text = vrrp("notify_master \"/bin/up.sh\" nginx nginx");
+    check("user", &[("keepalived.conf", &text)], &["user=nginx"], &["up.sh nginx\""]);
+}
+
+#[test]
+fn vrrp_blocks_in_included_files_are_reported() {
+    let balancer = "virtual_server 10.0.0.100 80 {\n real_server 10.0.0.5 80 {\n }\n}\n";
+    let warning = ["remove the vrrp blocks from more.conf"];
+    let text = format!("{}{balancer}", vrrp(""));
+    check("no include", &[("keepalived.conf", &text)], &[], &warning);
+    check("include", &[("keepalived.conf", &format!("{text}include more.conf\n"))], &warning, &[]);
+}

@@ -287,7 +287,7 @@ fn directive(
         "udpport" => ledger.by_hand(
             id,
             Risk::Low,
-            "the ring has a port of its own, 5405/udp, so that both can be installed at once: open \
+            "the ring has a port of its own, 5405/udp, so that it does not conflict with Heartbeat: open \
              it in the firewall between the nodes",
         ),
         "keepalive" => {

@@ -2,6 +2,7 @@
 //! `keepalived.conf` without VRRP and an `ldirectord.cf`, so the user can keep keepalived as the
 //! load balancer or switch to ldirectord.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::grammar::Statement;
@@ -54,6 +55,21 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
             names.join(" and ")
         ),
     );
+    let included: BTreeSet<&str> = hosts
+        .iter()
+        .flat_map(|host| host.top.iter().filter(|one| one.path != host.path))
+        .filter(|one| is_replaced(one.name()))
+        .map(|one| one.path.as_str())
+        .collect();
+    for path in included {
+        draft.ledger.to_do(
+            Risk::Service,
+            format!(
+                "if you keep keepalived, remove the vrrp blocks from {path}, which keepalived.conf \
+                 includes. Otherwise keepalived and the cluster both move the addresses"
+            ),
+        );
+    }
     for host in hosts {
         let stays = host.top.iter().filter(|one| {
             matches!(one.name(), "virtual_server" | "virtual_server_group" | "real_server_group")

@@ -328,11 +328,7 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
         let command = |of: &str| {
             // A user and group may follow the command.
             let one = tree.get(of)?;
-            let words = one.words.get(1..).unwrap_or_default();
-            let is_one_word =
-                words.first().is_some_and(|word| word.contains(' ')) || words.len() == 1;
-            let command = if is_one_word { words[0].clone() } else { words.join(" ") };
-            Some((command, words.get(1).filter(|_| is_one_word).cloned()))
+            Some((one.words.get(1)?.clone(), one.words.get(2).cloned()))
         };
         let mut add =
             |list: &mut Vec<String>, found: Option<(String, Option<String>)>, more: &str| {
