@@ -62,6 +62,7 @@ fn read(map: &mut Map) -> Result<NodeId, String> {
     let config = totem::read(map, &Machine, &mut Vec::new())?;
     logging::read(map)?;
     nozzle::read(map, config.node_id)?;
+    // The smallest MTU is 576, and 90 bytes of it are reserved for headers.
     assert!((576 - 90..=65_536).contains(&config.net_mtu));
     Ok(config.node_id)
 }

@@ -6,6 +6,7 @@ use crm::session::Session;
 use crm::show::render;
 use libfuzzer_sys::fuzz_target;
 
+/// Resolves every agent name to `ocf:heartbeat:NAME`.
 struct Heartbeat;
 
 impl AgentResolver for Heartbeat {

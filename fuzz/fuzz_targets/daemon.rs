@@ -15,7 +15,7 @@ use libfuzzer_sys::fuzz_target;
 use qb::ipc::{Server, ServerConfig, ServerEvent, wire};
 use qb::mainloop::{Interest, Loop, Token};
 
-/// The daemon's messages: each is a length, an event id and bytes.
+/// The remaining fuzz input, from which the fake daemon builds its replies and events.
 static SPEECH: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
 fn speech() -> MutexGuard<'static, Vec<u8>> {
@@ -92,7 +92,7 @@ fn start() {
     }
 }
 
-/// Calls until the daemon hangs up.
+/// Calls the functions of the client library that `which` selects, until the daemon disconnects.
 fn call(which: u8) -> Result<(), corosync_client::CsError> {
     match which % 5 {
         0 => {
@@ -146,6 +146,6 @@ fn call(which: u8) -> Result<(), corosync_client::CsError> {
 fuzz_target!(init: start(), |data: &[u8]| {
     let Some((which, rest)) = data.split_first() else { return };
     *speech() = rest.to_vec();
-    // It may hang up at once.
+    // The daemon may disconnect at once.
     let _ = call(*which);
 });

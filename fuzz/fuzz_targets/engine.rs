@@ -83,8 +83,10 @@ impl Environment for FakeEnvironment {
 struct World {
     now: Time,
     engines: Vec<Engine>,
+    /// The members of each partition.
     parts: Vec<Vec<NodeId>>,
     seq: u64,
+    /// Undelivered messages: the sender's node id, the group and the payload.
     queue: VecDeque<(u32, &'static [u8], Vec<u8>)>,
     /// The service of each connection, per node.
     clients: Vec<[Option<ServiceId>; CONNS as usize]>,
@@ -149,6 +151,7 @@ impl World {
         world
     }
 
+    /// Forms one new ring for each list of node ids.
     fn form(&mut self, rings: &[&[u32]]) {
         self.seq += 4;
         let old = std::mem::take(&mut self.parts);
@@ -236,6 +239,7 @@ impl World {
         }
     }
 
+    /// Sends one client request, and checks the number of responses.
     fn ask(&mut self, script: &mut Script<'_>) {
         let (at, slot) = (script.below(self.engines.len()), script.below(CONNS as usize));
         let conn = ConnId(slot as u64);
@@ -353,7 +357,8 @@ impl World {
                     });
                 answer.expect("an answer")
             };
-            // All processes of all groups, one by one.
+            // Iterate over all processes of all groups: ITERATIONINITIALIZE (5), then ITERATIONNEXT
+            // (6). Error 27, `CS_ERR_NO_SECTIONS`, means that there are none.
             let list = ask(5, 152, 3);
             let first = ask(6, 16, Fields::new(&list).u64(24).expect("a handle"));
             assert_eq!(Fields::new(&first).i32(16), Some(27), "a ghost in a group: {first:?}");
@@ -380,6 +385,8 @@ fn poked(script: &mut Script<'_>, id: i32, most: usize) -> Vec<u8> {
     message
 }
 
+/// Builds a request, usually a well-formed one. The ids, sizes and offsets are those in
+/// `spec/corosync-services.md` §5.1, §6.1, §7.1, §8.1 and §9.1.
 fn request(script: &mut Script<'_>, service: ServiceId) -> Vec<u8> {
     let kind = script.byte();
     if kind > 200 {

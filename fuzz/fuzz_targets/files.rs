@@ -1,6 +1,6 @@
-//! What the engine's tools read: flight data (`corosync-blackbox`), configurations in XML
-//! (`corosync-xmlproc`), changes of the map (`corosync-cmapctl -p`), and what the D-Bus daemon answers
-//! when `corosync-notifyd` greets it.
+//! Fuzzes the input of the engine's tools: flight recorder files (`corosync-blackbox`), XML
+//! configurations (`corosync-xmlproc`), cmap changes (`corosync-cmapctl -p`), and the D-Bus
+//! daemon's reply when `corosync-notifyd` authenticates.
 #![no_main]
 
 use std::io::{self, Read, Write};
@@ -17,7 +17,7 @@ fn run(name: &str, args: &[&str]) -> i32 {
     (applet.run)(&args)
 }
 
-/// Makes the header fields of flight data consistent; the fuzzer would not guess them.
+/// Prepends a consistent flight recorder header, which the fuzzer would not guess.
 fn as_flight_data(data: &[u8]) -> Vec<u8> {
     let words = (data.len() / 4) as u32;
     let (end, start) = (words.saturating_sub(1), 0);
@@ -89,7 +89,7 @@ fuzz_target!(|data: &[u8]| {
         let bytes = if which & 2 == 0 { as_flight_data(data) } else { data.to_vec() };
         let Ok(entries) = qb::log::blackbox::decode(&bytes) else { return };
         let text: usize = entries.iter().map(|entry| entry.message.len()).sum();
-        // Format widths allow the largest output for a few bytes of input.
+        // The limit is high because a width in a format string expands a few bytes into many.
         assert!(text <= 1000 * bytes.len(), "{text} bytes of text");
         std::fs::write(&path, bytes).expect("room");
         assert_eq!(run("corosync-blackbox", &["-f", &path, "-j"]), 0);

@@ -19,14 +19,17 @@ use libfuzzer_sys::fuzz_target;
 use qb::ipc::{ConnId, Server, ServerConfig, ServerEvent, Transport, wire};
 use script::Script;
 
+/// Marks a chunk of a ring buffer as written.
 const MAGIC: u32 = 0xA1A1_A1A1;
+/// The offsets of the write index and of the semaphore in a ring buffer's header.
 const WRITE_PT: u64 = 0;
 const SEMAPHORE: u64 = 8208;
 /// Offsets of the ring header's fields: indices, size, reference count, semaphore, flow control.
 const HEADER_WORDS: [u64; 9] = [0, 4, 8, 8204, 8208, 8212, 8216, 8236, 8240];
+/// The maximum message size in bytes.
 const LIMIT: u32 = 12_328;
 
-/// An abstract name, padded as libqb does.
+/// An abstract socket address, padded as libqb does.
 fn address(name: &[u8]) -> SocketAddr {
     let mut padded = [0; 107];
     padded[..name.len()].copy_from_slice(name);
@@ -48,7 +51,7 @@ struct Raw {
     files: Vec<File>,
     /// With the socket transport: the request socket and its destination.
     datagrams: Option<(UnixDatagram, SocketAddr)>,
-    /// Where the next request goes, in words.
+    /// The position of the next request in the ring buffer, in 32-bit words.
     at: u32,
     count: u32,
 }

@@ -1,4 +1,5 @@
-//! Frames of the resource manager's IPC, in both layouts.
+//! Fuzzes the frames of the resource manager's IPC in both layouts: whole messages (Pacemaker up to
+//! 3.0.0) and messages in parts (later releases).
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

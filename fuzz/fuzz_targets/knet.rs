@@ -330,7 +330,7 @@ fuzz_target!(|data: &[u8]| {
         }
         world.act(&mut script);
     }
-    // After any input, the links must recover and deliver a genuine message.
+    // After any input, the sender must be reachable again within 15 s.
     for _ in 0..30 {
         world.pass(500);
     }

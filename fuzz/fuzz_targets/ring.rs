@@ -35,6 +35,7 @@ struct World {
     sent: u32,
     is_forged: bool,
     has_jitter: bool,
+    /// The state of the random number generator for jitter.
     steps: u32,
 }
 
@@ -162,6 +163,7 @@ impl World {
         }
     }
 
+    /// A ring id for a forged packet: usually a node's current one, sometimes modified.
     fn ring(&self, script: &mut Script<'_>) -> RingId {
         let ring = self.nodes[script.below(NODES)].ring_id();
         let rep = if script.byte() < 240 { ring.rep } else { NodeId(script.number()) };

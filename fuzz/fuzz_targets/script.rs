@@ -1,4 +1,4 @@
-//! Lets a target read its input as a sequence of decisions.
+//! Lets a fuzz target read its input as a sequence of decisions.
 #![allow(dead_code, reason = "each target uses a part")]
 
 /// Numbers at which lengths, counters and sequences tend to break.
@@ -20,7 +20,7 @@ const EDGES: [u32; 15] = [
     u32::MAX,
 ];
 
-/// The input, taken from the front. Once it is used up, everything is 0.
+/// The unread fuzz input. Once it is used up, every byte reads as 0.
 pub struct Script<'a>(pub &'a [u8]);
 
 impl<'a> Script<'a> {

@@ -1,4 +1,5 @@
-//! Fuzzes decompression in every model, and checks that every message survives a round trip.
+//! Fuzzes knet's decompression with every compression model, and checks that every message survives
+//! a round trip.
 #![no_main]
 
 use knet::compress::decompress;

@@ -1,4 +1,4 @@
-//! Validation and upgrade of documents of every schema.
+//! Fuzzes the validation and the schema upgrade of CIBs of every schema version.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

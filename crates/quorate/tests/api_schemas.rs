@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 
 use xml::{Element, Node};
 
+/// Creates a fresh temporary folder and writes the schemas into it.
 fn folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _ = fs::remove_dir_all(&folder);
@@ -18,7 +19,7 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Validates each output against a schema and returns the results in order.
+/// Validates each output against a schema. Returns, in order, whether it is valid and the errors.
 fn validate(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     let mut names = Vec::new();
     for (number, answer) in answers.iter().enumerate() {
@@ -86,7 +87,7 @@ fn assert_valid(wrong: &[String]) {
     assert!(wrong.is_empty(), "{} do not fit:\n{shown}", wrong.len());
 }
 
-/// The answers that the conformance cases expect.
+/// The XML outputs that the conformance cases expect.
 fn expected(cases: &Path) -> Vec<Element> {
     let mut found = Vec::new();
     for entry in fs::read_dir(cases).expect("the cases can be read") {
@@ -137,8 +138,8 @@ fn answer(output: &str) -> Option<Element> {
     xml::parse(&output[start..end]).ok()
 }
 
-/// Returns invalid variants of an output by adding content to each kind of element. Skips elements
-/// that allow any content.
+/// Returns invalid variants of an output by adding an attribute or a child to each kind of element.
+/// Skips elements that allow any content, and the pairs of tool and element that are in `seen`.
 fn invalid_variants(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
     const OPEN: [&str; 3] = ["utilization", "capacity", "resource_set"];
     let mut all = Vec::new();
@@ -153,7 +154,7 @@ fn invalid_variants(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Elemen
             |element| element.push(Element::new("too-much")),
         ];
         for (kind, edit) in edits.iter().enumerate() {
-            // These have the attributes of what they describe.
+            // These elements may have any attribute: the ticket's own, or resource parameters.
             let is_open = matches!(name.as_str(), "ticket" | "parameters");
             if kind == 0
                 && is_open
@@ -196,7 +197,7 @@ fn expected_outputs_validate_and_extras_do_not() {
     assert_eq!(wrong.len(), 2 * invalid.len(), "some invalid outputs were accepted");
 }
 
-/// Command lines on the state in `debian/cluster.xml`.
+/// Command lines to run on the CIB in `debian/cluster.xml`.
 const LINES: &[&str] = &[
     "crm_mon",
     "crm_mon -n",

@@ -1,5 +1,5 @@
-//! Files in an import cycle can only be understood together. The known cycles are listed here; do
-//! not add new ones.
+//! Checks for import cycles between the files of a crate, because such files can only be understood
+//! together. The known cycles are listed here; do not add new ones.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,7 @@ const KNOWN: &[(&str, &[&str])] = &[
     ("xml", &["xpath/eval", "xpath/functions"]),
 ];
 
-/// A module's names from the crate's root down.
+/// A module's path below the crate root, one name per segment.
 type Module = Vec<String>;
 
 /// The paths that a file uses from its own crate, outside tests.
@@ -57,7 +57,7 @@ struct Uses<'a> {
 }
 
 impl Uses<'_> {
-    /// The names of a path that begins in this crate.
+    /// Records a path as an absolute one, if it starts with `crate`, `self` or `super`.
     fn note(&mut self, names: &[String]) {
         let mut from = match names.first().map(String::as_str) {
             Some("crate") => Module::new(),

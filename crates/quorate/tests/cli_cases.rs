@@ -7,7 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Creates a directory with a symlink for every applet.
+/// Creates a directory with a symlink for every command (applet) of the multi-call executable.
 fn links() -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cli-cases-bin");
     if dir.exists() {
@@ -25,7 +25,7 @@ fn links() -> PathBuf {
 
 #[test]
 fn all_cases_pass() {
-    // The cases of the suite `agents` run this one.
+    // The cases of the suite `agents` run this agent.
     const AGENT: &str = "/usr/lib/ocf/resource.d/pacemaker/Dummy";
     if needs::cases("cli").is_none()
         || !needs::program("python3")

@@ -38,7 +38,7 @@ fn shell_output(shell: &str, args: &[&str], home: &Path) -> String {
     text
 }
 
-/// Checks that every file in a directory parses, and returns their number.
+/// Checks that every file in a directory parses, and that there are at least 21.
 fn check(shell: &str, dir: &Path, home: &Path) {
     let mut count = 0;
     for entry in std::fs::read_dir(dir).expect("completions were written") {

@@ -59,7 +59,7 @@ impl Fixture {
         Fixture(dir)
     }
 
-    /// Runs `crm WORDS` with this standard input: exit status, standard output, standard error.
+    /// Runs `crm WORDS` with this standard input. Returns the exit status, stdout and stderr.
     fn crm(&self, words: &[&str], input: &str) -> (i32, String, String) {
         let mut child = Command::new(self.0.join("crm"))
             .args(words)
@@ -81,6 +81,7 @@ impl Fixture {
         (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
     }
 
+    /// Runs `crm configure LINE`. Returns the exit status and stderr.
     fn configure(&self, line: &str) -> (i32, String) {
         let mut words = vec!["configure"];
         words.extend(line.split(' '));
@@ -440,7 +441,7 @@ fn shell_output_matches_the_tools() {
         let times = |text: &str| -> String {
             text.lines().filter(|line| !line.contains("Last updated")).collect()
         };
-        // The set is printed only when the attribute is created.
+        // The attribute set's id is printed only when the attribute is created.
         assert_eq!(
             times(&from_shell.1).replace(" set=a-instance_attributes", ""),
             times(&expected.1),

@@ -1,4 +1,5 @@
-//! `crm_report` through the real executable: an archive that `tar` reads, without secrets.
+//! Tests `crm_report` with the real executable: `tar` must be able to read the archive, and the
+//! archive must not contain secrets.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

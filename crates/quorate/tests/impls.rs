@@ -1,5 +1,6 @@
-//! A type that many files extend has no owner: each of them can change all of its fields. Give
-//! such state to parts with private fields instead of adding an exception here.
+//! Limits the number of files with `impl` blocks for one type, because each of those files can
+//! change all of the type's fields. Split such a type into parts with private fields instead of
+//! adding an exception here.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,7 @@ const EXCEPTIONS: &[(&str, &str, usize, &str)] = &[
     ),
 ];
 
-/// The types that one file defines and extends, outside of tests.
+/// The types that one file defines, and those that it extends with `impl` blocks, outside of tests.
 #[derive(Default)]
 struct Types {
     defined: BTreeSet<String>,

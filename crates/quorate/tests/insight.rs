@@ -18,7 +18,7 @@ fn quorate(words: &str, input: &Path) -> Output {
     command.env_remove("CIB_file").env_remove("CIB_shadow").output().expect("the binary runs")
 }
 
-/// Command, golden, exit status, whether the documentation shows it.
+/// Command, golden file, exit status, and whether `docs/explain.md` shows the output.
 const GOLDENS: &[(&str, &str, i32, bool)] = &[
     ("explain web", "explain-web.txt", 0, true),
     ("explain vip --on beta", "explain-vip-on-beta.txt", 0, true),

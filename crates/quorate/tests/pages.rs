@@ -15,7 +15,7 @@ fn ask(words: &[&str]) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&text).into_owned())
 }
 
-/// The combined output of a command's help options.
+/// Runs a command with each help option. Returns whether any succeeded, and the combined output.
 fn help(of: &[&str]) -> (bool, String) {
     let ways = ["--help-all", "--help", "-h"];
     let answers = ways.map(|way| ask(&[of, &[way]].concat()));

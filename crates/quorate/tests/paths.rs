@@ -15,7 +15,7 @@ const OTHERS: &[(&str, &str)] = &[
 ];
 /// Exempt crates, which do not run as part of a node.
 const CRATES: [&str; 5] = ["import", "install", "lab", "packages", "sim"];
-/// Folders of a host.
+/// System folders. A path below one of them must come from `base::paths`.
 const FOLDERS: [&str; 5] = ["/etc/", "/var/", "/run/", "/tmp/", "/dev/shm/"];
 
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {

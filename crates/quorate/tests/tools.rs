@@ -1,4 +1,5 @@
-//! Command lines that other programs and newer Pacemaker releases use.
+//! Tests the command line tools on small CIB files: options that other programs and newer Pacemaker
+//! releases use, error reports, and explanations.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::path::{Path, PathBuf};

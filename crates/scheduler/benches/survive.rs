@@ -46,6 +46,7 @@ fn main() {
     }
     let start = Instant::now();
     let study = Baseline::new(&cib, input, Quorum::Count);
+    // "rest" is the time to simulate the cluster until it is stable, before any failure.
     println!("{:<28} {:>9.3} s", "rest", start.elapsed().as_secs_f64());
     for failures in [1, 2] {
         let sets = study.sets(failures);

@@ -37,6 +37,7 @@ fn unpacking_scales_linearly_with_nodes() {
         (0..5).map(|_| run()).min().unwrap()
     };
     let (small, large) = (least(500), least(4000));
+    // 8 times the nodes, with a margin of a factor of 3.
     let limit = small * 8 * 3 + Duration::from_millis(20);
     assert!(large < limit, "{small:?} for 500, {large:?} for 4000");
 }
@@ -89,6 +90,7 @@ fn assert_chain_scales_linearly(link: fn(&str, &str) -> Element) {
         (0..3).map(|_| run()).min().unwrap()
     };
     let (short, long) = (best_time(150), best_time(2400));
+    // 16 times the length, with a margin of a factor of 4.
     let limit = short * 16 * 4 + Duration::from_millis(50);
     assert!(long < limit, "{short:?} for 150, {long:?} for 2400");
 }

@@ -19,6 +19,7 @@ fn inputs() -> Option<Vec<PathBuf>> {
     Some(files)
 }
 
+/// A linear congruential generator with Knuth's MMIX constants.
 struct Random(u64);
 
 impl Random {

@@ -1,5 +1,5 @@
 //! Tests the geo cluster commands and `crash_test` without a running cluster. `/etc` and booth's
-//! programs are faked, and a directory represents the other hosts.
+//! programs are faked, and the directory `elsewhere` represents `/etc/booth` on the other hosts.
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
@@ -174,7 +174,7 @@ fn missing_prerequisites_change_nothing() {
     assert_eq!(std::fs::read_dir(milan.path("etc/booth")).unwrap().count(), 0);
 }
 
-/// These errors occur before any daemon is touched. With a CIB file, no test is ever run.
+/// These errors occur before any daemon is touched. With a CIB file, no crash test is ever run.
 #[test]
 fn crash_test_rejects_invalid_use() {
     let fixture = Fixture::new("crash");

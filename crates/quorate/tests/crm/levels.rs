@@ -1,4 +1,5 @@
-//! Tests shadow CIBs, `cibstatus`, `maintenance`, `template` and the other small levels.
+//! Tests shadow CIBs and the crm shell's small levels (command groups), such as `cibstatus`,
+//! `maintenance` and `template`.
 
 use std::os::unix::fs::FileExt;
 

@@ -1,8 +1,9 @@
-//! Tests that references are resolved and kept up to date, and that unique parameters are enforced.
+//! Tests that the crm shell resolves references between CIB objects and keeps them up to date, and
+//! that it enforces unique parameters.
 
 use super::Fixture;
 
-/// Adds an agent whose `ip` parameter is declared unique.
+/// Creates a fixture with the agent `Address`, whose `ip` parameter is declared unique.
 fn with_address(name: &str) -> Fixture {
     let fixture = Fixture::new(name);
     let agent = fixture.0.join("agents/test/Address");

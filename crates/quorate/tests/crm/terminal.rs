@@ -58,7 +58,7 @@ impl Terminal {
         self
     }
 
-    /// Waits for this text and returns the output that preceded it.
+    /// Waits for this text and returns the output up to and including it.
     fn wait_for(&mut self, wanted: &str) -> String {
         let until = Instant::now() + TIMEOUT;
         loop {
@@ -121,14 +121,15 @@ fn tab_completes() {
     terminal.send("=\t").wait_for("interval=10s");
     terminal.send("\n").wait_for("configure# ");
     terminal.send("show mail\n").wait_for("op monitor interval=10s");
-    // A second Tab lists all candidates with their descriptions.
     terminal.send("property stonith-en\t").wait_for("stonith-enabled=");
     terminal.send("f\t").wait_for("false");
     terminal.send("\n").wait_for("configure# ");
     terminal.send("up\n").wait_for("commit them (y/n)? ");
     terminal.send("y\n").wait_for(")# ");
+    // A second Tab lists all candidates with their descriptions.
     terminal.send("resource \t\t").wait_for("Ban a resource from a node");
     terminal.send("locate w\t").wait_for("web");
+    // `\x15` is Ctrl-U, which clears the line.
     terminal.send("\x15node standby \t\t").wait_for("n1");
     terminal.send("\x15quit\n");
     assert_eq!(terminal.exit_code(), Some(0));

@@ -304,7 +304,7 @@ const FLAGS: &[&[&str]] = &[
     &["-U", "nosuchuser"],
 ];
 
-/// The initial CIBs to test with.
+/// The initial CIBs to test with, each with a label. An empty text means that the file is missing.
 fn documents() -> Vec<(&'static str, String)> {
     let schema = |name: &str| DOCUMENT.replace("pacemaker-3.9", name);
     vec![
@@ -433,6 +433,7 @@ pub fn normalize(text: &str) -> String {
     document.to_pretty()
 }
 
+/// Lists up to 12 lines that only Debian's text (`-`) or only ours (`+`) contains.
 pub fn differing(theirs: &str, ours: &str) -> String {
     let (theirs, ours): (Vec<&str>, Vec<&str>) = (theirs.lines().collect(), ours.lines().collect());
     let missing = theirs.iter().filter(|line| !ours.contains(line)).map(|line| format!("- {line}"));

@@ -3,7 +3,7 @@
 
 use crate::side::{Outcome, Reason, Sides, Verdict};
 
-/// Keys by section. A section's name may hold another one, as `totem.interface`.
+/// Keys by section. Nested sections are joined with a dot, as in `totem.interface`.
 const KEYS: &[(&str, &str)] = &[
     (
         "totem",

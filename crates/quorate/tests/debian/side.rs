@@ -28,18 +28,20 @@ pub struct Outcome {
     pub code: i32,
     pub out: String,
     pub err: String,
-    /// The document afterwards.
+    /// The content of the input file after the command.
     pub file: String,
 }
 
 /// The reason for a difference, quoted from the compatibility documentation.
 pub type Reason = &'static str;
 
-/// Where commands are run.
+/// Runs commands on both sides (ours and Debian's) and collects the differences.
 pub struct Sides {
     folder: PathBuf,
+    /// The directory with Debian's commands.
     debian: PathBuf,
     ran: usize,
+    /// The number of command lines that failed on Debian's side.
     refused: usize,
     wrong: Vec<String>,
     explained: BTreeMap<Reason, usize>,
@@ -126,8 +128,8 @@ impl Sides {
         }
     }
 
-    /// Fails if anything differed that is not explained.
-    /// The reasons must appear in `docs/differences-*.md`.
+    /// Fails if a difference is unexplained or its reason is not in `docs/differences-*.md`. Also
+    /// fails unless `least` command lines ran and Debian's commands rejected `least_refused`.
     pub fn finish(self, least: usize, least_refused: usize) {
         let Sides { ran, refused, wrong, explained, .. } = self;
         println!("{ran} command lines, {refused} refused; explained: {explained:?}");

@@ -1,4 +1,5 @@
-//! Compares the other file-based tools with Debian's, on valid and invalid arguments.
+//! Compares the file-based tools other than `cibadmin` with Debian's, on valid and invalid
+//! arguments.
 
 use xml::Element;
 
@@ -293,6 +294,7 @@ const LINES: &[&str] = &[
     "crmadmin",
 ];
 
+/// Turns one of [`LINES`] into a command line, with random values for its placeholders.
 fn fill(rng: &mut Rng, template: &str) -> Vec<String> {
     let word = |rng: &mut Rng, word: &str| {
         let mut word = word.to_owned();

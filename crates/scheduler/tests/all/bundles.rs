@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use scheduler::{Input, PlanOptions};
 
+/// A transition key: action, transition, expected exit status, and the DC's UUID.
 const KEY: &str = "1:-1:0:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
 
 /// A node that runs the given (resource, agent) pairs and on which the bundle's connection failed

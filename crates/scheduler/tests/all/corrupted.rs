@@ -60,6 +60,7 @@ const WORDS: &[&str] = &[
     "minimal",
 ];
 
+/// A linear congruential generator with Knuth's MMIX constants.
 struct Random(u64);
 
 impl Random {

@@ -1,4 +1,4 @@
-//! Failures of recurring operations that have expired.
+//! Tests failures of recurring operations that are older than `failure-timeout`.
 #![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
@@ -7,7 +7,9 @@ use scheduler::{Input, PlanOptions};
 
 const NOW: i64 = 1_700_000_000;
 
-/// A resource that was started, whose monitor failed long ago and succeeded before or after that.
+/// A CIB with a started resource whose monitor failed 100,000 s ago, with call id 20. `success` is
+/// the call id of a successful monitor, before or after the failure. `secure` holds additional
+/// attributes for each history entry.
 fn document(success: u32, secure: &str) -> String {
     let entry = |id: &str, task: &str, interval: u32, call: u32, rc: u32, digest: &str| {
         format!(

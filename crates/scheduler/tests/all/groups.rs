@@ -20,7 +20,7 @@ fn document() -> String {
 }
 
 /// The group does not occupy its first member's node, so members of other instances can use it and
-/// each node gets one of each. This matches Pacemaker 2.1.5.
+/// each node gets one `a` and one `b`. This matches Pacemaker 2.1.5.
 #[test]
 fn non_colocated_group_uses_no_clone_slot() {
     let cib = Arc::new(xml::parse(&document()).expect("well-formed"));

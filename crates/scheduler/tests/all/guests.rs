@@ -23,7 +23,9 @@ fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
     awaited_by("b_start_0", PRIMITIVE, histories, guest)
 }
 
-/// What an action waits for. `resource` defines `b`, which has a promotion score on the second node.
+/// The operation keys of the actions that `action` waits for. `resource` defines `b`, which has a
+/// promotion score on the second node. `histories` are those of the two cluster nodes, and `guest`
+/// is the guest node's `node_state`, or empty.
 fn awaited_by(action: &str, resource: &str, histories: [&str; 2], guest: &str) -> Vec<String> {
     let member = |id: u32, history: &str| {
         format!(
@@ -85,7 +87,8 @@ fn start_waits_for_virtual_machine_probes() {
     }
 }
 
-/// A further instance does no harm, unless the clone allows only one or it would be promoted.
+/// An undetected instance on the guest does no harm, unless the clone allows only one instance or
+/// an instance would be promoted.
 #[test]
 fn clone_waits_for_virtual_machine_probes_only_if_instances_conflict() {
     let b = history("b", "monitor", 7);

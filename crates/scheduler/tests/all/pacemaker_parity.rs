@@ -154,7 +154,7 @@ fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
     all
 }
 
-/// A remote node without a status entry has no `#uname` for rules to match.
+/// A remote node without a status entry (an "unseen" one) has no `#uname` for rules to match.
 #[test]
 fn a_remote_node_has_no_attributes_before_its_status() {
     let rule = r##"<constraints><rsc_location id="l" rsc="p"><rule id="lr" score="500">
@@ -179,7 +179,7 @@ fn colocations_treat_unseen_remote_nodes_as_equal() {
     assert_eq!(scores(&cib, "p"), [of("n1", -1_000_000), of("r1", 0), of("r2", 50)]);
 }
 
-/// In an asymmetric cluster a guest's connection has an entry for every node, banned or not.
+/// In an asymmetric cluster, a guest's connection has a score for every node, banned or not.
 #[test]
 fn asymmetric_guest_connections_have_scores_for_bundle_nodes() {
     let bundle = r#"<bundle id="b"><docker image="i" replicas="1"/>

@@ -138,7 +138,8 @@ fn healthy_cluster_settles_in_one_transition() {
             return;
         }
         executed.set(executed.get() + 1);
-        // As in Pacemaker, pseudo actions recur for collectives with members that cannot run.
+        // As in Pacemaker, pseudo actions recur for collective resources (groups, clones, bundles)
+        // with members that cannot run.
         let left = plan(&cib, false).graph_element();
         let real =
             left.descendants().filter(|e| e.name() == "action_set").flat_map(Element::children);
@@ -178,8 +179,8 @@ fn has_failed_or_pending_entry(cib: &Element, resource: &str) -> bool {
 }
 
 /// Whether the action is expected to be planned again, as Pacemaker 2.1.5 does for the same CIBs.
-/// This includes actions on remote and guest nodes, whose results are ignored while the node is
-/// unseen.
+/// This includes actions on remote and guest nodes, whose results are ignored while the scheduler
+/// has not read a status for the node.
 fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
     let on = action.get("on_node").unwrap_or_default();
@@ -187,8 +188,8 @@ fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     is_not_simulated(action) || has_failed_or_pending_entry(cib, resource) || !cluster_node
 }
 
-/// With failures, pending operations, maintenance, standby, shutdowns, fencing, remote and guest
-/// nodes, bundles, tickets and every kind of constraint.
+/// The clusters have failures, pending operations, maintenance, standby, shutdowns, fencing, remote
+/// and guest nodes, bundles, tickets and every kind of constraint.
 #[test]
 fn only_expected_actions_repeat() {
     let executed = std::cell::Cell::new((0, 0));

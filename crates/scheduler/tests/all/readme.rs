@@ -1,4 +1,4 @@
-//! The table of the README names every module of the pipeline, and no others.
+//! Checks that the table in this crate's README names every module of the scheduler, and no others.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its own crate must stop")]
 
 use std::collections::BTreeSet;

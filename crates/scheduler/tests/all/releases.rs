@@ -8,6 +8,8 @@ fn starts(feature_set: &str) -> (usize, String) {
     starts_with(feature_set, "")
 }
 
+/// Plans a clone with `clone-max` and `clone-node-max` 2 on one node. Returns the number of starts
+/// and the feature set that the graph names.
 fn starts_with(feature_set: &str, constraints: &str) -> (usize, String) {
     let cib = format!(
         "<cib crm_feature_set='{feature_set}' validate-with='pacemaker-3.9' have-quorum='1' \

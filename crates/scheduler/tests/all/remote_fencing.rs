@@ -8,6 +8,7 @@ use scheduler::{Input, PlanOptions};
 const NOW: i64 = 1_700_000_000;
 
 /// One cluster node, one resource, and a remote node whose connection was stopped cleanly.
+/// `state` holds additional attributes for the remote node's `node_state`.
 fn document(state: &str) -> String {
     format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' admin_epoch='0' \

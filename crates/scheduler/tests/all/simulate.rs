@@ -33,6 +33,7 @@ fn input() -> Input {
     Input { now: NOW, sanitized: true, ..Input::default() }
 }
 
+/// The CIB's `epoch` and `num_updates`.
 fn counters(cib: &Element) -> (u32, u32) {
     let version = CibVersion::of(cib);
     (u32::try_from(version.epoch).unwrap(), u32::try_from(version.num_updates).unwrap())

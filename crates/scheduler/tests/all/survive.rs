@@ -1,5 +1,5 @@
-//! Simulates single-node failures on every fifth conformance input. Each loss must have an
-//! explanation, and no resource may remain on a failed node.
+//! Simulates single-node failures on every fifth conformance input. Each resource that is not
+//! recovered must have an explanation, and no resource may remain on a failed node.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::sync::Arc;

@@ -23,7 +23,8 @@ use At::{Ban, Cloned, Monitor, Primitive};
 const YES: bool = true;
 const NO: bool = false;
 
-/// Location, name, values, whether the resource starts, and whether a message is expected.
+/// Where the value is set, its name, the values, whether the resource starts, and whether a message
+/// is expected.
 const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
     (Primitive, "is-managed", &["false ", "fasle", "00", "2", "", "true ", "tru", "on "], NO, YES),
     (Primitive, "is-managed", &["no", "False", "0"], NO, NO),
@@ -60,6 +61,8 @@ const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
     (Ban, "hours", &["9:00"], YES, YES),
 ];
 
+/// Plans a cluster with one resource for each value in [`VALUES`]. Also returns, for each resource,
+/// its id, a description, whether it should start, and whether a message is expected.
 fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
     let (mut resources, mut constraints, mut wanted) = (String::new(), String::new(), Vec::new());
     for (place, name, values, starts, warns) in VALUES {

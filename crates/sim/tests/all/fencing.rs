@@ -1,4 +1,8 @@
 //! Regression tests for fencing bugs seen on real clusters.
+//!
+//! The simulated fence devices have two special parameters: `takes` is the duration of an action in
+//! milliseconds, and `mood` selects a fault. The resource `a` is a primitive, and `e` is cloned on
+//! all hosts. Hosts are numbered from 0, so host 0 is n1.
 
 use std::time::Duration;
 

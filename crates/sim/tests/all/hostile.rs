@@ -1,4 +1,4 @@
-//! Tests with random and corrupted packets.
+//! Tests a simulated ring with random and corrupted packets.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -14,6 +14,7 @@ fn ring(count: usize) -> World {
     world
 }
 
+/// For each node, how many memberships it has formed.
 fn memberships(world: &World) -> Vec<u64> {
     let count = |node: &sim::node::Node| {
         node.srp().map_or(0, |srp| srp.stats(world.now()).operational_entered)

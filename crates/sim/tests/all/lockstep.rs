@@ -1,12 +1,13 @@
-//! Tests with constant latency and simultaneous timeouts, as for hosts on one switch after a power
-//! cut. Without jitter, only the protocol can prevent a livelock.
+//! Tests ring formation with constant latency and simultaneous timeouts, as for hosts on one switch
+//! after a power cut. Without jitter, only the protocol can prevent a livelock.
 
 use sim::World;
 use std::time::Duration;
 use totem::{Config, State};
 
-/// Starts nodes together and lets them discover each other. Then blocks the paths that
-/// `cut(from, to)` selects until just before the consensus timeout.
+/// Starts nodes at intervals of `apart`, on a network with the latency `delay`, and lets them
+/// discover each other. Then blocks the paths that `cut(from, to)` selects until just before the
+/// consensus timeout.
 fn about_to_give_up(
     count: usize,
     delay: Duration,
@@ -33,7 +34,7 @@ fn about_to_give_up(
     world
 }
 
-/// Whether all nodes form one ring within two more timeouts.
+/// Whether all nodes form one ring within 4 s, which allows for two more consensus timeouts.
 fn meet_soon(mut world: World) -> bool {
     let end = world.now() + Duration::from_secs(4);
     while world.now() < end {

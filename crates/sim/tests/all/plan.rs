@@ -61,9 +61,10 @@ fn random_change(random: &mut StdRng, hosts: usize, serial: usize) -> (Op, &'sta
     }
 }
 
+/// Resource agent actions as (node, action, resource).
 type Actions = Vec<(String, String, String)>;
 
-/// The actions predicted for the changed CIB.
+/// The actions predicted for a change of the CIB from `now` to `changed`. `epoch` is the Unix time.
 fn planned(now: &Element, changed: Element, epoch: i64) -> Actions {
     let mut cib = Arc::new(now.clone());
     let input = Input { now: epoch, ..Input::default() };
@@ -72,7 +73,7 @@ fn planned(now: &Element, changed: Element, epoch: i64) -> Actions {
     apply(&mut cib, &events, &before, epoch).unwrap_or_else(|error| panic!("{error}"));
     let end = settle(&cib, SettleOptions { input, ..SettleOptions::default() });
     let actions = end.executed.into_iter().map(|action| {
-        // An agent does not know the number of its instance.
+        // Strip the clone instance number, which the recorded agent actions do not have.
         let resource = action.resource.split(':').next().unwrap_or_default().to_owned();
         (action.node.to_string(), action.task.to_string(), resource)
     });

@@ -1,3 +1,5 @@
+//! Tests which problems are reported for a cluster state, with their levels and texts.
+
 use scheduler::synthetic::{self, State};
 
 use super::*;
@@ -15,7 +17,9 @@ struct Cluster {
     /// Node number, resource, and the attributes of the history entry.
     history: Vec<(usize, String, String)>,
     attributes: [String; 3],
+    /// The number of a node that left unexpectedly.
     lost: Option<usize>,
+    /// The number of a node that shut down cleanly.
     offline: Option<usize>,
     observed: Observed,
 }
@@ -136,6 +140,7 @@ fn web() -> Cluster {
     Cluster::new(primitive("web", ""))
 }
 
+/// A cluster with the group of `ip`, `fs` and `web`. `second` is the XML content of `fs`.
 fn group(second: &str) -> Cluster {
     let members = [primitive("ip", ""), primitive("fs", second), primitive("web", "")];
     Cluster::new(format!("<group id='g'>{}</group>", members.concat()))

@@ -20,6 +20,7 @@ struct FakeSystem {
     /// The exit status of external programs.
     code: i32,
     printed: Vec<String>,
+    /// The external commands that were run, with `|` between their words.
     ran: Vec<String>,
 }
 

@@ -85,8 +85,8 @@ fn plans_agree_with_pacemaker() {
     assert!(100 * (compared - different) >= AGREEMENT_MIN_PERCENT * compared, "{result}");
 }
 
-/// Each file in `rules` is a shrunk cluster, named after the rule that it needs. The file next to
-/// it has the outputs of Pacemaker 3.0.3.
+/// Each `.xml` file in `rules` is a CIB reduced by [`shrink::shrink`], named after the scheduling
+/// rule that it tests. The `.pacemaker` file next to it has the outputs of Pacemaker 3.0.3.
 #[test]
 fn shrunk_clusters_give_the_recorded_outputs() {
     let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join("scheduler-rules");

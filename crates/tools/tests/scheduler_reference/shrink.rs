@@ -1,4 +1,5 @@
-//! Removes everything from a CIB that a difference does not depend on.
+//! Reduces a CIB on which our scheduler and Pacemaker's differ, by removing every element that the
+//! difference does not depend on.
 
 use xml::Element;
 
@@ -45,7 +46,7 @@ fn without(cib: &Element, names: &[&str], at: usize) -> Option<Element> {
     gone.extend(victim.get("uname"));
     let guests = victim.descendants().filter(|pair| pair.get("name") == Some("remote-node"));
     gone.extend(guests.filter_map(|pair| pair.get("value")));
-    // Instances, the parts of a bundle and history entries extend the id.
+    // The ids of instances, of a bundle's parts and of history entries start with the removed id.
     let is_gone = |id: &str| {
         let is_extension = |rest: &str| rest.is_empty() || rest.starts_with([':', '-']);
         gone.iter().any(|known| id.strip_prefix(known).is_some_and(is_extension))

@@ -1,4 +1,4 @@
-//! Runs both `crm_simulate` commands, and brings their outputs into a comparable form.
+//! Runs Pacemaker's `crm_simulate` and ours, and brings their outputs into a comparable form.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -44,6 +44,7 @@ impl Outputs {
 pub struct Simulators {
     /// The root folder of Debian unstable.
     root: PathBuf,
+    /// The dynamic loader (`ld-linux`) below `root`.
     loader: PathBuf,
     cache: PathBuf,
     pub scratch: PathBuf,

@@ -13,6 +13,7 @@ struct TestRing {
     now: Time,
     nodes: Vec<Srp>,
     up: Vec<bool>,
+    /// The outputs of the nodes that are up, each with the node's id.
     log: Vec<(u32, Output)>,
     /// Whether configuration changes are acknowledged at once (no services to synchronise).
     auto_ack: bool,
@@ -47,6 +48,7 @@ impl TestRing {
         bench
     }
 
+    /// Logs all outputs and delivers all packets, until no node has any output left.
     fn drain(&mut self) {
         loop {
             let mut packets: Vec<(u32, Option<NodeId>, Bytes)> = Vec::new();
@@ -169,7 +171,7 @@ fn an_idle_ring_is_quiet() {
     bench.run(1000);
     let tokens =
         bench.log.iter().filter(|(_, output)| matches!(output, Output::Unicast { .. })).count();
-    // hold is 180 ms with a token of 1000: one rotation (two packets) each.
+    // With a token timeout of 1000 ms, the token is held for 180 ms per rotation (two packets).
     assert!((8..=14).contains(&tokens), "{tokens} tokens in a second");
 }
 
@@ -296,7 +298,8 @@ fn sync_messages_overtake_application_messages() {
     }
     bench.send(1, b"before");
     bench.run(100);
-    // A third ring configuration: queue while GATHER, synchronise after.
+    // Force a new membership. The application message is queued in the GATHER state, and the
+    // synchronisation message after it.
     bench.nodes[0].interface_changed(bench.now);
     let now = bench.now;
     assert!(matches!(
@@ -461,7 +464,7 @@ fn a_single_node_holds_the_token_and_sends_merge_detect() {
     assert_eq!(bench.log.iter().filter(is_call).count(), 10);
 }
 
-/// The representative has the token of an idle ring: its message leaves without a rotation.
+/// The representative holds the token of an idle ring, so it sends without waiting for a rotation.
 #[test]
 fn the_token_holder_sends_immediately() {
     let mut bench = TestRing::new(3);

@@ -128,6 +128,8 @@ fn every_truncation_is_an_error() {
 
 #[test]
 fn announced_lists_are_bounded() {
+    // The message kind and the offset of a list's length: both lists of a join message, the members
+    // of a commit token, and a token's retransmit list. The limit for nodes is 384.
     for (kind, at) in [(3, 17), (3, 21), (4, 37), (0, 53)] {
         for count in [385u32, 0x4000_0000, u32::MAX] {
             let mut bytes = vec![0; 4096];

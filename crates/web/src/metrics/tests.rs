@@ -1,3 +1,5 @@
+//! Tests the `/metrics` and `/health` routes and the Prometheus alert rules.
+
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -12,6 +14,7 @@ use super::*;
 use crate::snapshot::{Engine, Member, Readings, Source};
 
 /// n1 runs `ip` of the group `site` and the promoted `db`. `web` runs on n1 unless it has failed.
+/// `web_failures` is its fail count.
 fn readings(web_failures: Option<&str>) -> Readings {
     let agent = "class='ocf' provider='pacemaker' type='Dummy'";
     let history = |id: &str, task: &str| {
@@ -71,11 +74,13 @@ fn readings(web_failures: Option<&str>) -> Readings {
     readings
 }
 
+/// The readings of a node on which the cluster has stopped.
 fn down() -> Readings {
     let daemons = vec![("corosync", false)];
     Readings { source: Source::LastKnown, engine: None, daemons, ..readings(None) }
 }
 
+/// The routes of the metrics port, with the channel that feeds them snapshots.
 struct Port {
     snapshots: watch::Sender<Arc<Snapshot>>,
     router: Router,

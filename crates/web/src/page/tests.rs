@@ -1,4 +1,4 @@
-//! Tests the views through the router, from CIB documents.
+//! Tests the views of the web page by sending requests to its router, with CIBs built in the tests.
 
 mod site;
 

@@ -1,3 +1,5 @@
+//! Tests the parsing and evaluation of XPath expressions, including their limits.
+
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -296,6 +298,6 @@ fn long_operator_chains_are_rejected() {
             assert!(error.what.contains("more than 1000 operators"), "{link}: {error}");
         }
     };
-    // The stack of a main thread. An unoptimized build needs more than a test's thread has.
+    // 8 MiB, as a main thread has. An unoptimized build needs more stack than a test's thread has.
     std::thread::Builder::new().stack_size(8 << 20).spawn(check).unwrap().join().unwrap();
 }

@@ -1,4 +1,7 @@
-//! What the members of a ring measure while it is idle, slow or broken.
+//! Tests the delays that the members of a ring measure while it is idle, slow or broken.
+//!
+//! A silence is the time from forwarding the token until it returns, less the time for which the
+//! representative may have held it. A false loss is a token loss although no member failed.
 
 use super::*;
 

@@ -194,8 +194,8 @@ fn an_implausible_token_is_dropped() {
     }
 }
 
-/// A request is normally removed by a node that has the message, so one for a nonexistent message
-/// would stay.
+/// A retransmit request is normally removed from the token by a node that has the message, so a
+/// request for a nonexistent message would stay.
 #[test]
 fn requests_for_unsent_messages_are_dropped() {
     let mut bench = TestRing::new(2);

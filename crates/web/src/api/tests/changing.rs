@@ -1,3 +1,5 @@
+//! Tests the API routes that change the cluster: plans, commits, conflicts, undo and permissions.
+
 use serde_json::{Value, json};
 
 use super::fixture::{Cluster, nina, token};

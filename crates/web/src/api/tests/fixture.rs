@@ -1,3 +1,5 @@
+//! The fixture of the API tests: a simulated cluster in a CIB file, and the router that serves it.
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -16,6 +18,7 @@ use crate::auth::{Account, Auth, Caller, CallerKind, Role};
 use crate::snapshot::Snapshot;
 use crate::state::{AppState, Backend};
 
+/// The secrets in [`CONFIGURATION`]. No response may contain them.
 pub const SECRETS: [&str; 3] = ["hunter2-db", "node-key-77", "T000/hook-path"];
 
 const CONFIGURATION: &str = "\
@@ -41,7 +44,7 @@ acl_target nina reads limited runs-db
 alert hook \"/bin/true\" to \"https://chat.example/T000/hook-path\"
 ";
 
-/// Three nodes on which everything runs.
+/// A cluster of three nodes in which all resources run.
 pub struct Cluster {
     pub state: AppState,
     folder: PathBuf,
@@ -59,7 +62,7 @@ pub fn token(role: Role) -> Caller {
     Caller { kind: CallerKind::Token, name: role.name().into(), role, account: None }
 }
 
-/// ACLs hide the resource `hidden` from her, and let her start and stop only `db`.
+/// A user whose ACLs hide the resource `hidden` and allow starting and stopping only `db`.
 pub fn nina() -> Caller {
     let account = Some(Account { name: "nina".into(), groups: Vec::new() });
     Caller { kind: CallerKind::User, name: "nina".into(), role: Role::Operate, account }
@@ -132,6 +135,7 @@ impl Cluster {
         self.store(settled(cib));
     }
 
+    /// Sends a request. `line` is `METHOD PATH`; a path outside `/api` gets the prefix `/api/v1`.
     pub async fn respond(
         &self,
         caller: &Caller,
@@ -152,6 +156,7 @@ impl Cluster {
             .unwrap()
     }
 
+    /// Like [`Self::respond`], but reads the body and asserts that it contains no secret.
     pub async fn send(
         &self,
         caller: &Caller,
@@ -221,7 +226,7 @@ impl Drop for Cluster {
 }
 
 impl Reply {
-    /// A member of each item of a list.
+    /// The value of the JSON field `member` in each item of a list response.
     pub fn each(&self, member: &str) -> Vec<&str> {
         let items = self.json["items"].as_array().unwrap_or_else(|| panic!("{}", self.text));
         items.iter().map(|item| item[member].as_str().unwrap()).collect()

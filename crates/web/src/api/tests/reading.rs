@@ -1,3 +1,5 @@
+//! Tests the API routes that only read: state, lists, errors, events and the API reference.
+
 use std::time::Duration;
 
 use events::{ActionResult, At, Draft, EventData};
@@ -11,6 +13,8 @@ use crate::model::Time;
 use crate::snapshot::{Readings, Snapshot, Source};
 use crate::state::LiveEvent;
 
+/// Appends an action on n2 to the journal of events, `at_s` seconds after a fixed time. Its exit
+/// reason contains a secret.
 fn action(cluster: &Cluster, at_s: i64, resource: &str, task: &str, result: ActionResult) {
     let data = EventData::Action {
         resource: resource.into(),

@@ -1,4 +1,4 @@
-//! A page for a CIB document, without a cluster.
+//! The fixture of the web page's tests: builds a CIB and serves the page for it, without a cluster.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -24,7 +24,7 @@ pub fn escaped(text: &str) -> String {
     maud::html! { (text) }.into_string()
 }
 
-/// Builds a CIB. All nodes are online, and the first is the DC.
+/// Builds a CIB. All nodes except `lost` are online, and the first is the DC.
 #[derive(Clone, Default)]
 pub struct Cluster {
     pub nodes: Vec<String>,
@@ -34,8 +34,9 @@ pub struct Cluster {
     pub resources: String,
     pub constraints: String,
     pub acls: String,
-    /// By node index.
+    /// `lrm_resource` elements, each with the index of its node.
     pub history: Vec<(usize, String)>,
+    /// Transient attributes as `nvpair` elements, each with the index of its node.
     pub attributes: Vec<(usize, String)>,
 }
 
@@ -119,7 +120,7 @@ impl Cluster {
     }
 }
 
-/// The key of an action that is expected to succeed.
+/// The transition key of an action that is expected to succeed.
 const KEY: &str = "1:1:0:00000000-0000-0000-0000-000000000000";
 const AGENT: &str = "class='ocf' provider='test' type='Site'";
 
