@@ -36,8 +36,14 @@ pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, R
     };
     let node = node.or_else(|| nodes::local_name().ok());
     let repeated = retry_notice(tool);
-    let repeated_reason = repeated.as_ref().and_then(|notice| retry_reason(tool, notice));
-    Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated, repeated_reason })
+    let retry_reason = repeated.as_ref().and_then(|notice| retry_reason(tool, notice));
+    Ok(Live {
+        pacemakerd,
+        node,
+        fencing: fence_history(tool),
+        retry_notice: repeated,
+        retry_reason,
+    })
 }
 
 /// The DC's notice that it is delaying retries of an action that fails repeatedly. Upstream's

@@ -157,7 +157,7 @@ impl Ledger {
     }
 
     /// The reported problems that have ended. A resource's problem has not ended while another
-    /// problem lists the resource as unavailable (`away`).
+    /// problem lists the resource as unavailable.
     fn resolved(&self, problems: &[Problem], node: &str) -> Vec<(String, Reported)> {
         // While the whole cluster has a problem, others may be missing from the list although they
         // are not resolved.
@@ -166,12 +166,15 @@ impl Ledger {
                 && matches!(problem.kind, Kind::NoQuorum | Kind::NoDc | Kind::NoFenceDevice)
         });
         let ids: HashSet<&String> = problems.iter().map(|problem| &problem.id).collect();
-        let away: HashSet<&String> = problems.iter().flat_map(|problem| &problem.away).collect();
+        let unavailable: HashSet<&String> =
+            problems.iter().flat_map(|problem| &problem.unavailable).collect();
         let open = self.problems.iter().filter_map(|(id, (_, old))| Some((id, old.as_ref()?)));
-        open.filter(|(id, old)| !hides_others && !ids.contains(id) && !away.contains(&old.subject))
-            .filter(|(_, old)| old.local_to.as_ref().is_none_or(|only| only == node))
-            .map(|(id, old)| (id.clone(), old.clone()))
-            .collect()
+        open.filter(|(id, old)| {
+            !hides_others && !ids.contains(id) && !unavailable.contains(&old.subject)
+        })
+        .filter(|(_, old)| old.local_to.as_ref().is_none_or(|only| only == node))
+        .map(|(id, old)| (id.clone(), old.clone()))
+        .collect()
     }
 
     /// Enters the changes under `stamp`, and drops the oldest resolved problems.
@@ -283,8 +286,10 @@ mod tests {
         assert_eq!(step(&[stopped(Level::Act, "web")]), "");
         assert_eq!(step(&[stopped(Level::Wait, "web")]), "", "a retry does not resolve it");
         assert_eq!(step(&[problem(Level::Wait, Kind::NoDc, "cluster")]), "");
-        let lost =
-            Problem { away: vec!["web".into()], ..problem(Level::Wait, Kind::NodeLost, "n2") };
+        let lost = Problem {
+            unavailable: vec!["web".into()],
+            ..problem(Level::Wait, Kind::NodeLost, "n2")
+        };
         assert_eq!(step(&[lost]), "");
         assert_eq!(step(&[stopped(Level::Act, "db")]), "+db -web");
         assert_eq!(step(&[]), "-db");

@@ -139,10 +139,10 @@ fn begun_json(problem: &Problem) -> Value {
         "subject": problem.subject.to_string(),
         "since": problem.since.map(|since| At(since.saturating_mul(1000))),
         "text": problem.text,
-        "says": problem.says,
+        "says": problem.reason,
         "help": problem.help,
         "command": problem.command,
-        "away": problem.away,
+        "away": problem.unavailable,
     })
 }
 

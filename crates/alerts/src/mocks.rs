@@ -26,11 +26,11 @@ pub fn problem(level: Level, kind: Kind, subject: &str) -> Problem {
         since: Some(1),
         text: format!("{subject} has a problem."),
         // An exit reason with a chat mention and a non-ASCII letter.
-        says: Some("<!channel> übel".into()),
+        reason: Some("<!channel> übel".into()),
         now: None,
         help: "Fix it.".into(),
         command: Some(format!("crm resource cleanup {subject}")),
-        away: Vec::new(),
+        unavailable: Vec::new(),
     }
 }
 

@@ -109,23 +109,23 @@ pub struct Live {
     /// The fencing history, or an error message.
     pub fencing: Result<Vec<FenceEvent>, String>,
     /// Set while the DC is delaying retries of an action.
-    pub repeated: Option<Notice>,
+    pub retry_notice: Option<Notice>,
     /// The exit reason of that action, if it is a clone's `notify` action. The CIB does not record
     /// the exit reasons of notifications.
-    pub repeated_reason: Option<String>,
+    pub retry_reason: Option<String>,
 }
 
 impl View {
     /// Describes the action whose retries the DC is delaying, with the reason if it keeps failing.
     pub fn retry_delay_text(&self) -> Option<String> {
         let live = self.live.as_ref()?;
-        let notice = live.repeated.as_ref()?;
+        let notice = live.retry_notice.as_ref()?;
         let next = match notice.until.saturating_sub(self.now) {
             left if left > 0 => format!("next try in {left}s"),
             _ => "being tried again".to_owned(),
         };
         let exit_reason =
-            || live.repeated_reason.clone().or_else(|| self.exit_reason(&notice.key, &notice.node));
+            || live.retry_reason.clone().or_else(|| self.exit_reason(&notice.key, &notice.node));
         let reason = match notice.fails.then(exit_reason) {
             None => String::new(),
             Some(Some(reason)) => format!("; last exit reason: {reason}"),
@@ -391,8 +391,8 @@ mod tests {
                 pacemakerd: None,
                 node: None,
                 fencing: Ok(Vec::new()),
-                repeated,
-                repeated_reason: reason.map(str::to_owned),
+                retry_notice: repeated,
+                retry_reason: reason.map(str::to_owned),
             };
             let text = View::new(cib.clone(), 100, Some(live)).retry_delay_text().unwrap();
             assert!(text.ends_with(end), "{text}");

@@ -39,7 +39,7 @@ pub struct Problem {
     /// The headline: "web-server cannot start on any node."
     pub text: String,
     /// The reason, usually the exit reason of the resource agent or fence agent.
-    pub says: Option<String>,
+    pub reason: Option<String>,
     /// What the cluster is doing about it.
     pub now: Option<String>,
     /// What the administrator can do, or that there is nothing to do yet.
@@ -47,7 +47,7 @@ pub struct Problem {
     /// The shell command that `help` refers to.
     pub command: Option<String>,
     /// The resources that are unavailable because of this problem.
-    pub away: Vec<String>,
+    pub unavailable: Vec<String>,
 }
 
 /// Lists the problems, worst first. `view` is `None` while the cluster is down on this node.
@@ -83,7 +83,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.extend(cluster::others(view, observed, &services));
     found.extend(nodes::others(view, observed));
     // Problems with an exit reason come first: they usually cause the others.
-    found.sort_by_key(|problem| (problem.level, problem.kind, problem.says.is_none()));
+    found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));
     let mut ids = HashSet::new();
     found.retain(|problem| ids.insert(problem.id.clone()));
     found
@@ -92,8 +92,9 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
 /// One line for the whole cluster: the worst problem, or that everything runs.
 pub fn headline(problems: &[Problem]) -> String {
     let Some((worst, rest)) = problems.split_first() else { return "Everything runs.".into() };
-    let named: HashSet<&String> = worst.away.iter().collect();
-    let others = rest.iter().flat_map(|problem| &problem.away).filter(|id| !named.contains(id));
+    let named: HashSet<&String> = worst.unavailable.iter().collect();
+    let others =
+        rest.iter().flat_map(|problem| &problem.unavailable).filter(|id| !named.contains(id));
     match others.collect::<HashSet<_>>().len() {
         0 => worst.text.clone(),
         1 => format!("{} 1 other resource is unavailable.", worst.text),
@@ -106,8 +107,11 @@ impl Problem {
     pub fn details(&self) -> Vec<(&'static str, String)> {
         let lines = [
             ("Since", self.since.map(crate::clock::iso_local)),
-            ("Unavailable", (!self.away.is_empty()).then(|| table::names(&self.away))),
-            ("Reason", self.says.as_ref().map(|words| format!("\"{words}\""))),
+            (
+                "Unavailable",
+                (!self.unavailable.is_empty()).then(|| table::names(&self.unavailable)),
+            ),
+            ("Reason", self.reason.as_ref().map(|words| format!("\"{words}\""))),
             ("Now", self.now.clone()),
             ("Advice", Some(self.help.clone())),
             ("Command", self.command.clone()),

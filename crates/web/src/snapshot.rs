@@ -155,8 +155,8 @@ fn view_of(cib: &Element, readings: &Readings) -> View {
         pacemakerd: None,
         node: Some(readings.node.clone()),
         fencing: Ok(readings.observed.fencing.clone()),
-        repeated: readings.repeated.clone(),
-        repeated_reason: readings.repeated_reason.clone(),
+        retry_notice: readings.retry_notice.clone(),
+        retry_reason: readings.retry_reason.clone(),
     };
     View::new(cib.clone(), readings.as_of.s(), Some(live))
 }

@@ -19,7 +19,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 }
 
 fn finding(problem: &Problem) -> Finding {
-    let reason = problem.says.as_ref().map(|says| format!(" Reason: \"{says}\""));
+    let reason = problem.reason.as_ref().map(|text| format!(" Reason: \"{text}\""));
     let what = escape_line(&format!("{}{}", problem.text, reason.unwrap_or_default())).into_owned();
     let command = problem.command.as_ref().map(|command| format!(" ({command})"));
     let advice = format!("{}{}", problem.help, command.unwrap_or_default());
@@ -41,7 +41,7 @@ mod tests {
             level,
             kind,
             text: "Text.".into(),
-            says: Some("a\nb".into()),
+            reason: Some("a\nb".into()),
             ..problems(None, &Observed::default()).remove(0)
         };
         let problems = vec![

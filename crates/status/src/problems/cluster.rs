@@ -32,11 +32,11 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     } else {
         return None;
     };
-    let away = services
+    let unavailable = services
         .iter()
         .filter(|service| service.is_unavailable(sched) && !service.is_fence_device(sched))
         .map(|service| service.id.clone());
-    Some(Problem { away: away.collect(), ..finding.problem() })
+    Some(Problem { unavailable: unavailable.collect(), ..finding.problem() })
 }
 
 /// The problems that are listed whether or not there is a [`blocker`].
@@ -59,17 +59,17 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
     {
         found.push(Finding::QuorumIgnored.problem());
     }
-    if let Some(notice) = view.live.as_ref().and_then(|live| live.repeated.as_ref()) {
+    if let Some(notice) = view.live.as_ref().and_then(|live| live.retry_notice.as_ref()) {
         let resource = parse_op_key(&notice.key).map_or(&*notice.key, |(id, ..)| base_id(id));
-        let says = view.exit_reason(&notice.key, &notice.node).filter(|_| notice.fails);
-        found.push(Problem { says, ..Finding::ActionRepeats { resource, notice }.problem() });
+        let reason = view.exit_reason(&notice.key, &notice.node).filter(|_| notice.fails);
+        found.push(Problem { reason, ..Finding::ActionRepeats { resource, notice }.problem() });
     }
     let mut errors = sched.messages.iter().filter(|message| {
         message.severity == Severity::ConfigError && message.kind != MessageKind::NoFencing
     });
     if let Some(error) = errors.next() {
-        let says = Some(error.text.clone());
-        found.push(Problem { says, ..Finding::ConfigurationError.problem() });
+        let reason = Some(error.text.clone());
+        found.push(Problem { reason, ..Finding::ConfigurationError.problem() });
     }
     if sched.options.maintenance {
         found.push(Finding::Maintenance.problem());

@@ -43,11 +43,16 @@ pub(super) fn lost(view: &View, observed: &Observed, services: &[Service]) -> Ve
         } else {
             Fencing::Running { has_failed: !failures.is_empty() }
         };
-        let away = waiting.remove(&node).unwrap_or_default();
-        let finding = Finding::NodeLost { node: &n.name, online: n.online, away: &away, fencing };
+        let unavailable = waiting.remove(&node).unwrap_or_default();
+        let finding = Finding::NodeLost {
+            node: &n.name,
+            online: n.online,
+            unavailable: &unavailable,
+            fencing,
+        };
         let problem = finding.problem();
-        let says = failures.iter().rev().find_map(|failure| failure.reason.clone());
-        Problem { says, away, ..problem }
+        let reason = failures.iter().rev().find_map(|failure| failure.reason.clone());
+        Problem { reason, unavailable, ..problem }
     };
     sched.node_order.iter().copied().filter(is_lost).map(problem).collect()
 }

@@ -42,7 +42,7 @@ pub(super) fn unavailable<'a>(
         match (group.and_then(|group| causes.get(&group)), problem) {
             (_, None) | (Some(None), _) => {}
             (Some(Some(at)), Some(problem)) if found[*at].level <= problem.level => {
-                found[*at].away.extend(problem.away);
+                found[*at].unavailable.extend(problem.unavailable);
             }
             (_, Some(problem)) => {
                 causes.extend(group.map(|group| (group, Some(found.len()))));
@@ -95,8 +95,9 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
         }
     };
     let problem = with_failure(view, &finding, failure);
-    let away = if problem.level == Level::Watch { Vec::new() } else { vec![service.id.clone()] };
-    Some(Problem { away, ..problem })
+    let unavailable =
+        if problem.level == Level::Watch { Vec::new() } else { vec![service.id.clone()] };
+    Some(Problem { unavailable, ..problem })
 }
 
 /// The node on which the plan runs `task` for one of the instances.
@@ -123,13 +124,13 @@ fn lacks_ticket(plan: &Plan, rsc: RscIx, runs: bool) -> bool {
 /// Builds the problem, with the time and the reason of the failure. Without an exit reason, it uses
 /// the text for the agent's exit status or, if the agent did not complete, the execution status.
 fn with_failure(view: &View, finding: &Finding<'_>, failure: Option<&Failure>) -> Problem {
-    let says = failure.map(|failure| match (failure.reason.as_str(), failure.status) {
+    let reason = failure.map(|failure| match (failure.reason.as_str(), failure.status) {
         ("", 0) => base::exit::agent_status_text(failure.rc).to_owned(),
         ("", status) => view.wording().status(status).to_owned(),
         (reason, _) => reason.to_owned(),
     });
     let since = failure.and_then(|failure| failure.last_rc_change);
-    Problem { says, since, ..finding.problem() }
+    Problem { reason, since, ..finding.problem() }
 }
 
 /// The problems that do not depend on the plan.
@@ -148,8 +149,8 @@ fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
     }
     if is_blocked {
         let problem = with_failure(view, &Finding::Blocked { resource, failure }, failure);
-        let away = service.is_unavailable(sched).then(|| service.id.clone());
-        return Some(Problem { away: away.into_iter().collect(), ..problem });
+        let unavailable = service.is_unavailable(sched).then(|| service.id.clone());
+        return Some(Problem { unavailable: unavailable.into_iter().collect(), ..problem });
     }
     let is_in_wider_maintenance = sched.options.maintenance
         || service.active(sched).any(|node| sched.nodes[node].maintenance);

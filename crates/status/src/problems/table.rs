@@ -21,7 +21,7 @@ pub(super) enum Fencing {
     Disabled,
 }
 
-/// The data of a problem, without its texts. `away` lists the resources that are unavailable, and
+/// The data of a problem, without its texts. `unavailable` lists resources, and
 /// `links_up` counts the links to the same peer that still work.
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
@@ -35,7 +35,7 @@ pub(super) enum Finding<'a> {
     ConfigurationError,
     Maintenance,
     AllStopped,
-    NodeLost { node: &'a str, online: bool, away: &'a [String], fencing: Fencing },
+    NodeLost { node: &'a str, online: bool, unavailable: &'a [String], fencing: Fencing },
     NodeOffline { node: &'a str },
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
@@ -131,12 +131,12 @@ impl Finding<'_> {
                     .help("Reset the option to start them.")
                     .command("crm configure property stop-all-resources=false", None)
             }
-            Finding::NodeLost { node, online, away, fencing } => {
+            Finding::NodeLost { node, online, unavailable, fencing } => {
                 let state = if online { "must be fenced" } else { "is lost" };
-                let consequence = match away {
+                let consequence = match unavailable {
                     [] => String::new(),
                     [one] => format!(" {one} is unavailable."),
-                    _ => format!(" {} are unavailable.", names(away)),
+                    _ => format!(" {} are unavailable.", names(unavailable)),
                 };
                 let lost = |level| row(level, Kind::NodeLost, on(node), format!("{node} {state}.{consequence}"));
                 let by_hand = |now: String| lost(Act).now(now)
@@ -287,11 +287,11 @@ fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> R
         subject,
         since: None,
         text: text.into(),
-        says: None,
+        reason: None,
         now: None,
         help: String::new(),
         command: None,
-        away: Vec::new(),
+        unavailable: Vec::new(),
     })
 }
 

@@ -169,10 +169,10 @@ fn a_failed_start_needs_action_only_when_no_node_is_left() {
     let all = once.failed_start(2, "web", "no config").failed_start(3, "web", "no config file");
     assert_eq!(all.lines(), ["act resource_stopped:web web cannot start on any node."]);
     let problem = &all.problems()[0];
-    assert_eq!(problem.says.as_deref(), Some("no config file"));
+    assert_eq!(problem.reason.as_deref(), Some("no config file"));
     assert_eq!(problem.since, Some(NOW - 94));
     assert_eq!(problem.command.as_deref(), Some("crm resource cleanup web"));
-    assert_eq!(problem.away, ["web"]);
+    assert_eq!(problem.unavailable, ["web"]);
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn a_recovered_resource_is_watched_until_it_is_cleaned_up() {
         cluster.lines(),
         ["watch resource_failed:web web runs, but its start failed on n1."]
     );
-    assert_eq!(cluster.problems()[0].says.as_deref(), Some("error"));
+    assert_eq!(cluster.problems()[0].reason.as_deref(), Some("error"));
     let monitor = web().runs(2, "web").did(2, "web", "monitor", 7, "");
     assert_eq!(
         monitor.lines(),
@@ -195,7 +195,7 @@ fn later_members_of_a_group_belong_to_the_problem_of_the_first() {
     let failed = (1..=3).fold(group(""), |cluster, node| cluster.failed_start(node, "fs", "x"));
     let failed = failed.runs(1, "ip");
     assert_eq!(failed.lines(), ["act resource_stopped:fs fs cannot start on any node."]);
-    assert_eq!(failed.problems()[0].away, ["fs", "web"]);
+    assert_eq!(failed.problems()[0].unavailable, ["fs", "web"]);
     assert_eq!(group(&meta("fs", "target-role", "Stopped")).runs(1, "ip").problems(), []);
 }
 
@@ -253,7 +253,7 @@ fn a_lost_node_needs_action_after_two_failed_fencings() {
     cluster.observed.fencing.insert(0, event(FenceState::Failed, 40));
     let lost = &cluster.problems()[0];
     assert_eq!((lost.level, lost.id.as_str()), (Level::Act, "node_lost:n2"));
-    assert_eq!(lost.says.as_deref(), Some("no login at 40"));
+    assert_eq!(lost.reason.as_deref(), Some("no login at 40"));
     assert_eq!(lost.command.as_deref(), Some("stonith_admin --confirm n2"));
 }
 
@@ -304,7 +304,7 @@ fn a_cause_that_stops_everything_replaces_its_consequences() {
     alone.lost = Some(2);
     alone.observed = Observed { node: Some("n1".into()), votes: votes(1), ..Observed::default() };
     assert_eq!(alone.lines(), ["act no_quorum:n1 n1 has no quorum: 1 of 3 votes, 2 needed."]);
-    assert_eq!(alone.problems()[0].away, ["web"]);
+    assert_eq!(alone.problems()[0].unavailable, ["web"]);
     let unfenced = Cluster { resources: primitive("web", ""), ..Cluster::default() };
     assert_eq!(
         unfenced.lines(),
@@ -395,7 +395,7 @@ fn the_start_time_of_a_problem_does_not_change() {
 #[test]
 fn an_exit_reason_cannot_control_the_terminal() {
     let mut found = web().failed_start(1, "web", "").problems();
-    found[0].says = Some("a\x1b[2J\nact   b".into());
+    found[0].reason = Some("a\x1b[2J\nact   b".into());
     let text = text(&found);
     assert!(!text.contains('\x1b') && !text.contains("\nact"), "{text}");
 }
@@ -412,7 +412,7 @@ fn a_large_cluster_is_summarized() {
     assert!(found(State::Running).iter().all(is_expected));
     let starting = found(State::Start);
     assert!(starting.iter().all(|problem| problem.level != Level::Act));
-    assert_eq!(starting.iter().map(|problem| problem.away.len()).sum::<usize>(), 200);
+    assert_eq!(starting.iter().map(|problem| problem.unavailable.len()).sum::<usize>(), 200);
 }
 
 #[test]

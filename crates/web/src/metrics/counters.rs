@@ -45,7 +45,8 @@ impl Counters {
             (self.unavailable, self.fail_counts) = (None, None);
             return;
         };
-        let unavailable = snapshot.problems.iter().flat_map(|problem| problem.away.iter().cloned());
+        let unavailable =
+            snapshot.problems.iter().flat_map(|problem| problem.unavailable.iter().cloned());
         self.unavailable = Some((unavailable.collect(), now));
         let services = snapshot.model.resources.iter().filter(|resource| {
             matches!(resource.kind, ResourceKind::Primitive | ResourceKind::Bundle)

@@ -126,11 +126,11 @@ pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
         subject: problem.subject.to_string(),
         since: problem.since.map(Time::from_s),
         text: secrets.redact(&problem.text),
-        says: problem.says.as_deref().map(|text| secrets.redact(text)),
+        says: problem.reason.as_deref().map(|text| secrets.redact(text)),
         now: problem.now.as_deref().map(|text| secrets.redact(text)),
         help: problem.help.clone(),
         command: problem.command.clone(),
-        away: problem.away.clone(),
+        away: problem.unavailable.clone(),
         typed: (problem.kind, problem.subject.clone()),
     }
 }

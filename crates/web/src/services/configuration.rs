@@ -55,8 +55,8 @@ pub async fn status_xml(state: &AppState, caller: &Caller) -> Result<String> {
             pacemakerd: None,
             node,
             fencing: Ok(fencing),
-            repeated: None,
-            repeated_reason: None,
+            retry_notice: None,
+            retry_reason: None,
         };
         let mut view = View::new(visible.secrets.mask(&cib), readings.as_of.s(), Some(live));
         let elements = view.elements(&Show::everything());

@@ -38,9 +38,9 @@ pub struct Readings {
     /// Each daemon of this node by process name, and whether it accepts connections.
     pub daemons: Vec<(&'static str, bool)>,
     /// Set while the DC delays the retries of an action.
-    pub repeated: Option<Notice>,
+    pub retry_notice: Option<Notice>,
     /// The exit reason of that action, if it is a notification.
-    pub repeated_reason: Option<String>,
+    pub retry_reason: Option<String>,
     /// `None` until the first simulation has ended, and without quorum.
     pub survival: Option<Arc<Survival>>,
     /// The parameters that the configured agents mark as private.

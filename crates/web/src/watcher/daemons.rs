@@ -175,7 +175,7 @@ impl Daemons {
             let values = self.attribute(retry_delay::REASON_ATTRIBUTE);
             values.iter().find_map(|value| notice.decode_reason(value).map(str::to_owned))
         });
-        replace(&mut readings.repeated, notice) | replace(&mut readings.repeated_reason, reason)
+        replace(&mut readings.retry_notice, notice) | replace(&mut readings.retry_reason, reason)
     }
 
     /// The values of a node attribute on all nodes.
