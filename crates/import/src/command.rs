@@ -276,7 +276,7 @@ mod tests {
 
     #[test]
     fn files_that_may_contain_passwords_are_private() {
-        let input = |path: &str, text: &str| crate::Input {
+        let input = |path: &str, text: &str| Input {
             path: path.into(),
             node: None,
             text: text.into(),
@@ -284,7 +284,7 @@ mod tests {
         };
         let ha_cf = "node a b\nbcast eth0\nstonith_host * apcmaster 10.0.0.9 apc S3CRET\n";
         let inputs = vec![input("ha.cf", ha_cf), input("haresources", "a httpd\n")];
-        let imported = crate::import(inputs, &|_, _| Ok(Vec::new())).unwrap();
+        let imported = import(inputs, &|_, _| Ok(Vec::new())).unwrap();
         let mut files = results(&imported);
         files.retain(|(_, text, _)| text.contains("S3CRET"));
         assert!(!files.is_empty() && files.iter().all(|(.., mode)| *mode == 0o600), "{files:?}");

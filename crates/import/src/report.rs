@@ -174,7 +174,7 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         System::Keepalived => "keepalived",
         System::Plugin => "pacemaker, if it is a service of its own, then corosync",
     };
-    let steps = [
+    let mut steps = [
         format!(
             "On {all}: install Quorate (docs/install.md), and do what \"To do by hand\" says. Put \
              corosync.conf and \
@@ -195,6 +195,10 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
              the old packages."
         ),
     ];
+    if system == System::Plugin {
+        // The installation replaces the packages of Corosync 1, so it must be stopped first.
+        steps.swap(0, 1);
+    }
     for (n, step) in steps.iter().enumerate() {
         wrap(out, &format!("{}. ", n + 1), step);
     }

@@ -476,6 +476,15 @@ fn errors_name_file_and_line() {
             "c:2",
             "is called",
         ),
+        (
+            vec![(
+                "c",
+                "<cluster><rm><resources><script name='s' file='/x'>\n<script ref='s'/></script>\
+                 </resources><service name='v'><script ref='s'/></service></rm></cluster>",
+            )],
+            "c:2",
+            "contains itself",
+        ),
         (vec![("o", "cluster:\n name = x\nnode:\n name = y")], "o", "OCFS2"),
         (vec![("e", "# nothing")], "e", "neither"),
         (vec![("ha.cf", HA), ("k", "vrrp_instance V {\n}")], "k", "each cluster separately"),
@@ -538,4 +547,17 @@ fn vrrp_blocks_in_included_files_are_reported() {
     let text = format!("{}{balancer}", vrrp(""));
     check("no include", &[("keepalived.conf", &text)], &[], &warning);
     check("include", &[("keepalived.conf", &format!("{text}include more.conf\n"))], &warning, &[]);
+}
+
+#[test]
+fn notify_scripts_of_different_users_are_reported() {
+    let text = vrrp("notify_master /m joe\nnotify_backup /b ann");
+    check("users", &[("keepalived.conf", &text)], &["ran as different users (ann, joe)"], &[]);
+}
+
+#[test]
+fn corosync_1_is_stopped_before_the_installation() {
+    let conf = "totem {\n version: 2\n}\nservice {\n name: pacemaker\n ver: 1\n}\n";
+    let text = made(&[("corosync.conf", conf)]).replace('\n', " ");
+    assert!(text.find("stop pacemaker").unwrap() < text.find("install Quorate").unwrap(), "{text}");
 }

@@ -147,6 +147,16 @@ fn mount_points(branch: &Branch<'_>) -> Vec<String> {
 impl<'a> Shared<'a> {
     /// Resolves the references of an element and its descendants.
     fn resolve(&self, attrs: &Attributes, element: &'a Element) -> Result<Branch<'a>, ImportError> {
+        self.resolve_within(attrs, element, &[])
+    }
+
+    /// `enclosing` has the definitions that are being resolved around `element`.
+    fn resolve_within(
+        &self,
+        attrs: &Attributes,
+        element: &'a Element,
+        enclosing: &[&'a Element],
+    ) -> Result<Branch<'a>, ImportError> {
         let definition = match element.get("ref") {
             None => None,
             Some(wanted) => {
@@ -162,12 +172,22 @@ impl<'a> Shared<'a> {
                         );
                         attrs.error_at(element, why)
                     })?;
+                if enclosing.iter().any(|outer| std::ptr::eq(*outer, found)) {
+                    let why = format!("the definition of \"{wanted}\" contains itself");
+                    return Err(attrs.error_at(element, why));
+                }
                 Some(found)
             }
         };
-        let below = element.children().chain(definition.into_iter().flat_map(Element::children));
-        let below = below.filter(|child| child.name() != "action");
-        let children = below.map(|child| self.resolve(attrs, child)).collect::<Result<_, _>>()?;
+        let within_definition: Vec<&Element> =
+            enclosing.iter().copied().chain(definition).collect();
+        let own = element.children().map(|child| (child, enclosing));
+        let defined = definition.into_iter().flat_map(Element::children);
+        let children = own
+            .chain(defined.map(|child| (child, within_definition.as_slice())))
+            .filter(|(child, _)| child.name() != "action")
+            .map(|(child, enclosing)| self.resolve_within(attrs, child, enclosing))
+            .collect::<Result<_, _>>()?;
         Ok(Branch { element, definition, children })
     }
 }
@@ -691,7 +711,7 @@ fn mount(
     }
     for part in branch.parts() {
         attrs.record_rest(ledger, part, |ledger, id| {
-            ledger.carried(id, format!("{name} (Filesystem), behind dlm"))
+            ledger.carried(id, format!("{name} (Filesystem), started after dlm"))
         });
     }
 }

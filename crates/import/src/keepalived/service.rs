@@ -1,5 +1,6 @@
 //! Converts VRRP instances to groups of addresses, routes and scripts.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::checks::{self, Track};
@@ -317,6 +318,7 @@ fn route_resources(
 fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Option<String> {
     let (mut start, mut stop): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
     let mut user = String::new();
+    let mut named_users = BTreeSet::new();
     let mut at_stop = Vec::new();
     let of_sync = unit.sync.first().map(|(host, tree)| (*host, "GROUP", unit.name.as_str(), *tree));
     let of_instances = unit.groups.iter().map(|group| {
@@ -338,6 +340,7 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
                     list.push(command);
                 }
                 if let Some(own) = own_user {
+                    named_users.insert(own.clone());
                     user = own;
                 }
             };
@@ -362,9 +365,15 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
     let agent = Primitive::new("ocf:quorate:Script")
         .param("start", joined(&start))
         .param("stop", joined(&stop))
-        .param("user", user)
+        .param("user", user.as_str())
         .monitor("30s");
     let id = draft.cluster.add(agent, &format!("{group}-notify"), "script");
+    if named_users.len() > 1 {
+        let users = Vec::from_iter(named_users).join(", ");
+        let text =
+            format!("{id}: its scripts ran as different users ({users}). All run as {user} now");
+        draft.ledger.note(List::Different, Risk::Service, text);
+    }
     draft.ledger.note(
         List::Different,
         Risk::Service,
