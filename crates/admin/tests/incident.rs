@@ -13,6 +13,7 @@ const BEGUN: i64 = 1_795_248_000;
 /// seconds after `BEGUN`, and duration in milliseconds.
 type State<'a> = (&'a str, bool, &'a [(&'a str, i32, i64, i64)]);
 
+/// The CIB at `after` seconds after `BEGUN`.
 fn document(after: i64, states: &[State<'_>]) -> Element {
     let mut status = String::new();
     for (n, (name, is_there, operations)) in states.iter().enumerate() {

@@ -20,13 +20,16 @@ use crate::simulation::random::Random;
 use crate::{Bytes, Clock, Error, limits, wire};
 
 const PROCESS: Process = Process { node: NodeId(1), pid: 1 };
+/// In nanoseconds.
 const SECOND: i64 = 1_000_000_000;
 
+/// A one-node cluster with clients 0 to 3, each of which may have four locks.
 struct Alone {
     node: Node,
     now: Clock,
     last_call: u64,
     outcomes: BTreeMap<u64, Outcome>,
+    /// All messages that the node has sent to its group.
     sent: Vec<Vec<u8>>,
 }
 
@@ -79,7 +82,7 @@ impl Alone {
         self.drain();
     }
 
-    /// Returns the number of the call.
+    /// Sends a request and returns its call number, the key in `outcomes`.
     fn start(&mut self, client: u64, request: Request) -> u64 {
         self.last_call += 1;
         self.input(Input::Request { client, call: self.last_call, request });
@@ -95,7 +98,8 @@ impl Alone {
         self.call(client, Request::Change { command, timeout: i64::MAX })
     }
 
-    /// Requests the lock on a resource, whose handle is its number, for at most 5 s.
+    /// Requests the lock on a resource with a timeout of 5 s, and returns the call number.
+    /// `resource` serves as both name and handle.
     fn lock(&mut self, client: u64, resource: u8, mode: Mode) -> u64 {
         let (handle, name) = (resource.into(), Bytes(vec![resource]));
         let _ =
@@ -287,7 +291,8 @@ fn a_flood_of_large_changes_does_not_reject_locks() {
     let (name, id, data) = ("s".into(), "k".into(), Bytes(vec![1; 1 << 19]));
     let put = Command::Checkpoint(CheckpointCommand::Put { name, id, data, lifetime: i64::MAX });
     let open = Command::Lock(LockCommand::Open { handle: 1, name: "l".into(), create: true });
-    // Nothing is sent to the group in between.
+    // Client 0 sends 140 large changes, then client 1 opens a lock. Outputs are not drained in
+    // between, so the changes form a backlog.
     for (call, command) in (1..).zip(std::iter::repeat_n(put, 140).chain([open])) {
         let (client, request) = (call / 141, Request::Change { command, timeout: i64::MAX });
         alone.node.handle_input(alone.now, Input::Request { client, call, request });

@@ -22,7 +22,7 @@ use cib::{Op, digest, schema, upgrade};
 use common::{Rng, files_below};
 use xml::{Element, Node, NodePath};
 
-/// Documents of the cases that 2.1.5 can read, in a random order.
+/// The conformance cases' CIBs of 2 to 60 kB with their file names, in a random order.
 fn documents(cases: PathBuf, rng: &mut Rng) -> Vec<(String, Element)> {
     let mut found = Vec::new();
     for path in files_below(cases) {
@@ -49,6 +49,7 @@ fn is_ambiguous(element: &Element) -> bool {
         || element.children().any(is_ambiguous)
 }
 
+/// Collects the paths of all elements except the root and its children.
 fn paths(element: &Element, at: NodePath, found: &mut Vec<NodePath>) {
     for (position, node) in element.nodes().iter().enumerate() {
         if let Node::Element(child) = node {
@@ -62,6 +63,7 @@ fn paths(element: &Element, at: NodePath, found: &mut Vec<NodePath>) {
 
 const VALUES: &[&str] = &["x", "1", "INFINITY", "a b", "<&>\"", "\u{e9}t\u{e9}", "ocf", "start"];
 
+/// Makes a random change. `serial` keeps new ids and comments unique.
 fn edit(document: &mut Element, serial: usize, rng: &mut Rng) {
     let mut all = Vec::new();
     paths(document, NodePath::root(), &mut all);
@@ -115,7 +117,9 @@ fn edit(document: &mut Element, serial: usize, rng: &mut Rng) {
 }
 
 struct Debian {
+    /// Where Debian's commands are installed.
     directory: PathBuf,
+    /// The working directory, which holds the test's files.
     folder: PathBuf,
 }
 
@@ -147,7 +151,7 @@ fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-/// Removes the attributes that change with every write.
+/// Removes or zeroes the attributes that change with every write.
 fn unstamped(document: &Element) -> Element {
     let mut document = document.clone();
     for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
@@ -204,6 +208,7 @@ fn results_match_debian() {
         debian.write("a.xml", &a);
         debian.write("b.xml", &b);
 
+        // `-5` prints the on-disk digest, `-6` the on-the-wire digest.
         for (option, ours) in [("-5", digest::v1(&a, Escaping::Old)), ("-6", digest::v2(&a))] {
             let theirs = text(&debian.run("cibadmin", &[option, "-x", "a.xml"]));
             expect(option, theirs == ours, &|| format!("{theirs} {ours}"));
@@ -267,6 +272,7 @@ fn results_match_debian() {
     assert!(upgraded > wanted / 10 && old_format > 0);
 }
 
+/// Option names for [`add_legacy_constructs`]. The upgrade to schema 3.0 rewrites most of them.
 const OLD_NAMES: &[&str] = &[
     "requires",
     "isolation",

@@ -83,6 +83,7 @@ fn update_time_is_linear() {
     let (small, large) = (least(500), least(4000));
     for ((what, small), (_, large)) in small.iter().zip(&large) {
         println!("{what}: {small:?}, {large:?}");
+        // Eight times as many nodes, with a factor of 3 for noise.
         let limit = *small * 8 * 3 + Duration::from_millis(20);
         assert!(*large < limit, "{what}: {small:?} for 500, {large:?} for 4000");
     }

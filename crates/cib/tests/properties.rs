@@ -151,6 +151,7 @@ fn marked(document: &mut Element) {
     });
 }
 
+/// A random ACL permission: its XML, its kind, and an XPath for the elements that it matches.
 fn rule(rng: &mut Rng, number: usize) -> (String, &'static str, String) {
     let kind = ["read", "write", "deny"][rng.below(3)];
     let ids = ["rsc0", "rsc1", "rsc1-meta_attributes", "group0", "1", "loc0", "rsc2"];
@@ -189,6 +190,7 @@ fn rule(rng: &mut Rng, number: usize) -> (String, &'static str, String) {
 
 /// The access to each element, inherited from the nearest element that a rule matches.
 fn rights_at(document: &Element, rules: &[(&str, String)]) -> BTreeMap<NodePath, Right> {
+    // For each matched element: whether a rule denies access, and the highest right granted.
     let mut decided: BTreeMap<NodePath, (bool, Right)> = BTreeMap::new();
     for (kind, xpath) in rules {
         for path in XPath::parse(xpath).unwrap().paths(document).unwrap() {
@@ -223,7 +225,7 @@ fn rights_at(document: &Element, rules: &[(&str, String)]) -> BTreeMap<NodePath,
     paths(document).into_iter().map(right_at).collect()
 }
 
-/// Like [`rights_at`], keyed by element number.
+/// Like [`rights_at`], keyed by the `mark` attribute that [`marked`] sets.
 fn rights(document: &Element, rules: &[(&str, String)]) -> BTreeMap<String, Right> {
     let mark = |path| document.element_at(path).and_then(|e| e.get("mark")).unwrap().to_owned();
     rights_at(document, rules).iter().map(|(path, right)| (mark(path), *right)).collect()

@@ -15,7 +15,7 @@ use cib::schema::{self, Version};
 use common::{Rng, files_below};
 use xml::{Element, Node, NodePath};
 
-/// All CIBs of the cases, without their status.
+/// All CIBs of the conformance cases, with their file names and without their status.
 fn documents(cases: PathBuf) -> Vec<(String, Element)> {
     let mut found = Vec::new();
     for path in files_below(cases) {
@@ -84,7 +84,8 @@ const VALUES: &[&str] = &[
     "a:b",
 ];
 
-/// One random change below `configuration` (or at the root).
+/// Makes one random change outside `status`. `vocabulary` has the element and attribute names that
+/// occur together; `donors` are subtrees to insert.
 fn mutate(
     document: &mut Element,
     vocabulary: &[(String, String)],
@@ -161,7 +162,7 @@ fn collect(element: &Element, at: NodePath, paths: &mut Vec<NodePath>) {
     paths.push(at);
 }
 
-/// xmllint's result for each file, by name.
+/// For each file name: whether xmllint finds the file valid, and its diagnostics.
 fn xmllint(schema: &Path, folder: &Path, names: &[String]) -> BTreeMap<String, (bool, String)> {
     let mut verdicts = BTreeMap::new();
     for names in names.chunks(200) {
@@ -187,7 +188,8 @@ fn xmllint(schema: &Path, folder: &Path, names: &[String]) -> BTreeMap<String, (
     verdicts
 }
 
-/// Debian 13 has documents of schema 4.0, which its programs read only if there is a file for it.
+/// CIBs on Debian 13 use schema 4.0, and its programs can read them only if that schema's file is
+/// installed.
 #[test]
 fn there_is_a_file_for_every_version_and_the_main_one_is_that_of_2_1_5() {
     let files = schema::relaxng::files_for_all();
@@ -202,7 +204,7 @@ fn there_is_a_file_for_every_version_and_the_main_one_is_that_of_2_1_5() {
     }
     assert_eq!(text("pacemaker.rng"), text("pacemaker-3.9.rng"));
     assert!(text("versions.rng").contains("pacemaker-4.0"));
-    // That stylesheet would make 2.1.5 libraries upgrade to 4.0.
+    // An `upgrade-3*` stylesheet would make the libraries of Pacemaker 2.1.5 upgrade to 4.0.
     assert!(!files.iter().any(|file| file.name.starts_with("upgrade-3")));
 }
 

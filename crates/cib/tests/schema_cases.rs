@@ -1,5 +1,5 @@
-//! Every upgrade of the conformance cases gives the expected document and prints the expected
-//! messages; every configuration of the cases validates as it should.
+//! Checks that upgrading each conformance case gives the expected document and messages, and that
+//! the CIBs of the cases are valid.
 
 #![allow(clippy::unwrap_used)]
 
@@ -32,6 +32,7 @@ fn lines(path: &Path) -> Vec<String> {
     text.lines().map(str::to_owned).filter(|line| !line.trim().is_empty()).collect()
 }
 
+/// Checks the cases in `folder`. `from` is their schema version, such as 210 for 2.10.
 fn upgrades(folder: &str, from: Version) {
     let Some(cases) = needs::cases("schemas") else { return };
     let folder = cases.join(folder);
@@ -98,7 +99,7 @@ fn an_upgrade_is_idempotent() {
     }
 }
 
-/// Every configuration of the cases that names a schema is valid by it.
+/// Each CIB of the cases that names a known schema must be valid under that schema.
 #[test]
 fn the_configurations_of_the_cases_are_valid() {
     let Some(cases) = needs::cases("") else { return };

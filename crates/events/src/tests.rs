@@ -144,7 +144,8 @@ fn a_follower_wakes_up_and_resumes_by_position() {
 fn only_the_periods_that_differ_are_transferred() {
     let folder = Folder::new("exchange");
     let (ours, theirs, mut clock) = (folder.journal("n1"), folder.journal("n2"), Clock::new("n1"));
-    // More periods than one request holds, then more bytes than one reply holds.
+    // Nodes compare their journals by periods of time. There are more periods than one request
+    // holds, and more missing bytes than one reply holds.
     let both: Vec<String> =
         (0..1100).map(|n| line(&mut clock, NOW + n * 3_600_000, "both")).collect();
     let missed: Vec<String> =

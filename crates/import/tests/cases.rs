@@ -14,7 +14,7 @@ use import::input::decode;
 use import::{Imported, Input, import};
 use xml::Element;
 
-/// Resolves unqualified agents to `ocf:heartbeat`.
+/// Finds no agent, so the parser uses its default, `ocf:heartbeat`, for unqualified ones.
 struct Heartbeat;
 
 impl AgentResolver for Heartbeat {
@@ -236,7 +236,7 @@ fn all_load_and_every_directive_is_in_the_report() {
                 wrong.push(format!("{name}: the report lacks {place}"));
             }
         }
-        // Every significant input line must be in the ledger.
+        // Every significant input line must be in the ledger, the importer's list of directives.
         for input in inputs(&folder) {
             for (line, text) in significant_lines(&input.text) {
                 let is_there = imported.ledger.entries().iter().any(|entry| {

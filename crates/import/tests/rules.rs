@@ -3,7 +3,8 @@
 
 use import::{ImportError, Imported, Input};
 
-/// Imports files: `NODE=NAME` and text.
+/// Imports files, each given as name and text. A name of the form `NODE=NAME` assigns the file to a
+/// node.
 fn import(files: &[(&str, &str)]) -> Result<Imported, ImportError> {
     let input = |(name, text): &(&str, &str)| {
         let (node, path) =
@@ -21,7 +22,7 @@ fn import(files: &[(&str, &str)]) -> Result<Imported, ImportError> {
     import::import(files.iter().map(input).collect(), &include)
 }
 
-/// All output as one line, with whitespace collapsed.
+/// The crm definitions, `corosync.conf` and the report, with the whitespace in each line collapsed.
 fn made(files: &[(&str, &str)]) -> String {
     let imported = import(files).unwrap_or_else(|error| panic!("{error}"));
     for entry in imported.ledger.entries() {
@@ -41,6 +42,7 @@ fn made(files: &[(&str, &str)]) -> String {
     lines.join("\n")
 }
 
+/// Checks that the output contains each text of `has` and none of `lacks`. `what` names the case.
 fn check(what: &str, files: &[(&str, &str)], has: &[&str], lacks: &[&str]) {
     let text = made(files);
     let flat = text.replace('\n', " ");
@@ -52,6 +54,7 @@ fn check(what: &str, files: &[(&str, &str)], has: &[&str], lacks: &[&str]) {
     }
 }
 
+/// A minimal `ha.cf`.
 const HA: &str = "node a b\nbcast eth0\n";
 
 #[test]
@@ -157,6 +160,7 @@ fn heartbeat() {
     );
 }
 
+/// A three-node `cluster.conf` with `manager` as its rgmanager section.
 fn cman(manager: &str) -> String {
     let nodes = ["a", "b", "c"].map(|name| format!("<clusternode name='{name}'/>")).concat();
     format!("<cluster name='x'><clusternodes>{nodes}</clusternodes><rm>{manager}</rm></cluster>")
@@ -325,6 +329,7 @@ fn fencing() {
     );
 }
 
+/// A `keepalived.conf` with one VRRP instance that includes the lines `more`.
 fn vrrp(more: &str) -> String {
     format!("vrrp_instance V {{\n interface eth0\n virtual_router_id 5\n{more}\n}}\n")
 }

@@ -29,6 +29,7 @@ fn random_bytes_do_no_harm() {
         rng.fill_bytes(&mut data);
         // Give most inputs a valid header.
         if round % 8 != 0 && data.len() > 7 {
+            // Version 1; type DATA, PING, PONG, PROBE or PROBE_REPLY; sent by host 2.
             data[0] = 1;
             data[1] = [0, 0x81, 0x82, 0x83, 0x84][rng.random_range(0..5)];
             data[2..4].copy_from_slice(&[0, 2]);

@@ -15,6 +15,7 @@ fn links_come_up_discover_the_mtu_and_deliver() {
     assert!(!world.send(1, To::All, b"no link is up"));
     world.run(ms(3000));
     assert!(world.all_reach_all());
+    // 1500 bytes, less 28 for the IP and UDP headers and 26 for knet's.
     assert!(world.nodes.values().all(|knet| knet.data_mtu() == 1446), "{:?}", world.events);
     let large: Vec<u8> = (0..65_000u32).map(|n| n as u8).collect();
     assert!(world.send(1, To::All, &large));
@@ -215,6 +216,7 @@ fn the_key_is_changed_while_messages_flow() {
     assert_eq!(world.nodes[&1].data_mtu(), knet_mtu(true, 64));
 }
 
+/// The data MTU on a 1500-byte path, with or without a cipher, and with a hash of `hash` bytes.
 fn knet_mtu(cipher: bool, hash: usize) -> usize {
     mtu::Envelope { cipher, hash }.max_data(1472)
 }

@@ -9,6 +9,8 @@ use qb::ipc::{Client, Server, ServerConfig, ServerEvent, Transport, wire};
 use qb::mainloop::{Interest, Loop, Token};
 use std::time::{Duration, Instant};
 
+// Request ids. The server returns an `ECHO` request, discards a `SINK` request, and answers
+// `EVENTS` with events whose count and size are at offsets 16 and 20.
 const ECHO: i32 = 1;
 const SINK: i32 = 2;
 const EVENTS: i32 = 3;

@@ -21,13 +21,17 @@ enum Fault {
     PowerButLast,
 }
 
+/// A simulated file and its recovery copy.
 #[derive(Clone, Default)]
 struct Fake {
     file: Vec<u8>,
+    /// The content of the file that would survive a power loss.
     synced: Vec<u8>,
+    /// The offset and bytes of the last unsynced write.
     last: Option<(usize, Vec<u8>)>,
     copy: Option<Vec<u8>>,
     calls: usize,
+    /// The index of the call to fail, and how it fails.
     fault: Option<(usize, Fault)>,
     dead: bool,
 }
@@ -40,7 +44,8 @@ fn put(file: &mut Vec<u8>, at: usize, bytes: &[u8]) {
 }
 
 impl Fake {
-    /// Counts a call and returns how much of it takes effect, in halves.
+    /// Counts a call and returns how much of it takes effect: 2 for all of it, 1 for half. `grows`
+    /// means that the call needs more disk space.
     fn step(&mut self, grows: bool) -> io::Result<usize> {
         let at = self.calls;
         self.calls += 1;

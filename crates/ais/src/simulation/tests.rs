@@ -1,15 +1,18 @@
-//! Random faults without the resource manager, so that many runs are cheap.
+//! Simulation runs of the application services under random faults. The resource manager is left
+//! out, so that many runs are cheap.
 
 use super::*;
 
 struct Cluster {
     world: World,
+    /// Each host's partition, or `None` if the host is off.
     sides: Vec<Option<usize>>,
     /// With `two_node`, a host has quorum once it has seen the other.
     has_seen_all: Vec<bool>,
 }
 
 impl Cluster {
+    /// Computes quorum from `sides` and passes the partitions to the simulation.
     fn apply(&mut self) {
         let sides = &self.sides;
         let is_two_node = sides.len() == 2 && self.world.has_fencing;

@@ -1,3 +1,5 @@
+//! Tests of the three-way merge of an edit ("ours") with concurrent CIB changes ("theirs").
+
 use std::collections::BTreeSet;
 
 use rand::rngs::StdRng;
@@ -7,6 +9,7 @@ use xml::{Element, Node};
 use super::{Conflict, merge};
 use crate::{patch, schema};
 
+/// The configuration that both sides read before making their changes.
 const READ: &str = "<crm_config><cluster_property_set id='cib-bootstrap-options'>\
     <nvpair id='o-a' name='a' value='1'/><nvpair id='o-b' name='b' value='1'/>\
     </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes><resources>\
@@ -48,6 +51,7 @@ fn independent_changes_merge() {
         )
     };
     let (first, second) = (defaults("first"), defaults("second"));
+    // The name of the case, our replacements and theirs.
     let cases: &[(&str, &[(&str, &str)], &[(&str, &str)])] = &[
         (
             "options of one set",

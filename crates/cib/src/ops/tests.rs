@@ -1,3 +1,5 @@
+//! Tests of the create, modify, delete and replace operations on a document.
+
 use super::*;
 
 const DOC: &str = "<cib epoch='1'><configuration><crm_config/><nodes><node id='1' uname='a'/>\
@@ -68,6 +70,7 @@ fn modify_merges_and_never_removes() {
 #[test]
 fn an_xpath_modify_stops_at_its_first_match() {
     let mut cib = doc();
+    // The flags of `modify_xpath` are `multiple`, `can_create` and `strict`.
     let input = el("<node id='2' x='1'/>");
     modify_xpath(&mut cib, "//nodes", &input, false, false, false).unwrap();
     assert_eq!(cib.find_id("2").unwrap().get("x"), Some("1"));

@@ -1,3 +1,5 @@
+//! Tests of applying CIB patches, on fixed and random documents.
+
 use std::sync::Arc;
 
 use rand::rngs::StdRng;

@@ -1,3 +1,5 @@
+//! Tests of whole CIB requests: version counters, results, transactions and ACLs.
+
 use super::*;
 
 /// The expected versions were recorded with `cibadmin` 2.1.5 on a file with this document.
@@ -27,6 +29,7 @@ fn run_as(set: FeatureSet, op: Op, section: &str, options: u32, input: Option<&s
     perform(&doc(), op, &request)
 }
 
+/// The new version as `admin_epoch.epoch.num_updates`, or the result code if nothing changed.
 fn version(outcome: &Outcome) -> String {
     match &outcome.document {
         Some(document) => CibVersion::of(document).to_string(),
@@ -289,6 +292,7 @@ fn commit(cib: &Arc<Element>, user: &str, requests: &[&str]) -> Outcome {
     perform(cib, Op::Transaction, &request)
 }
 
+/// A transaction's request that changes the status. Option 1032 is `TRANSACTION | CAN_CREATE`.
 fn status(value: &str) -> String {
     format!(
         "<cib_command t='cib' cib_op='cib_modify' cib_section='status' cib_callopt='1032'>\
@@ -296,6 +300,7 @@ fn status(value: &str) -> String {
     )
 }
 
+/// A transaction's request that changes the configuration. Option 1024 is `TRANSACTION`.
 fn configuration(value: &str) -> String {
     format!(
         "<cib_command t='cib' cib_op='cib_modify' cib_section='nodes' cib_callopt='1024'>\
@@ -303,7 +308,7 @@ fn configuration(value: &str) -> String {
     )
 }
 
-/// The versions are what Pacemaker 3.0.0 and 3.0.3 did (`spec/versions.md` §3.2).
+/// The expected versions were observed with Pacemaker 3.0.0 and 3.0.3 (`spec/versions.md` §3.2).
 #[test]
 fn a_transaction_counts_each_change_and_itself() {
     let mut cib = doc();

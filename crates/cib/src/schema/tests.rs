@@ -1,5 +1,8 @@
+//! Tests of schema validation and its error messages.
+
 use super::*;
 
+/// Validates a CIB that has this schema and configuration.
 fn with(version: &str, configuration: &str) -> Result<(), Vec<Problem>> {
     let text = format!(
         "<cib validate-with='{version}' admin_epoch='0' epoch='1' num_updates='0'>\n<configuration>\

@@ -1,4 +1,4 @@
-//! The store on a real file system.
+//! Tests of reading and writing `cib.xml`, its signature and its backups on a real file system.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,3 +1,5 @@
+//! Tests of upgrading a CIB to a newer schema.
+
 use super::*;
 
 fn cib(schema: &str, configuration: &str) -> Element {

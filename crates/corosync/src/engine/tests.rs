@@ -36,15 +36,18 @@ impl Environment for FakeEnvironment {
 pub(crate) struct Cluster {
     pub(crate) now: Time,
     engines: Vec<Engine>,
+    /// The members of each partition.
     parts: Vec<Vec<NodeId>>,
+    /// The sequence number of the latest ring id.
     seq: u64,
     /// Each node's outputs other than multicasts.
     pub(crate) seen: Vec<Vec<Output>>,
+    /// Undelivered multicasts: sender, Totem group and payload.
     queue: VecDeque<(NodeId, &'static [u8], Vec<u8>)>,
 }
 
 impl Cluster {
-    /// `n` nodes, each alone, with these keys.
+    /// Starts nodes 1 to `n`, each in its own ring, with these additional cmap keys.
     pub(crate) fn new(n: u32, keys: &[(&str, Value)]) -> Cluster {
         let engines = (1..=n)
             .map(|id| {
@@ -138,6 +141,7 @@ impl Cluster {
         self.run();
     }
 
+    /// Sends a client's request, delivers all messages, and returns the responses.
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
         let input = Input::Request {
@@ -180,11 +184,14 @@ impl Cluster {
     }
 }
 
+/// The `CsError` code of the only response. 1 is `Ok`, 6 `TryAgain`, 7 `InvalidParam` and
+/// 12 `NotExist`.
 pub(crate) fn error(answers: &[Vec<u8>]) -> i32 {
     assert_eq!(answers.len(), 1, "exactly one answer");
     Fields::new(&answers[0]).i32(16).unwrap()
 }
 
+/// The message type in the header of a response or event.
 pub(crate) fn id(message: &[u8]) -> i32 {
     Fields::new(message).i32(0).unwrap()
 }
@@ -292,6 +299,7 @@ fn a_reload_replaces_keys_and_reports_what_it_cannot() {
     let mut cluster =
         Cluster::new(1, &[("totem.transport", "udpu".into()), ("totem.token", Value::U32(1))]);
     cluster.connect(1, 9, ServiceId::Cfg);
+    // Request 7 is RELOAD_CONFIG. Its response is sent when the reload ends.
     assert_eq!(cluster.ask(1, 9, Message::request(7, 16).into_bytes()).len(), 0);
     assert!(cluster.seen[0].contains(&Output::ReadConfig));
     let mut parsed = Parsed::default();
@@ -347,6 +355,7 @@ fn random_messages_from_clients_and_peers_never_panic() {
         let conn = u64::from(round % 5) + 1;
         bytes[..4].copy_from_slice(&(random() % 14).to_ne_bytes());
         cluster.ask(1, conn, bytes.clone());
+        // The id of a message between engines: service in the upper half, function in the lower.
         let mut exec = ((random() % 8) << 16) | (random() % 8);
         if exec >> 16 == ServiceId::Pload as u32 {
             // Avoid function 0 of pload, which would start a load test of random size.

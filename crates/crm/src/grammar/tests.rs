@@ -10,6 +10,7 @@ use crate::session::{Scope, Session};
 use crate::show::render;
 use crate::words::split;
 
+/// Resolves unqualified agents to `ocf:heartbeat`.
 struct Heartbeat;
 
 impl AgentResolver for Heartbeat {
@@ -51,6 +52,7 @@ const BASE: &[&str] = &[
 
 #[test]
 fn lines_become_the_elements_crmsh_makes() {
+    // The object's id, the line that defines it (empty if `BASE` does), and the expected XML.
     const CASES: &[(&str, &str, &str)] = &[
         (
             "ClusterIP",

@@ -1,3 +1,5 @@
+//! Tests of saving a configuration as crm shell text and loading it again.
+
 mod random;
 
 use xml::{Element, Node};
@@ -7,6 +9,7 @@ use crate::grammar::AgentResolver;
 use crate::session::{Scope, Session};
 use crate::show::render;
 
+/// Resolves unqualified agents to `ocf:heartbeat`.
 struct Heartbeat;
 
 impl AgentResolver for Heartbeat {
@@ -357,6 +360,7 @@ fn load_time_grows_linearly() {
     };
     for (small, large) in least(250).into_iter().zip(least(2000)) {
         println!("{small:?}, {large:?}");
+        // Eight times as many definitions, with a factor of 3 for noise.
         assert!(large < small * 8 * 3, "250 definitions take {small:?}, 2000 {large:?}");
     }
 }

@@ -1,10 +1,13 @@
+//! Tests of how the recorders of several nodes order, share and link events.
+
 use super::*;
 use crate::event::{ActionResult, At, Event, FencingResult, Step};
 use crate::record::merge;
 
 const HOUR: i64 = 3_600_000;
 
-/// Recorders whose messages arrive at once. The clock of each node is an hour behind the previous.
+/// Three recorders whose messages arrive at once. Each node's clock is an hour behind that of the
+/// previous node.
 struct Cluster {
     recorders: Vec<Recorder>,
     journals: Vec<Vec<Record>>,
@@ -66,10 +69,12 @@ impl Cluster {
     }
 }
 
+/// An event that only one node observes.
 fn local(text: &str) -> Draft {
     Draft::new(EventData::Link { peer: "x".into(), link: 0, up: true }).with_text(text)
 }
 
+/// An event that all nodes observe.
 fn shared(text: &str) -> Draft {
     local(text).shared(text, "")
 }
@@ -168,7 +173,8 @@ fn events_name_their_causes() {
     incident
         .iter()
         .for_each(|(node, data, _)| cluster.observe(&[*node], &Draft::new(data.clone())));
-    // An empty transition is not recorded, and ends the effect of the change.
+    // An empty transition is not recorded, and later transitions no longer name the change as their
+    // cause.
     cluster.observe(&[0], &Draft::new(decision(5, None)));
     cluster.observe(&[0], &Draft::new(decision(6, Some("start"))));
     let events = cluster.timeline();

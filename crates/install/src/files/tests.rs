@@ -1,3 +1,5 @@
+//! Tests of installing, updating and removing files below a temporary root directory.
+
 use std::borrow::Cow;
 
 use super::*;

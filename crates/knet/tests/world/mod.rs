@@ -48,7 +48,9 @@ pub fn heartbeat() -> Heartbeat {
 /// What the network does to datagrams.
 #[derive(Clone, Copy, Debug)]
 pub struct Network {
+    /// The probability that a datagram is dropped.
     pub loss: f64,
+    /// The probability that a datagram is duplicated.
     pub doubled: f64,
     pub delay_max_us: u64,
     /// The interface MTU; the kernel rejects larger packets.
@@ -71,9 +73,12 @@ pub struct World {
     pub cut: Vec<u8>,
     /// Hosts whose packets are dropped.
     pub silent: Vec<u16>,
+    /// The messages delivered to each host, with their senders.
     pub got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
     pub events: Vec<(u16, Event)>,
+    /// Packets in transit, by arrival time and serial number: target host, source address, bytes.
     flying: BTreeMap<(Time, u64), (u16, IpAddr, Vec<u8>)>,
+    /// The serial number of the latest packet.
     count: u64,
     rng: StdRng,
 }
@@ -146,6 +151,7 @@ impl World {
                     self.got.entry(host).or_default().push((host, data));
                 }
                 Output::Probe { host: peer, link, to, packet } => {
+                    // The IPv4 and UDP headers take 28 bytes.
                     let size = packet.as_ref().len() + 28;
                     if size > self.network.interface {
                         let mtu = Some(self.network.interface);
@@ -223,6 +229,7 @@ impl World {
         self.got.remove(&host).unwrap_or_default()
     }
 
+    /// The number of link-down events so far, on all hosts.
     pub fn downs(&self) -> usize {
         self.events.iter().filter(|(_, event)| matches!(event, Event::LinkDown { .. })).count()
     }

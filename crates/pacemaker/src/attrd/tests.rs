@@ -15,12 +15,15 @@ struct Node {
     name: String,
     attrd: Attrd,
     peers: PeerCache,
+    /// The CPU seconds that the process has used. Elections treat the highest as the oldest.
     age: u64,
 }
 
 struct Cluster {
     nodes: Vec<Node>,
+    /// Undelivered messages: the sender's index, the receiver (`None` for all) and the message.
     wire: VecDeque<(usize, Option<String>, Element)>,
+    /// Unfinished CIB writes: the writer's index, the request's tag and the update.
     writes: Vec<(usize, u64, Element)>,
     alerts: Vec<(usize, crate::alerts::Call)>,
     responses: Vec<Element>,
@@ -448,11 +451,13 @@ fn a_client_may_wait_until_all_nodes_know() {
     let ask = |point: &str| {
         format!("<u task='update' attr_name='a' attr_value='{point}' attr_sync_point='{point}'/>")
     };
+    // Status 112 means that the update was accepted; 124, that the wait for peers timed out.
     let status = |ack: Option<Element>| ack?.get("status")?.parse::<i32>().ok();
     for point in ["local", "cluster"] {
         assert_eq!(status(cluster.ask(1, &ask(point))), Some(112), "{point}");
     }
-    // Pacemaker 2.1.5 does not confirm.
+    // Node 3 announces the protocol of Pacemaker 2.1.5, which does not confirm updates, so it is
+    // not waited for. A node with an empty peer cache receives no messages in this test.
     inject(
         &mut cluster,
         1,
@@ -473,7 +478,7 @@ fn a_client_may_wait_until_all_nodes_know() {
     assert_eq!(status(cluster.responses.pop()), Some(112));
 }
 
-/// A node sees another one leave.
+/// Reports to the node at index `at` that node `id` has left.
 fn leaves(cluster: &mut Cluster, at: usize, id: u32) {
     let node = &mut cluster.nodes[at];
     node.peers.set_online(NodeId(id), false);
@@ -487,6 +492,7 @@ fn leaves(cluster: &mut Cluster, at: usize, id: u32) {
 fn old_peers_get_no_lists() {
     let list = "<u task='update'><op task='update' attr_name='x1' attr_value='1'/>\
                 <op task='update' attr_name='x2' attr_value='2'/></u>";
+    // A peer with a protocol version below 4 needs a separate message for each attribute.
     for (protocol, messages) in [(7, 1), (4, 1), (3, 2)] {
         let mut cluster = Cluster::new(1);
         let announce = format!(

@@ -27,6 +27,8 @@ struct Node {
     /// Whether its attribute manager listens.
     has_attributes: bool,
     exit: Option<i32>,
+    /// This and the next three fields record what the controller sent: to the executor, to remote
+    /// connections, to the attribute manager and to the CIB manager.
     executor: Vec<Element>,
     orders: Vec<RemoteAction>,
     attrd: Vec<Element>,
@@ -37,6 +39,7 @@ struct Node {
 
 struct Cluster {
     nodes: Vec<Node>,
+    /// Undelivered CPG messages, with the sender's index.
     wire: VecDeque<(usize, Vec<u8>)>,
     now: Time,
     /// The synapses that the simulated scheduler returns.
@@ -74,7 +77,8 @@ impl Node {
             respawned: false,
         };
         let mut core = Controller::new(group, setup);
-        // The lower the node id, the older the process.
+        // Elections treat the process with the most CPU time as the oldest: here, the lowest node
+        // id.
         core.handle_input(Now::default(), Input::CpuTime((51 - u64::from(id), 0)));
         Node {
             core,
@@ -156,6 +160,7 @@ impl Cluster {
                 }
                 Output::Cib(tag, request) => {
                     let answer = match (request.op, request.section.as_deref()) {
+                        // `ENXIO`: no such section.
                         ("cib_query", Some(_)) => (-6, None),
                         ("cib_query", None) => (
                             0,
@@ -597,7 +602,7 @@ fn a_killed_controller_gets_a_grace_period() {
     }
 }
 
-/// What node 1 sends to client `c1` for a request of `user`.
+/// Sends an executor request of `user` to node 1. Returns the cluster and the client's replies.
 fn request_lrm(user: &str, task: &str) -> (Cluster, Vec<Element>) {
     let mut cluster = Cluster::new(1);
     cluster.start();
@@ -618,7 +623,7 @@ fn request_lrm(user: &str, task: &str) -> (Cluster, Vec<Element>) {
         match output {
             Output::Client(client, message) if client == "c1" => sent.push(message),
             Output::Cib(tag, request) => {
-                // Only the permission check runs as another user; deny it.
+                // Only the permission check runs as another user; deny it with `EACCES`.
                 let rc = if request.user.is_some() { -13 } else { 0 };
                 cluster.nodes[0].cib.push(request);
                 cluster.nodes[0].core.handle_input(now, Input::CibReply { tag, rc, output: None });
@@ -640,6 +645,7 @@ fn rc_of(message: &Element) -> Option<String> {
 
 #[test]
 fn failing_and_deleting_need_permission() {
+    // OCF result 4 is "insufficient privileges".
     for (user, task, rc) in [
         ("root", "lrm_fail", "0"),
         ("root", "lrm_delete", "0"),

@@ -1,3 +1,5 @@
+//! Tests of how membership changes, CIB patches, plans and fencing results become journal events.
+
 use base::{NodeId, Time};
 use events::recorder::Input;
 use events::{Draft, EventData, EventId};
@@ -18,6 +20,7 @@ fn group() -> Group {
     group
 }
 
+/// The event's text, followed by its exit reason or error text if it has one.
 fn sentence(draft: Draft) -> String {
     let event = draft.into_event(EventId::default(), "n1");
     event.data.says().map_or_else(|| event.text.clone(), |says| format!("{} {says}", event.text))
@@ -72,6 +75,7 @@ fn a_node_that_starts_alone_reports_only_its_own_join() {
     assert!(confchg(&mut observer, &mut group, &[1, 2, 3], &[]).is_empty());
 }
 
+/// A history entry. `expected` is the exit code that the transition expects.
 fn entry(op: &str, expected: i32, rc: i32, status: i32) -> String {
     format!(
         "<lrm_rsc_op id='x' operation_key='{op}' transition-key='3:9:{expected}:u' call-id='5' \

@@ -1,9 +1,12 @@
+//! Tests of log formats, log targets and Pacemaker's logging variables.
+
 use super::wallclock::WallClock;
 use super::*;
 
 const NOW: WallClock =
     WallClock { year: 2026, month: 10, day: 21, hour: 0, minute: 50, second: 6, millis: 382 };
 
+/// The record as formatted for stderr, for a log file (by process 6844) and for syslog.
 fn lines(config: &Config, record: &Record<'_>) -> [String; 3] {
     let text = record.message.to_string();
     [

@@ -1,3 +1,10 @@
+//! Tests of the CPG service through raw IPC messages. `spec/corosync-services.md` has the layouts.
+//!
+//! Result codes (`CsError`): 1 `Ok`, 9 `BadHandle`, 10 `Busy`, 12 `NotExist`, 13 `NameTooLong`,
+//! 14 `Exist`, 16 `Interrupt`, 27 `NoSections` (end of an iteration).
+//!
+//! Event ids: 4 CONFCHG, 5 DELIVER, 13 TOTEM_CONFCHG, 17 PARTIAL_DELIVER.
+
 use super::*;
 use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
@@ -28,6 +35,7 @@ fn send(text: &[u8]) -> Vec<u8> {
     request.into_bytes()
 }
 
+/// A fragment of a message of `total` bytes. `kind` is 1 for the first fragment and 3 for the last.
 fn part(total: u32, kind: u32, text: &[u8]) -> Vec<u8> {
     let mut request = Message::request(12, 56 + text.len());
     request.put_u32(32, total);
@@ -37,7 +45,8 @@ fn part(total: u32, kind: u32, text: &[u8]) -> Vec<u8> {
     request.into_bytes()
 }
 
-/// Members, left and joined of a CONFCHG, as (node, pid, reason).
+/// A CONFCHG event's lists of current, left and joined processes, as (node, pid, reason). The
+/// reasons are 1 join, 2 leave, 3 node down, 4 node up and 5 process down.
 type Confchg = [Vec<(u32, u32, u32)>; 3];
 
 fn confchg(event: &[u8]) -> Confchg {
@@ -58,6 +67,7 @@ fn confchg(event: &[u8]) -> Confchg {
     [list(0, members), list(members, left), list(members + left, joined)]
 }
 
+/// The sender's node and pid, and the text, of each DELIVER event.
 fn delivered(events: Vec<Vec<u8>>) -> Vec<(u32, u32, String)> {
     let texts = events.iter().filter(|event| id(event) == 5).map(|event| {
         let fields = Fields::new(event);
@@ -188,7 +198,7 @@ fn lost_nodes_leave_and_found_nodes_join() {
     let events = cluster.events(1, 9);
     let both = vec![(1, 101, 0), (2, 102, 0)];
     assert_eq!(confchg(&events[0]), [both.clone(), vec![(3, 103, 3)], vec![]]);
-    // Then the ring itself: id, members.
+    // The TOTEM_CONFCHG event follows: two members, of which the first is node 1.
     let ring = Fields::new(&events[1]);
     assert_eq!((ring.i32(0), ring.u32(40), ring.u32(44)), (Some(13), Some(2), Some(1)));
     let alone = confchg(&cluster.events(3, 9)[0]);
@@ -207,6 +217,7 @@ fn lost_nodes_leave_and_found_nodes_join() {
 fn a_node_lost_during_an_interrupted_sync_has_left() {
     let nodes = |ids: &[u32]| -> Vec<NodeId> { ids.iter().copied().map(NodeId).collect() };
     let mut cpg = Cpg { old_members: nodes(&[1, 2, 3]), ..Cpg::default() };
+    // The transitional members, the new members, and the nodes expected to have left.
     let steps: [(&[u32], &[u32], &[u32]); 4] = [
         (&[2, 3], &[2, 3], &[1]),
         (&[2], &[2], &[1, 3]),
@@ -241,6 +252,8 @@ fn groups_and_members_can_be_listed() {
     let mut cluster = group_of(2);
     cluster.connect(1, 8, ServiceId::Cpg);
     assert_eq!(error(&cluster.ask(1, 8, join(b"attrd", 55, 0))), 1);
+    // Requests 5 to 7 start, continue and end an iteration. `kind` 1 lists the group names, 2 the
+    // members of one group, and 3 the members of all groups.
     let list = |cluster: &mut Cluster, kind: u32| {
         let mut request = Message::request(5, 160);
         request.put_u32(16, 4);

@@ -1,3 +1,9 @@
+//! Tests of the votequorum service through raw IPC messages. `spec/corosync-services.md` has the
+//! layouts.
+//!
+//! Result codes (`CsError`): 1 `Ok`, 7 `InvalidParam`, 11 `Access`, 14 `Exist`, 17 `NameNotFound`,
+//! 22 `MessageError` (wrong ring id).
+
 use super::*;
 use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
@@ -7,7 +13,8 @@ fn on(key: &'static str) -> (&'static str, Value) {
     (key, Value::U8(1))
 }
 
-/// Expected, highest, total and needed votes and the flags, as `corosync-quorumtool -s` asks.
+/// What `corosync-quorumtool -s` shows: expected votes, highest expected, total votes, quorum and
+/// flags.
 fn info(cluster: &mut Cluster, node: u32) -> [u32; 5] {
     cluster.connect(node, 5, ServiceId::Votequorum);
     let answer = cluster.ask(node, 5, Message::request(0, 24).into_bytes()).remove(0);
@@ -139,6 +146,7 @@ fn expected_votes_and_votes_can_be_set() {
     let mut cluster = Cluster::new(3, &[]);
     cluster.form(&[&[1, 2, 3]]);
     cluster.connect(1, 6, ServiceId::Votequorum);
+    // Request 1 sets the expected votes; request 2 sets the votes of `node`.
     let set = |id: i32, value: u32, node: u32| {
         let mut request = Message::request(id, 24);
         request.put_u32(16, value);
@@ -163,6 +171,7 @@ fn trackers_get_nodes_and_quorum() {
     track.put_u32(24, TRACK_CHANGES);
     let track = track.into_bytes();
     assert_eq!(error(&cluster.ask(1, 6, track.clone())), 1);
+    // Event 5 is the node list notification; event 3 is the quorum notification.
     assert_eq!(cluster.events(1, 6).iter().map(|e| id(e)).collect::<Vec<_>>(), [5, 3]);
     assert_eq!(error(&cluster.ask(1, 6, track)), 14);
     cluster.events(1, 6);
@@ -220,6 +229,7 @@ fn a_quorum_device_brings_a_vote() {
     assert_eq!(error(&cluster.ask(1, 6, register(b"mydev"))), 1);
     assert_eq!(error(&cluster.ask(1, 6, register(b"mydev"))), 1);
     assert_eq!(error(&cluster.ask(1, 6, register(b"other"))), 14);
+    // The current ring's sequence number: it starts at 4, and each of the two rings so far added 4.
     let seq = cluster.seen.len() as u64 * 4 + 4;
     let poll = |name: &[u8], cast: u32, seq: u64| {
         let mut request = Message::request(8, 296);
@@ -278,7 +288,7 @@ fn a_disabled_device_is_rejected_and_logged() {
     assert_eq!(register(&mut cluster, 1, b"A"), (11, vec![line.to_owned()]));
 }
 
-/// Changes keys of a running node; a value of 0 deletes.
+/// Changes cmap keys of a running node. `Value::U32(0)` deletes the key.
 fn change(cluster: &mut Cluster, node: u32, keys: &[(&str, Value)]) {
     for (key, value) in keys {
         match value {
@@ -289,7 +299,7 @@ fn change(cluster: &mut Cluster, node: u32, keys: &[(&str, Value)]) {
     }
 }
 
-/// The node reads a file that lists the first `listed` nodes.
+/// Reloads the node with a `corosync.conf` whose nodelist has only the first `listed` nodes.
 fn reload(cluster: &mut Cluster, node: u32, listed: u32) {
     let keys = (0..listed).map(|at| (format!("nodelist.node.{at}.nodeid"), Value::U32(at + 1)));
     let parsed = crate::config::parse::Parsed { keys: keys.collect(), warnings: Vec::new() };
@@ -329,6 +339,8 @@ fn a_removed_node_is_no_longer_expected() {
 /// A lost, listed node could form a majority together with the removed nodes.
 #[test]
 fn a_removed_node_counts_while_a_listed_one_is_missing() {
+    // `was_alone`: the removed nodes 4 and 5 leave first, but are not blocked from rejoining node
+    // 3.
     for was_alone in [false, true] {
         let mut cluster = Cluster::new(5, &[]);
         cluster.form(&[&[1, 2, 3, 4, 5]]);
@@ -416,6 +428,7 @@ fn startup_reads_the_configuration_once() {
 fn effective_options_are_published() {
     let text = |text: &str| Value::text(text);
     let barrier = "runtime.votequorum.ev_tracking_barrier";
+    // The tie breaker in effect: 0 is none, 1 is the lowest node id.
     let atb = "runtime.votequorum.atb_type";
     for (nodes, keys, key, wanted) in [
         (2, vec![], atb, None),

@@ -1,3 +1,5 @@
+//! Tests of the commands of `corosync-vqsim`, the votequorum simulator.
+
 use super::*;
 use crate::cmap::Value;
 

@@ -83,6 +83,7 @@ fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) 
     (target, thread)
 }
 
+/// The reply to a successful login.
 const WELCOME: &str = "<cib_result cib_op='register' cib_clientid='T'/>";
 
 #[test]

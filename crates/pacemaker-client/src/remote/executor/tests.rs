@@ -18,6 +18,7 @@ fn key(text: &str) -> Identity {
 }
 
 impl Node {
+    /// Listens with `text` as the Pacemaker Remote key. Returns the node and its port.
     fn new(text: &str) -> (Node, u16) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         listener.set_nonblocking(true).unwrap();
@@ -87,6 +88,7 @@ fn next(
     panic!("timed out");
 }
 
+/// A controller that has registered with a mock node. Both use `text` as the key.
 fn registered(text: &str) -> (RemoteExecutor, Node) {
     let (mut node, port) = Node::new(text);
     let limit = now() + Duration::from_secs(60);

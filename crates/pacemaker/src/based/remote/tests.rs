@@ -62,6 +62,7 @@ fn written(sessions: &mut RemoteSessions, conn: u64, step: usize) -> Vec<String>
     messages
 }
 
+/// Connects and authenticates a client, and discards the outputs.
 fn admit(sessions: &mut RemoteSessions, conn: u64) {
     accept(sessions, conn);
     sessions.handle_input(t(1), Input::Received(conn, &encode(1, LOGIN)));
@@ -150,7 +151,7 @@ fn requests_sent_ahead_of_the_answer_wait_for_it() {
 fn logins_and_password_checks_time_out() {
     let mut sessions = sessions();
     accept(&mut sessions, 1);
-    // Partial input does not extend the deadline.
+    // Reads, which are empty here, do not extend the deadline.
     for second in 1..10 {
         sessions.handle_input(
             t(second * 1000),
@@ -212,6 +213,7 @@ fn connections_and_log_lines_are_rate_limited() {
             n_lines += usize::from(matches!(output, Output::Log(..)));
         }
     }
+    // A burst of 64 connections, then 32 per second.
     assert!((64 + 315..=64 + 320).contains(&n_in), "{n_in}");
     // After the burst, each line comes with a count of the suppressed ones.
     assert!(n_lines <= 100 + 2 * 20, "{n_lines}");

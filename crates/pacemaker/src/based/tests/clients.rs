@@ -59,6 +59,7 @@ fn oversized_messages_are_shortened() {
     assert!(!notify.to_text().contains("uname="));
     let query = world.call(0, 1, "cib_op='cib_query'", "");
     let short = messages::shortened(&query);
+    // -90 is `EMSGSIZE`. A reply that is already an error keeps its code.
     assert_eq!((short.get("cib_rc"), short.get("cib_callid")), (Some("-90"), Some("5")));
     assert!(short.is_leaf());
     let refused =

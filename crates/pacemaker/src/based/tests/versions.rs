@@ -3,6 +3,7 @@
 use super::*;
 use crate::based::messages;
 
+/// A transaction that changes the status. Option 1032 is `TRANSACTION | CAN_CREATE`.
 const STATUS: &str = "<cib_transaction><cib_command t='cib' cib_op='cib_modify' \
      cib_section='status' cib_callopt='1032' cib_callid='25'><cib_calldata>\
      <node_state id='1' x='1'/></cib_calldata></cib_command></cib_transaction>";
@@ -14,6 +15,7 @@ fn written_by(world: &mut World, set: &str) {
     assert_eq!(reply.get("cib_rc"), Some("0"), "{set}");
 }
 
+/// Subscribes the node's client 1 to diff notifications.
 fn follow(world: &mut World, at: usize) {
     let follow = "<cib-callback cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
                   cib_notify_activate='1'/>";
@@ -74,6 +76,7 @@ fn parts_of_a_transaction_are_ignored_outside_of_one() {
     let mut world = World::new(1);
     world.connect(0, 1, "root");
     world.nodes[0].responses.clear();
+    // Option 5120 is `SYNC | TRANSACTION`.
     world.request(0, 1, 7, "<cib_command cib_op='cib_bump' cib_callopt='5120' cib_callid='3'/>");
     world.deliver_all();
     assert!(world.nodes[0].responses.is_empty() && world.nodes[0].events.is_empty());

@@ -17,6 +17,7 @@ struct Fixture {
     backoff: RetryBackoff,
     now: Time,
     conditions: ClusterConditions,
+    /// The highest `migration-threshold` in use.
     threshold: u32,
 }
 
@@ -53,6 +54,7 @@ impl Fixture {
     }
 }
 
+/// A transition in which the stop succeeds and the start fails.
 fn restart() -> [Occurrence; 2] {
     [action("db_stop_0", N1, false), action("db_start_0", N1, true)]
 }

@@ -1,4 +1,5 @@
-//! The order of losses, fencing results and rejoins, and the verdict on each departure.
+//! Tests how the controller classifies a node's departure (its `Verdict`) when the loss, the
+//! fencing result and the rejoin arrive in different orders.
 
 use base::Now;
 
@@ -62,6 +63,7 @@ fn a_duplicate_fencing_result_is_ignored() {
 
 #[test]
 fn only_a_node_that_never_ran_alone_ignores_its_own_fencing() {
+    // The argument is true if the local fencer did not see the fencing begin.
     assert!(Nodes::default().predates_start(true));
     assert!(!Nodes::default().predates_start(false));
     let mut nodes = Nodes::default();
@@ -127,6 +129,7 @@ impl Dc {
         changes.iter().flat_map(|change| self.nodes.peer_changed(now, change, local)).collect()
     }
 
+    /// The peer's controller joins or leaves the process group at this time.
     fn controller(&mut self, seconds: u64, online: bool) -> Vec<NodeEvent> {
         self.peers.set_online(N, online);
         self.events(seconds)

@@ -3,7 +3,8 @@
 use super::*;
 use crate::controld::fencing::FencerReply;
 
-/// The reply for a successful fencing.
+/// The reply for a successful fencing. `outlived` says whether the target may have rejoined between
+/// the fencing and this reply; Pacemaker's fencer does not report that (`None`).
 pub(super) fn success(outlived: Option<bool>) -> FencerReply {
     FencerReply { status: 0, rc: 0, reason: String::new(), outlived, pending_targets: Vec::new() }
 }
@@ -21,6 +22,7 @@ pub(super) struct FenceDevice {
     pub(super) waiting: Vec<(usize, u64)>,
     /// Fencing operations started by a controller.
     n_fencings: u32,
+    /// The `st_callopt` of the latest fencing request.
     options: u32,
     /// The tag of the DC's history query.
     history_query: Option<u64>,
@@ -61,7 +63,8 @@ impl FenceDevice {
         }
         self.options = command.get("st_callopt").unwrap().parse().unwrap();
         let data = command.at(&["st_calldata", "st_fence"]).unwrap();
-        // A node lost again in the second in which its last fencing ended may still be running.
+        // The request must not accept a recent fencing as its result: a node that is lost again
+        // within the second in which that fencing ended may still be running.
         assert_eq!(data.get("st_tolerance"), Some("0"));
         self.n_fencings += u32::from(!self.busy);
         self.waiting.push((at, tag));
@@ -69,6 +72,7 @@ impl FenceDevice {
 }
 
 impl Cluster {
+    /// An idle three-node cluster in which node 3 can be fenced.
     fn with_power() -> Cluster {
         let mut cluster = Cluster::new(3);
         cluster.device.on = true;
@@ -101,7 +105,7 @@ impl Cluster {
         for at in 0..3 {
             if self.nodes[at].up {
                 let now = self.now();
-                // Node 3 has come back from this fencing.
+                // Node 3 has rebooted, so its fencer did not see the operation begin.
                 self.nodes[at]
                     .core
                     .handle_input(now, Input::FencerNotification(&notification(at == 2)));
@@ -219,7 +223,7 @@ fn an_outlived_notification_does_not_mark_an_unseen_node_down() {
     }
 }
 
-/// Each attempt would fail at once: all would be used up before the fencer is back.
+/// Without a fencer, each attempt would fail at once, and none would be left when it is back.
 #[test]
 fn fencing_waits_for_the_fencer_to_reconnect() {
     let mut cluster = Cluster::with_power();
@@ -262,6 +266,7 @@ fn a_new_dc_learns_which_remote_nodes_are_being_fenced() {
         );
         FencerReply::of(&xml::parse(&text).unwrap())
     };
+    // State 1 is "executing"; state 2 is "done".
     for (state, target, is_marked) in
         [("1", "rem1", true), ("2", "rem1", false), ("1", "n3", false)]
     {
@@ -290,6 +295,7 @@ fn a_new_dc_does_not_repeat_the_fencing_of_the_previous_dc() {
         data.filter(|e| e.get("crm-debug-origin") == Some("send_stonith_update")).count() > 0
     });
     assert!(all_know.clone().count() > 0);
+    // 0x100 is `SCOPE_LOCAL`.
     assert!(all_know.clone().all(|request| request.options & 0x100 == 0), "not only this node");
     cluster.crash(0);
     cluster.wait(Duration::from_secs(3));

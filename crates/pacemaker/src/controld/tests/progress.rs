@@ -15,7 +15,7 @@ impl Cluster {
         self.executor_ends_with(|_| rc, lock)
     }
 
-    /// The same, with a result for each resource.
+    /// Like `executor_ends`, but `rc` gives the exit code for each resource.
     fn executor_ends_with(&mut self, rc: impl Fn(&str) -> i32, lock: Option<&str>) -> usize {
         let requested: Vec<Element> = self.nodes[1]
             .executor

@@ -9,6 +9,7 @@ use crate::controld::output::RemoteAction;
 const REMOTE: &str = "<primitive id='rem1' class='ocf' provider='pacemaker' type='remote'/>";
 const DUMMY: &str = "<primitive id='D' class='ocf' provider='heartbeat' type='Dummy'/>";
 
+/// A synapse with one action. `node` and `more` are XML attributes: its target and its parameters.
 fn action(id: u32, task: &str, rsc: &str, node: &str, more: &str) -> String {
     let of = if rsc == "D" { DUMMY } else { REMOTE };
     format!(
@@ -43,6 +44,7 @@ impl Cluster {
         std::mem::take(&mut self.nodes[1].orders)
     }
 
+    /// Reports to node 2 that its connection attempt `link` to `rem1` succeeded.
     fn opened(&mut self, link: u64) {
         let now = self.now();
         self.nodes[1].core.handle_input(
@@ -71,7 +73,7 @@ impl Cluster {
         }
     }
 
-    /// All that the second node wrote into the CIB since the last graph, as text.
+    /// Node 2's CIB requests since the last graph, as text.
     fn written(&self) -> String {
         let texts = self.nodes[1].cib.iter().map(|request| {
             let data = request.data.as_ref().map(Element::to_text).unwrap_or_default();
@@ -80,6 +82,7 @@ impl Cluster {
         texts.collect()
     }
 
+    /// A cluster in which node 1 is the DC and node 2 is connected to the remote node `rem1`.
     fn connected() -> Cluster {
         let mut cluster = Cluster::new(2);
         cluster.start();
@@ -379,7 +382,8 @@ fn pending_fencing_of_a_remote_node_is_recorded_in_the_cib() {
     assert_eq!(marks(&cluster), ["1", "1", "0"]);
 }
 
-/// Another operation has fenced the node first, and the DC may have reconnected it since.
+/// A reply is *outlived* if its target may have rejoined since the fencing. Here, another operation
+/// has fenced the node first, and the DC may have reconnected it since.
 #[test]
 fn an_outlived_reply_does_not_mark_a_remote_node_as_fenced() {
     for (outlived, is_marked) in [(true, false), (false, true)] {

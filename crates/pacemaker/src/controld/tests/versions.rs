@@ -100,6 +100,7 @@ const ANNOUNCE: &str = "<m crm_sys_to='dc' crm_sys_from='crmd'/>";
 
 #[test]
 fn a_joining_node_adopts_the_feature_set_of_the_dc() {
+    // With newer feature sets, `in_ccm` is the time at which the node became a member.
     for (dc, in_ccm) in [("3.16.1", "true"), ("3.17.4", "true"), ("3.20.0", "1001")] {
         let (mut cluster, mut peer) = Pacemaker::with_cluster("3.19.0", dc);
         let now = cluster.now();
@@ -147,7 +148,8 @@ fn a_node_that_cannot_join_stays_down() {
     }
 }
 
-/// Pacemaker 3.0.0 would accept an offer with the set of 3.0.3 and then discard the DC's CIB.
+/// Pacemaker 3.0.0 (feature set 3.20.0) would accept an offer with the feature set of 3.0.3
+/// (3.20.5) and then discard the DC's CIB.
 #[test]
 fn the_dc_lowers_the_feature_set_for_an_older_node() {
     let (mut cluster, mut peer) = Pacemaker::with_cluster("3.20.5", "3.20.0");

@@ -17,6 +17,7 @@ fn helper(what: &str) -> Child {
 
 #[test]
 fn be_a_helper() {
+    // Not a test: this is the entry point of the process that `helper` starts.
     let Ok(what) = std::env::var(HELPER) else { return };
     let (role, name) = what.split_once(' ').unwrap();
     match role {
@@ -100,8 +101,8 @@ fn a_killed_client_is_cleaned_up_after() {
     client.wait().unwrap();
 }
 
-/// A failed wakeup can reveal a dead client after the pass has ended. The daemon must be woken
-/// then, or a process group would keep the dead member until the next request arrives.
+/// A failed wakeup can reveal a dead client after `Server::next` has returned `None`. The daemon
+/// must be woken then, or a process group would keep the dead member until the next request.
 #[test]
 fn a_failed_wakeup_reports_the_disconnect_immediately() {
     let name = format!("qb-test-{}-dead-debtor", std::process::id());

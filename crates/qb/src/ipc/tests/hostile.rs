@@ -20,6 +20,7 @@ fn random_bytes(rng: &mut StdRng) -> Vec<u8> {
 /// A random word, biased towards values that are meaningful in the protocol.
 fn random_word(rng: &mut StdRng) -> u32 {
     match rng.random_range(0..6) {
+        // The magic number of a complete chunk.
         0 => 0xA1A1_A1A1,
         1 => 16,
         2 => u32::MAX,
@@ -107,7 +108,8 @@ fn garbage_in_the_rings() {
             }
             for _ in 0..rng.random_range(0..40) {
                 let at = if is_header {
-                    // The indices, the sizes, the semaphore, the flow-control word.
+                    // The indices, the size, the reference count, the semaphore (three words) and
+                    // the flow-control word.
                     [0, 4, 8, 8204, 8208, 8212, 8216, 8240][rng.random_range(0..8)]
                 } else {
                     rng.random_range(0..64) * 4
@@ -132,9 +134,11 @@ fn a_chunk_that_lies_about_its_size_ends_the_connection() {
         let (stream, paths) = raw_connection(&echo.name);
         let file = |index: usize| std::fs::File::options().write(true).open(&paths[index]).unwrap();
         let (header, data) = (file(0), file(1));
+        // The chunk's length and magic number, then the request's id and size.
         for (at, word) in [(0, chunk), (4, 0xA1A1_A1A1), (8, 3), (16, size as u32)] {
             data.write_all_at(&word.to_ne_bytes(), at).unwrap();
         }
+        // Post the semaphore, which is at offset 8208.
         header.write_all_at(&1u32.to_ne_bytes(), 8208).unwrap();
         send(&stream, &[0]);
         let mut end = [0; 1];

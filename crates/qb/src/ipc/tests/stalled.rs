@@ -76,7 +76,8 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
             assert!(server.queued_bytes(conn) <= QUEUE_MAX + more);
             assert!(sent < 100_000, "no end for {transport:?}");
         }
-        // The transport holds some events in addition to the full queue.
+        // The transport holds some events in addition to the full queue. A queued event counts as
+        // its 1000 bytes plus 48 of overhead.
         assert!(sent >= (QUEUE_MAX + more) / 1048, "{transport:?}: {sent}");
         assert!(server.stats(conn).is_none(), "{transport:?}");
         let mut ended = false;
@@ -130,7 +131,8 @@ fn unread_responses_pause_a_clients_requests() {
     assert_eq!((total, reader.join().unwrap()), (sent, sent));
 }
 
-/// Reads requests without responding. Ends the pass early after `enough` of them.
+/// Reads requests without responding, and returns their number. After `enough` of them, ends the
+/// pass (the series of `Server::next` calls) early.
 fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
     let (mut events, mut request, mut taken) = (vec![], vec![], 0);
     for _ in 0..20 {
@@ -162,7 +164,8 @@ fn an_interrupted_pass_loses_no_requests() {
     let sender = std::thread::spawn(move || {
         let mut client = Client::connect(&name, 60_000).unwrap();
         let request = message(b"more");
-        // Together the batches exceed one turn, but each one's wakeups fit into the socket.
+        // Together the batches exceed the 256 requests that one pass reads from a client, but each
+        // one's wakeups fit into the socket.
         for count in [150, 200] {
             going_on.recv().unwrap();
             for _ in 0..count {

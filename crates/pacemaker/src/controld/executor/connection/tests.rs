@@ -38,7 +38,9 @@ impl Fixture {
         self.outputs()
     }
 
-    /// Drains the outputs as short strings.
+    /// Drains the outputs as short strings. A result is `TASK #CALL STATUS/RC`, preceded by `again`
+    /// if the operation recurs. Status 0 is done, 2 timed out, 3 not supported and 4 error. A
+    /// `poke` is a liveness check.
     fn outputs(&mut self) -> Vec<String> {
         let mut outputs = Vec::new();
         while let Some(output) = self.connection.poll_output() {
@@ -61,6 +63,7 @@ impl Fixture {
         outputs
     }
 
+    /// Advances time by `ms`, or until there are outputs, and returns them.
     fn wait(&mut self, ms: u64) -> Vec<String> {
         let end = self.now + Duration::from_millis(ms);
         while let Some(next) = self.connection.next_deadline().filter(|at| *at <= end) {

@@ -20,6 +20,8 @@ fn graph() -> Graph {
     Graph::unpack(&xml::parse(TEXT).unwrap(), "pe-input-1", |_| false).unwrap()
 }
 
+/// Starts all ready actions, with no batch limit and a job limit of 100 per node. Returns their ids
+/// and the graph's state.
 fn pass(graph: &mut Graph) -> (Vec<i32>, Pass) {
     let fired = graph.fire(0, |_| 100);
     (fired, graph.outcome())
