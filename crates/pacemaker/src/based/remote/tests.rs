@@ -151,12 +151,9 @@ fn requests_sent_ahead_of_the_answer_wait_for_it() {
 fn logins_and_password_checks_time_out() {
     let mut sessions = sessions();
     accept(&mut sessions, 1);
-    // Reads, which are empty here, do not extend the deadline.
-    for second in 1..10 {
-        sessions.handle_input(
-            t(second * 1000),
-            Input::Received(1, &encode(1, LOGIN)[second as usize..=second as usize][..0]),
-        );
+    // A client that sends one byte a second does not extend the deadline.
+    for (second, byte) in (1..10).zip(encode(1, LOGIN)) {
+        sessions.handle_input(t(second * 1000), Input::Received(1, &[byte]));
     }
     assert_eq!(sessions.next_deadline(), Some(t(10_000)));
     sessions.handle_timeout(t(9_999));
