@@ -80,7 +80,8 @@ fn reload(
     has: &[&str],
 ) -> io::Result<()> {
     fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
-    runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).check();
+    // A link failure can make the ring re-form. Meanwhile the engine rejects a reload.
+    runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).within(20).check();
     runner.step(name, 1, command).has(has).any_status().within(10).check();
     Ok(())
 }
