@@ -152,7 +152,7 @@ impl Entry {
         }
         let level = |word: &str| {
             Level::parse(word)
-                .ok_or_else(|| format!("invalid level {word:?}: expected act, wait or watch"))
+                .ok_or_else(|| format!("invalid level {word:?}: expected act (most urgent), wait or watch (least urgent)"))
         };
         let levels = self.settings.get(key::LEVEL).map_or("act", String::as_str);
         Ok(Alert {

@@ -61,7 +61,8 @@ impl Netlink {
     /// snooping (which blocks multicast if there is no querier).
     ///
     /// Without a MAC address of its own, a bridge uses the lowest of its ports. Powering that
-    /// port's host off would then stall the client's open connections to all other hosts.
+    /// port's host off would then change the address, and stall the open connections from the
+    /// bridge's own namespace to all other hosts.
     pub fn add_bridge(&mut self, name: &str) -> io::Result<()> {
         let mut message = link(RTM_NEWLINK, Operation::CreateNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);

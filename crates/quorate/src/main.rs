@@ -66,6 +66,7 @@ fn main() {
     }
     install::register(install::Hooks {
         applets,
+        // The generated files below /usr/share: manual pages and completions.
         share: pages::installed,
         can_join: doctor::can_join,
     });
@@ -125,6 +126,7 @@ fn main() {
 fn usage(applets: &[Applet]) -> i32 {
     println!("Usage: quorate COMMAND [ARGUMENTS]");
     println!("       quorate COMMAND --help");
+    // First the commands that only Quorate has, then those that replace upstream's.
     for (title, commands) in OWN {
         println!("\n{title}:");
         let exists = |name: &str| applets.iter().any(|applet| applet.name == name);

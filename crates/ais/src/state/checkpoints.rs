@@ -135,6 +135,7 @@ impl Checkpoints {
                 Error::InvalidParam.when(id.is_empty())?;
                 let checkpoint_id = match self.registry.find(&name) {
                     Ok(checkpoint_id) => checkpoint_id,
+                    // `Put` creates a missing checkpoint as a key-value store.
                     Err(_) => self.create(context, name, Attributes::STORE)?,
                 };
                 let expires = context.now.after(lifetime);
