@@ -6,7 +6,8 @@ use xml::{Element, NodePath};
 
 use crate::version::FEATURE_SET;
 
-/// The schema of new documents: the newest that Pacemaker 2.1.5 supports.
+/// The schema that [`empty`] sets: the latest that Pacemaker 2.1.5 supports. Callers such as
+/// `cibadmin --empty` may replace it with a newer one.
 pub const LATEST_SCHEMA: &str = "pacemaker-3.9";
 
 /// A document with empty sections. The CIB manager starts with epoch 0, `cibadmin --empty` with

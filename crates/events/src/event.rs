@@ -75,7 +75,8 @@ pub struct Draft {
     pub because: Option<EventId>,
     /// `None` for the standard sentence of `data`.
     pub text: Option<String>,
-    /// Set for a fact that all nodes observe. Only one of them records it.
+    /// Set for a fact that all nodes observe. Normally only one of them turns its draft into an
+    /// event, which all nodes then store. If several do, the equal keys mark them as duplicates.
     pub key: Option<Key>,
 }
 
@@ -152,7 +153,8 @@ pub enum EventData {
         /// The transition that requested the operation.
         transition: Option<u32>,
     },
-    /// A step in fencing `target`. The event's node runs the device or requested the fencing.
+    /// A step in fencing `target`. With `device`, the event's node ran the fence agent; otherwise
+    /// it requested the fencing.
     Fencing {
         target: String,
         /// `reboot`, `off` or `on`.
@@ -183,8 +185,8 @@ pub enum EventData {
         /// The ids of the changed objects.
         objects: Vec<String>,
     },
-    /// A problem (see `crm status problems`) began. Several nodes may report it: the journal keeps
-    /// one event per `problem` and level until it is over.
+    /// A problem (see `crm status problems`) began. Several nodes may report it. While it lasts,
+    /// further reports with the same `problem` and level are duplicates, and are not shown.
     Problem {
         /// The problem's id, which is the same on all nodes.
         problem: String,

@@ -34,7 +34,7 @@ const IFF_UP: u32 = 1;
 /// All bridges can have this MAC address, because they are not connected to each other.
 const BRIDGE_MAC: [u8; 6] = [0x52, 0x54, 0x00, 0x9b, 0xd4, 0x01];
 
-/// A socket that changes the network namespace it was opened in.
+/// A socket that configures the interfaces and routes of the network namespace it was opened in.
 #[derive(Debug)]
 pub struct Netlink(netlink::Netlink);
 
