@@ -154,7 +154,7 @@ pub enum EventData {
         transition: Option<u32>,
     },
     /// A step in fencing `target`. With `device`, the event's node ran the fence agent; otherwise
-    /// it requested the fencing.
+    /// it requested the fencing, or reports the result of the whole operation.
     Fencing {
         target: String,
         /// `reboot`, `off` or `on`.
@@ -198,7 +198,8 @@ pub enum EventData {
     },
     /// A problem ended.
     ProblemOver { problem: String, subject: String, lasted_s: Option<f64> },
-    /// An alert program sent a message, or failed to. `says` is the headline or the error.
+    /// An alert program sent a message, or failed to. `says` is the message's first line, or the
+    /// error.
     Alert { alert: String, delivered: bool, says: Option<String> },
     /// A kind that a later release added.
     #[serde(other)]

@@ -318,7 +318,7 @@ impl Checkpoints {
         self.registry.close(handle).map(|id| self.retire(context, id))
     }
 
-    /// If the checkpoint has no handles, starts its retention timer or removes it.
+    /// If the checkpoint has no handles, either removes it or starts its retention timer.
     fn retire(&mut self, context: &mut Context<'_>, id: Id) {
         let retention = self.registry.get(id).map_or(0, |object| object.value.attributes.retention);
         if self.registry.retire(id, context.now, retention) {
