@@ -76,7 +76,8 @@ pub struct Draft {
     /// `None` for the standard sentence of `data`.
     pub text: Option<String>,
     /// Set for a fact that all nodes observe. Normally only one of them turns its draft into an
-    /// event, which all nodes then store. If several do, the equal keys mark them as duplicates.
+    /// event, which all nodes then store. If several do, the later events are repeats; see
+    /// [`Key`].
     pub key: Option<Key>,
 }
 
@@ -186,7 +187,7 @@ pub enum EventData {
         objects: Vec<String>,
     },
     /// A problem (see `crm status problems`) began. Several nodes may report it. While it lasts,
-    /// further reports with the same `problem` and level are duplicates, and are not shown.
+    /// further reports with the same `problem` and level are repeats, and are not shown.
     Problem {
         /// The problem's id, which is the same on all nodes.
         problem: String,
