@@ -1,9 +1,9 @@
 //! Classifies the lines of `corosync.conf`: section start, section end, key and value, or blank.
 //!
 //! Each line has one element, and there is no quoting. The checks run in upstream's order: a line
-//! with both `{` and `:` starts a section. There is one difference. Old tutorials put ` # …` or
-//! ` // …` after a value. Such a comment is dropped with a warning, whereas upstream makes it part
-//! of the value and usually fails.
+//! with both `{` and `:` starts a section. Old tutorials put ` # …` or ` // …` after a value. Such
+//! a comment is dropped with a warning, whereas upstream makes it part of the value and usually
+//! fails.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1.
 

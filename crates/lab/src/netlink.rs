@@ -60,9 +60,9 @@ impl Netlink {
     /// Creates a bridge and brings it up. Disables forwarding delay, spanning tree and multicast
     /// snooping (which blocks multicast if there is no querier).
     ///
-    /// Without a MAC address of its own, a bridge uses the lowest of its ports. Powering that
-    /// port's host off would then change the address, and stall the open connections from the
-    /// bridge's own namespace to all other hosts.
+    /// Without a MAC address of its own, a bridge uses the lowest MAC address among its ports.
+    /// Powering that port's host off would then change the address, and stall the open connections
+    /// from the bridge's own namespace to all other hosts.
     pub fn add_bridge(&mut self, name: &str) -> io::Result<()> {
         let mut message = link(RTM_NEWLINK, Operation::CreateNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);
