@@ -53,7 +53,8 @@ pub struct Cluster {
     pub(crate) node_by_id: HashMap<String, NodeIx>,
     pub dc: Option<NodeIx>,
     pub rscs: Arena<RscIx, Resource>,
-    /// Top-level resources in list order.
+    /// Top-level resources by falling priority, and in document order among equals. Orphans come
+    /// last. A `placement-strategy` other than the default sorts them again before placement.
     pub top: Vec<RscIx>,
     /// Resources by id. For duplicate ids, the first one created.
     pub(crate) by_id: HashMap<EcoString, RscIx>,
@@ -441,7 +442,7 @@ impl Cluster {
         Some(self.top_below_bundle(self.find_by_history_id(id)?))
     }
 
-    /// All primitives, in the order of the configuration.
+    /// All primitives, in the order of `top`.
     pub(crate) fn primitives(&self) -> impl Iterator<Item = RscIx> + '_ {
         self.top.iter().flat_map(|top| self.leaves(*top))
     }
