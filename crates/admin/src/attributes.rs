@@ -13,7 +13,8 @@ use crate::stale;
 pub enum Lifetime {
     /// Permanent: stored in the configuration.
     Forever,
-    /// Transient: held by the attribute managers (`pacemaker-attrd`) until the node restarts.
+    /// Transient: held by the attribute managers (`pacemaker-attrd`) until the node leaves the
+    /// cluster, as on a reboot or a restart of its cluster services.
     Reboot,
 }
 

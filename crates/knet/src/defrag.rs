@@ -1,5 +1,5 @@
 //! Reassembles fragments. Memory is limited to 32 incomplete messages per peer; a new message
-//! evicts the oldest.
+//! evicts the one that has gone longest without a new fragment.
 //!
 //! Source: `spec/knet.md` §4.4.
 

@@ -599,8 +599,9 @@ impl Cluster {
         self.can_fence_below(node, 0)
     }
 
-    /// A guest can be fenced if each of its hosts is online or can be fenced. `depth` limits that
-    /// recursion, in case the history has a container running inside itself.
+    /// A guest can be fenced if each of its hosts is online or can be fenced. This recurses to
+    /// the hosts below the guest. `depth` limits it, in case the history has a container running
+    /// inside itself.
     fn can_fence_below(&self, node: Option<NodeIx>, depth: u32) -> bool {
         if let Some(node) = node
             && let Some(launcher) = self.guest_launcher(node)

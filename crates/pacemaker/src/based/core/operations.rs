@@ -35,9 +35,9 @@ impl Based {
         }
     }
 
-    /// Handles a request for this node's logs or scheduler inputs, from the peer `to` or from a
-    /// local client. They may contain data that ACLs hide, so with ACLs enabled only root and the
-    /// cluster user may read them. TCP clients never may.
+    /// Handles a request for this node's logs or scheduler inputs. `to` is the peer that sent it
+    /// and gets the reply, unless a local client asks. The files may contain data that ACLs hide,
+    /// so with ACLs enabled only root and the cluster user may read them. TCP clients never may.
     pub(in crate::based) fn read_history(&mut self, to: Option<&str>, request: &Element) {
         let user = request.get("cib_user").unwrap_or("");
         let client = request.get("cib_clientid").unwrap_or("");
