@@ -19,7 +19,7 @@ pub(super) const NODE: Level = Level {
         command("clearstate", Action::Node(NodeCmd::Clearstate), "[NODE]", "Clean up an online node, or confirm that an offline node is powered off", &[Node]),
         command("delete", Action::Node(NodeCmd::Delete), "NODE", "Remove a node that has left the cluster permanently", &[Node]),
         command("fence", Action::Node(NodeCmd::Fence), "NODE", "Fence (reboot) a node", &[Node]),
-        command("maintenance", Action::Node(NodeCmd::Maintenance), "[NODE]", "Put node into maintenance mode", &[Node]),
+        command("maintenance", Action::Node(NodeCmd::Maintenance), "[NODE [on|off]]", "Put node into maintenance mode", &[Node, Words(&["on", "off"])]),
         command("online", Action::Node(NodeCmd::Online), "[NODE]", "Set node online", &[Node]),
         command("ready", Action::Node(NodeCmd::Ready), "[NODE]", "Put node into ready mode", &[Node]),
         command("server", Action::Node(NodeCmd::Server), "[NODE...]", "Show the host names of nodes", &[Node]),
