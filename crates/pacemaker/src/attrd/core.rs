@@ -288,7 +288,10 @@ impl Attrd {
                 None
             }
             task => {
-                let text = format!("Unknown request {task:?} from a client");
+                let text = format!(
+                    "Rejecting unknown request {task:?} from a client; the client may be newer \
+                     than this daemon"
+                );
                 self.log(base::log::Priority::Warning, text);
                 // `CrmExit::InvalidParam`.
                 status = 2;
@@ -344,11 +347,15 @@ impl Attrd {
         }
         if request.get("attr_name").is_none() {
             let Some(pattern) = request.get("attr_regex") else {
-                self.log(base::log::Priority::Warning, "Update without attribute name".into());
+                let text = "Ignoring a client's update that has no attribute name or pattern";
+                self.log(base::log::Priority::Warning, text.into());
                 return Vec::new();
             };
             let Ok(expression) = Regex::new(pattern) else {
-                let text = format!("Invalid regular expression {pattern:?} in an update");
+                let text = format!(
+                    "Ignoring a client's update: the attribute pattern {pattern:?} is not a valid \
+                     regular expression"
+                );
                 self.log(base::log::Priority::Warning, text);
                 return Vec::new();
             };
@@ -429,10 +436,12 @@ impl Attrd {
                 .and_then(|id| self.peers.get(id))
                 .and_then(|peer| peer.name.clone());
             let Some(name) = by_id else {
-                self.log(
-                    base::log::Priority::Error,
-                    "Cannot remove a node: its name is unknown".into(),
+                let id = request.get("attr_host_id").unwrap_or("(none)");
+                let text = format!(
+                    "Cannot remove the attributes of node ID {id}: its name is unknown. Use the \
+                     name: `crm_node --force --remove NAME`"
                 );
+                self.log(base::log::Priority::Error, text);
                 return;
             };
             request.set("attr_host", name);

@@ -135,8 +135,11 @@ fn run() -> io::Result<CrmExit> {
             "the CIB manager is not running; check the log of pacemaker-based",
         ));
     };
-    let (mut wire, group) = Wire::connect("attrd", true)
-        .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
+    let (mut wire, group) = Wire::connect("attrd", true).map_err(|error| {
+        io::Error::other(format!(
+            "cannot connect to corosync: {error}; check `systemctl status corosync`"
+        ))
+    })?;
     let own = group.own_name().to_owned();
     base::info!("Cluster connection active, local node is {own}");
     let mine = transient_attributes(&own);
@@ -149,11 +152,16 @@ fn run() -> io::Result<CrmExit> {
             ..cib::Request::default()
         };
         if let Err(error) = cib.send(Op::Delete, &erase) {
-            base::warning!("Could not erase our transient attributes: {error}");
+            base::warning!(
+                "Could not erase this node's old transient attributes from the CIB: {error}. Check \
+                 the log of pacemaker-based"
+            );
         }
     }
     wire.join().map_err(|error| {
-        io::Error::other(format!("cannot join the corosync process group: {error}"))
+        io::Error::other(format!(
+            "cannot join the corosync process group: {error}; check `journalctl -u corosync`"
+        ))
     })?;
     let service = Service::bind(IpcService::Attributes)?;
     let lp = Loop::new()?;
@@ -263,7 +271,9 @@ impl Shell {
         match sent {
             Some(Ok(call)) => self.writes.push((call, tag)),
             Some(Err(error)) => {
-                base::warning!("Could not write to the CIB: {error}");
+                base::warning!(
+                    "Could not write attributes to the CIB: {error}; retrying after reconnecting"
+                );
                 self.lose_cib();
             }
             // The core repeats the write after reconnecting.
@@ -280,7 +290,10 @@ impl Shell {
             ..cib::Request::default()
         };
         if let Some(Err(error)) = self.cib.connection().map(|cib| cib.send(Op::Delete, &request)) {
-            base::warning!("Could not erase the attributes of {node}: {error}");
+            base::warning!(
+                "Could not erase the attributes of lost node {node} from the CIB: {error}. Check \
+                 the log of pacemaker-based"
+            );
         }
     }
 
@@ -294,7 +307,10 @@ impl Shell {
         };
         match self.cib.connection().map(|cib| cib.send(Op::Query, &query)) {
             Some(Ok(call)) => self.alerts_query = Some(call),
-            Some(Err(error)) => base::warning!("Could not query the alert configuration: {error}"),
+            Some(Err(error)) => base::warning!(
+                "Could not query the alert configuration: {error}; keeping the previous alerts. \
+                 Check the log of pacemaker-based"
+            ),
             None => {}
         }
     }
@@ -307,7 +323,11 @@ impl Shell {
             .executor()
             .and_then(|executor| executor.command("lrmd_alert_exec", Some(data), 0, options));
         if let Err(error) = sent {
-            base::warning!("Alert {} could not be sent to the executor: {error}", call.id());
+            base::warning!(
+                "Alert {} could not be sent to the executor: {error}; dropping this notification. \
+                 Check the log of pacemaker-execd",
+                call.id()
+            );
             self.lose_executor();
         }
     }
@@ -390,7 +410,10 @@ impl Shell {
                 Ok(Some(_)) => {}
                 Ok(None) => return,
                 Err(error) if error.is_disconnect() => return self.lose_cib(),
-                Err(error) => base::warning!("Invalid message from the CIB manager: {error}"),
+                Err(error) => base::warning!(
+                    "Ignoring an invalid message from the CIB manager: {error}. If this repeats, \
+                     report it as a bug"
+                ),
             }
         }
     }
@@ -416,7 +439,10 @@ impl Shell {
                 }
                 GroupEvent::Membership { .. } => {}
                 GroupEvent::Refused { from, why } => {
-                    base::error!("Dropped message of node {from}: {why}");
+                    base::error!(
+                        "Dropped a message from node ID {from}: {why}. If this repeats, report it \
+                         as a bug with the logs of both nodes"
+                    );
                 }
                 GroupEvent::Evicted => self.wire.evicted(),
             }

@@ -133,7 +133,10 @@ impl Attrd {
         let again = attribute.changed;
         let dampening = attribute.dampening;
         if rc != 0 {
-            let text = format!("CIB update {tag} for {name}: error {rc}");
+            let text = format!(
+                "CIB update {tag} for attribute {name} failed: {}; the attribute writer will retry",
+                cib::ResultCode::from_wire(rc)
+            );
             self.log(Priority::Warning, text);
         }
         if again && self.is_writer() {

@@ -185,7 +185,12 @@ impl Based {
             out: VecDeque::new(),
         };
         if !status.is_ok() {
-            based.log(Priority::Error, format!("The loaded configuration is unusable: {status}"));
+            let text = format!(
+                "The loaded configuration is unusable: {status}. Find the errors in cib.xml with \
+                 `crm_verify --xml-file`, then load a corrected copy with `cibadmin --replace \
+                 --xml-file FILE`"
+            );
+            based.log(Priority::Error, text);
         }
         based
     }
@@ -344,11 +349,18 @@ impl Based {
     fn command(&mut self, now: Now, client: u64, id: i32, flags: u32, mut request: Element) {
         let Some(op) = request.get("cib_op").and_then(Op::parse) else {
             let op = request.get("cib_op").unwrap_or("").to_owned();
-            return self.log(Priority::Error, format!("Ignoring unknown operation `{op}`"));
+            let text = format!(
+                "Ignoring unknown operation `{op}` from a client; the client may be newer than \
+                 this daemon"
+            );
+            return self.log(Priority::Error, text);
         };
         if messages::number(&request, "cib_callopt") & call::TRANSACTION != 0 {
-            let text =
-                format!("Ignoring a {} that is only valid inside a transaction", op.as_str());
+            let text = format!(
+                "Ignoring a client's {} request: it is marked as part of a transaction, but was \
+                 sent outside one. Report this as a bug in the client",
+                op.as_str()
+            );
             return self.log(Priority::Error, text);
         }
         let Some(state) = self.clients.get_mut(&client) else { return };

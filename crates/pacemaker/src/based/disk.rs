@@ -52,7 +52,8 @@ impl Disk {
             && queue.send(document).is_err()
         {
             base::error!(
-                "Cannot write the CIB to disk: the writer thread has exited. Restart pacemaker-based"
+                "Cannot write the CIB to disk: the writer thread has exited. Save the CIB with \
+                 `cibadmin --query`, restart pacemaker on this node, and report this bug"
             );
         }
     }
@@ -65,7 +66,10 @@ impl Drop for Disk {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            base::error!("The CIB writer thread panicked; recent changes may not be on disk");
+            base::error!(
+                "The CIB writer thread crashed; recent changes may not be on disk. This is a bug; \
+                 please report it"
+            );
         }
     }
 }
@@ -93,7 +97,11 @@ impl JournalWriter {
         if std::mem::take(&mut self.is_dirty)
             && let Err(error) = store.write_journal(&self.journal)
         {
-            base::warning!("Cannot write the journal of changes: {error}");
+            base::warning!(
+                "Cannot write the journal of changes next to {}: {error}; retrying at the next \
+                 change. Until then, `quorate changes` and `quorate undo` lack the latest changes",
+                store.path().display()
+            );
         }
     }
 }
@@ -136,7 +144,9 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: 
             Err(error @ StoreError::Modified) => {
                 disabled = true;
                 base::crit!(
-                    "Disabling disk writes after a failure to write {}: {error}",
+                    "Disabling disk writes after a failure to write {}: {error}. Changes are now \
+                     in memory only. Save the CIB with `cibadmin --query`, then restart pacemaker \
+                     on this node",
                     store.path().display(),
                 );
             }

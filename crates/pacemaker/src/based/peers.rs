@@ -57,7 +57,9 @@ impl Based {
     pub(super) fn on_peer_message(&mut self, now: Now, from: &str, mut message: Element) {
         let Some(op) = message.get("cib_op").and_then(Op::parse) else {
             let op = message.get("cib_op").unwrap_or("").to_owned();
-            let text = format!("Ignoring unknown operation `{op}` from {from}");
+            let text = format!(
+                "Ignoring unknown operation `{op}` from {from}; that node may run a newer version"
+            );
             return self.log(Priority::Error, text);
         };
         message.set("src", from);

@@ -158,7 +158,12 @@ fn run(args: &Args) -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let store = Store::new(&args.directory, account::daemon_ids());
     let loaded = store.load().map_err(|error| {
-        io::Error::new(error.kind(), format!("{}: {error}", store.path().display()))
+        let text = format!(
+            "cannot use {}: {error}; this daemon needs write access to the file, its signature and \
+             their directory",
+            store.path().display()
+        );
+        io::Error::new(error.kind(), text)
     })?;
     for note in &loaded.notes {
         base::error!("{note}");
@@ -167,18 +172,22 @@ fn run(args: &Args) -> io::Result<i32> {
         Source::File => {
             base::info!("Reading cluster configuration file {}", store.path().display())
         }
-        Source::Backup(path) => base::warning!("Using the backup {}", path.display()),
+        Source::Backup(path) => base::warning!(
+            "Using the backup {}; it may lack the latest configuration changes",
+            path.display()
+        ),
         Source::Nothing => base::warning!("Continuing with an empty configuration."),
     }
-    let cluster =
-        if args.stand_alone {
-            None
-        } else {
-            let connected = Wire::connect("cib", true);
-            Some(connected.map_err(|error| {
-                io::Error::other(format!("cannot connect to the cluster: {error}"))
-            })?)
-        };
+    let cluster = if args.stand_alone {
+        None
+    } else {
+        let connected = Wire::connect("cib", true);
+        Some(connected.map_err(|error| {
+            io::Error::other(format!(
+                "cannot connect to corosync: {error}; check `systemctl status corosync`"
+            ))
+        })?)
+    };
     let node = cluster.as_ref().map_or_else(host_name, |(_, group)| group.own_name().to_owned());
     let disk = Disk::new(store, Arc::new(loaded.document.clone()))?;
     let mut core = Based::new(&node, loaded.document, account::groups_of_user, format_date);
@@ -199,7 +208,9 @@ fn run(args: &Args) -> io::Result<i32> {
     };
     if let Some((wire, _)) = &mut shell.cluster {
         wire.join().map_err(|error| {
-            io::Error::other(format!("cannot join the corosync process group: {error}"))
+            io::Error::other(format!(
+                "cannot join the corosync process group: {error}; check `journalctl -u corosync`"
+            ))
         })?;
         shell.lp.add(wire.fd(), CLUSTER, Interest::READ)?;
     }
@@ -340,7 +351,9 @@ impl Shell {
         let events = match wire.dispatch(group) {
             Ok(events) => events,
             Err(error) => {
-                base::error!("Connection to the cluster failed: {error}");
+                base::error!(
+                    "Connection to corosync failed: {error}; check `systemctl status corosync`"
+                );
                 return;
             }
         };
@@ -351,7 +364,10 @@ impl Shell {
                     self.handle_input(Input::Peer(&name, xml));
                 }
                 GroupEvent::Refused { from, why } => {
-                    base::error!("Dropping a message of node {from}: {why}");
+                    base::error!(
+                        "Dropped a message from node ID {from}: {why}. If this repeats, report it \
+                         as a bug with the logs of both nodes"
+                    );
                 }
                 GroupEvent::Evicted => {
                     if let Some((wire, _)) = &mut self.cluster {

@@ -57,7 +57,9 @@ impl CibLink<Live> {
         }
         let connection = connect().filter(|cib| {
             lp.add(cib.fd(), token, Interest::READ)
-                .inspect_err(|error| base::error!("Cannot poll the CIB connection: {error}"))
+                .inspect_err(|error| {
+                    base::error!("Cannot poll the CIB connection: {error}; reconnecting")
+                })
                 .is_ok()
         });
         self.record_attempt(now, connection)

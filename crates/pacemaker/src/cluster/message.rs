@@ -103,7 +103,7 @@ pub enum DropReason {
     #[error("message is for another node")]
     NotForUs,
     /// The node id in the header differs from the one that CPG reports.
-    #[error("claims to come from node {claimed}, but node {actual} sent it")]
+    #[error("its header names node {claimed} as the sender, but node {actual} sent it")]
     Forged {
         /// Id in the header.
         claimed: u32,
@@ -176,7 +176,7 @@ pub fn decode(
     let compressed = get(bytes, 28) != 0;
     let expected = if compressed { compressed_size } else { size };
     if get(bytes, 8) as usize != HEADER_SIZE + expected || payload.len() < expected {
-        return Err(DropReason::Malformed("sizes do not match"));
+        return Err(DropReason::Malformed("its size differs from the size in its header"));
     }
     let payload = &payload[..expected];
     let restored;

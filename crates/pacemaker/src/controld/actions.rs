@@ -263,7 +263,17 @@ impl Controller {
         }
         match self.connections.attempt(service) {
             Attempt::GiveUp { tries } => {
-                let text = format!("Could not connect to {service:?} after {tries} attempts");
+                let daemon = match service {
+                    Service::Cib => "pacemaker-based",
+                    Service::Executor => "pacemaker-execd",
+                    Service::Scheduler => "pacemaker-schedulerd",
+                    Service::Fencer => "pacemaker-fenced",
+                    Service::Attributes => "pacemaker-attrd",
+                };
+                let text = format!(
+                    "Could not connect to {daemon} after {tries} attempts; exiting. Check the log \
+                     of {daemon}"
+                );
                 self.out.log(Priority::Error, text);
                 return self.fsm.raise_error(FsmInput::Error, "connect");
             }

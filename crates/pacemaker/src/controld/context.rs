@@ -185,7 +185,10 @@ impl Context<'_> {
             Some(id) => self.group.send(&To::Node { id, name: name.to_owned() }, kind, message),
             None => {
                 let task = message.get("crm_task").unwrap_or("");
-                let text = format!("Could not send {task} message to unknown node {name}");
+                let text = format!(
+                    "Could not send {task} message to unknown node {name}; dropping the message. \
+                     `crm_node --list` shows the known nodes"
+                );
                 self.log(Priority::Warning, text);
             }
         }

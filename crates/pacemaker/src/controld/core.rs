@@ -244,7 +244,12 @@ impl Controller {
         }
         self.engine().on_planning_timeout();
         if due(&mut self.timers.shutdown, now) {
-            self.out.log(Priority::Error, "Shutdown took too long, escalating");
+            let text = format!(
+                "Shutdown did not finish within {}s (shutdown-escalation); stopping the controller \
+                 now. Check whether resources are still running on this node",
+                self.options.shutdown_escalation.as_secs()
+            );
+            self.out.log(Priority::Error, text);
             self.fsm.queue_input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
         }
         self.engine().on_timeout();
@@ -372,8 +377,7 @@ impl Controller {
     }
 
     fn on_start(&mut self) {
-        self.out
-            .log(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
+        self.out.log(Priority::Notice, "Starting Pacemaker controller (Quorate)");
         if self.setup.respawned {
             self.nodes.note_ran_alone();
         }
@@ -399,7 +403,11 @@ impl Controller {
             GroupEvent::Peer(change) => self.peer_changed(change),
             GroupEvent::Membership { .. } => self.nodes.set_leaving(&[]),
             GroupEvent::Refused { from, why: reason } => {
-                self.out.log(Priority::Error, format!("Dropped message of node {from}: {reason}"));
+                let text = format!(
+                    "Dropped a message from node ID {from}: {reason}. If this repeats, report it \
+                     as a bug with the logs of both nodes"
+                );
+                self.out.log(Priority::Error, text);
             }
             GroupEvent::Evicted => {
                 self.out.log(Priority::Crit, "Lost connection to cluster layer, shutting down");

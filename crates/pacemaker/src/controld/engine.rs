@@ -177,7 +177,11 @@ impl EngineHandler<'_> {
         }
         let source = message.get("crm-tgraph-in").unwrap_or("unknown").to_owned();
         let Some(xml) = envelope::data(message) else {
-            self.cx.log(Priority::Error, "No graph in the scheduler's reply");
+            self.cx.log(
+                Priority::Error,
+                "The scheduler's reply has no transition graph; invoking the scheduler again. If \
+                 this repeats, report it as a bug",
+            );
             self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
@@ -193,7 +197,11 @@ impl EngineHandler<'_> {
         // starve the other actions when the job limit is low.
         let failed = |a: &GraphAction| self.engine.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
-            self.cx.log(Priority::Error, "The scheduler returned an invalid transition graph");
+            let text = format!(
+                "The scheduler returned an invalid transition graph; exiting. This is a bug; \
+                 please report it with the scheduler input ({source})"
+            );
+            self.cx.log(Priority::Error, text);
             self.cx.fsm.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
@@ -360,7 +368,9 @@ impl EngineHandler<'_> {
             .graph
             .fail_node(uuid, |router| by_name.get(&router.to_ascii_lowercase()).cloned());
         if n > 0 {
-            let text = format!("{n} actions on lost node {name} will never complete");
+            let text = format!(
+                "{n} actions on lost node {name} will never complete; treating them as failed"
+            );
             self.cx.log(Priority::Notice, text);
             self.abort("Node failure");
             self.engine.request_pass();
@@ -388,8 +398,8 @@ impl EngineHandler<'_> {
         if let Some(mode) = self.engine.throttle.update_mode(sample) {
             if mode >= Mode::High {
                 let text = format!(
-                    "High CPU load detected: {:.2} (CIB manager: {:.2}); running one action at a time",
-                    sample.load, sample.cib
+                    "High CPU load detected: {:.2}; running one action at a time",
+                    sample.load
                 );
                 self.cx.log(Priority::Notice, text);
             }
@@ -421,7 +431,12 @@ impl EngineHandler<'_> {
         if self.engine.planning.next_deadline().is_some_and(|at| at <= now) {
             self.engine.planning.cancel_request();
             if self.cx.flags.is_dc {
-                self.cx.log(Priority::Crit, "The scheduler did not answer in time; exiting");
+                let text = format!(
+                    "The scheduler did not answer within {}s; stopping pacemaker on this node. \
+                     Check the log of pacemaker-schedulerd, then run `systemctl start pacemaker`",
+                    schedule::SCHEDULER_TIMEOUT.as_secs()
+                );
+                self.cx.log(Priority::Crit, text);
                 // `CrmExit::Fatal`: pacemakerd does not respawn the daemon.
                 self.cx.halt(100);
             }

@@ -1,7 +1,7 @@
 //! Handles CIB notifications, CIB replies, and lost connections to other daemons.
 
-use ::cib::FeatureSet;
 use ::cib::settings::{CLUSTER_NAME, Reader};
+use ::cib::{FeatureSet, ResultCode};
 use base::log::Priority;
 use xml::Element;
 
@@ -68,7 +68,10 @@ impl Controller {
             CibCall::Plain(what) => {
                 // ENXIO: there was nothing to delete.
                 if rc != 0 && rc != -6 {
-                    let text = format!("Update of the CIB ({what}) failed: error {rc}");
+                    let text = format!(
+                        "Update of the CIB ({what}) failed: {}. Check the log of pacemaker-based",
+                        ResultCode::from_wire(rc)
+                    );
                     self.out.log(Priority::Warning, text);
                 }
             }
@@ -88,7 +91,11 @@ impl Controller {
                     );
                     self.join().check_state("join_update_complete_callback");
                 } else {
-                    let text = format!("join-{join_id} node history update failed: error {rc}");
+                    let text = format!(
+                        "join-{join_id} node history update failed: {}; exiting. Check the log of \
+                         pacemaker-based",
+                        ResultCode::from_wire(rc)
+                    );
                     self.out.log(Priority::Error, text);
                     self.fsm.raise_error(FsmInput::Error, "join_update_complete_callback");
                 }
@@ -102,7 +109,11 @@ impl Controller {
             }
             CibCall::Takeover => {
                 if rc != 0 {
-                    let text = format!("Could not update feature set: error {rc}");
+                    let text = format!(
+                        "Could not update feature set: {}; exiting. Check the log of \
+                         pacemaker-based",
+                        ResultCode::from_wire(rc)
+                    );
                     self.out.log(Priority::Error, text);
                     self.fsm.raise_error(FsmInput::Error, "feature_update_callback");
                 }
@@ -110,7 +121,11 @@ impl Controller {
             CibCall::ClusterName => self.on_cluster_name_reply(rc),
             CibCall::Down { target } => {
                 if rc != 0 {
-                    let text = format!("Could not record that {target} was fenced: error {rc}");
+                    let text = format!(
+                        "Could not record the state of fenced or remote node {target} in the CIB: \
+                         {}. Check the log of pacemaker-based",
+                        ResultCode::from_wire(rc)
+                    );
                     self.out.log(Priority::Crit, text);
                     self.engine().abort_with(INFINITY, Completion::Shutdown, "CIB update failed");
                 }
@@ -177,7 +192,9 @@ impl Controller {
     fn on_config(&mut self, rc: i32, output: Option<&Element>) {
         // ENXIO: nothing is configured.
         if rc != 0 && rc != -6 {
-            self.out.log(Priority::Error, format!("Local CIB query resulted in an error: {rc}"));
+            let text =
+                format!("Local CIB query resulted in an error: {}", ResultCode::from_wire(rc));
+            self.out.log(Priority::Error, text);
             self.fsm.raise_error(FsmInput::Error, "config_query_callback");
             return;
         }

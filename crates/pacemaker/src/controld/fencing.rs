@@ -295,7 +295,12 @@ impl FencingHandler<'_> {
         let target = action.on_node().to_owned();
         let uuid = action.on_node_uuid().to_owned();
         if target.is_empty() || uuid.is_empty() {
-            self.cx.log(Priority::Error, "Corrupt fencing action in the graph");
+            let text = format!(
+                "Cannot execute fencing action {}: the transition graph lacks the name or ID of \
+                 its target. This is a bug; please report it",
+                action.id
+            );
+            self.cx.log(Priority::Error, text);
             self.engine.fail_action(action.id);
             self.engine.confirm_action(action.id);
             return;
@@ -327,7 +332,10 @@ impl FencingHandler<'_> {
             // back.
             self.cx.log(
                 Priority::Warning,
-                format!("Cannot fence {target} until the fencer is connected"),
+                format!(
+                    "Cannot fence {target}: no connection to pacemaker-fenced; retrying once \
+                     connected"
+                ),
             );
             self.fencing.waiting_for_fencer = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
@@ -398,8 +406,10 @@ impl FencingHandler<'_> {
                 return;
             }
             if is_old {
-                let text =
-                    format!("{target} may have rejoined after this fencing and been lost again");
+                let text = format!(
+                    "{target} may have rejoined after this fencing and been lost again; planning a \
+                     new transition"
+                );
                 self.cx.log(Priority::Notice, text);
                 return self.fail_fencing(action, Completion::Restart, "Fencing target rejoined");
             }

@@ -128,7 +128,11 @@ impl Controller {
             return;
         }
         if local.is_own && !peer.online {
-            self.out.log(Priority::Error, "We are no longer part of the cluster");
+            self.out.log(
+                Priority::Error,
+                "This controller is no longer in the controllers' process group; exiting. Check \
+                 `journalctl -u corosync`",
+            );
             self.fsm.queue_input(FsmInput::Error, Cause::Callback, ORIGIN);
         } else if self.dc_name.as_deref() == Some(name) && !peer.is_active() {
             self.out.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
@@ -337,8 +341,9 @@ impl Controller {
             lost.push((id, state.get("uname").unwrap_or("").to_owned()));
         }
         for (id, name) in lost {
-            let text =
-                format!("Node {name} is lost: it is a member in the CIB but not in Corosync");
+            let text = format!(
+                "Marking node {name} as lost: it is a member in the CIB but not in Corosync"
+            );
             self.out.log(Priority::Warning, text);
             self.nodes.lost(self.now.mono, id);
             let mut state =

@@ -48,7 +48,10 @@ impl MetadataReader {
 
     pub(super) fn request(&self, key: String, agent: AgentName) {
         if self.jobs.send(Job { key, agent }).is_err() {
-            base::error!("Cannot read agent metadata: the reader thread has exited");
+            base::error!(
+                "Cannot read agent metadata: the reader thread has exited. Restart pacemaker on \
+                 this node, and report this bug"
+            );
         }
     }
 

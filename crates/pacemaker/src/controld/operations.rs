@@ -167,7 +167,7 @@ impl OperationsHandler<'_> {
                 let host = self.cx.own_name().to_owned();
                 let node_ref = NodeRef { uuid, name: node.to_owned(), host };
                 let mut unknown = Executor::new(node_ref.clone());
-                let reason = "This controller has no connection to the node";
+                let reason = "This controller has no connection to the remote node";
                 unknown.request_unreachable(now, &request, reason);
                 while let Some(output) = unknown.poll_output() {
                     self.perform(&node_ref, output);
@@ -246,7 +246,11 @@ impl OperationsHandler<'_> {
     pub fn on_metadata(&mut self, key: &str, text: Option<&str>) {
         let found = text.and_then(Metadata::parse);
         if found.is_none() {
-            self.cx.log(Priority::Warning, format!("Could not get meta-data of {key}"));
+            let text = format!(
+                "Could not get valid meta-data of agent {key}. Check that the agent is installed \
+                 on this node with `crm_resource --show-metadata {key}`"
+            );
+            self.cx.log(Priority::Warning, text);
         }
         for executor in self.state.executors.all() {
             executor.handle_metadata(self.cx.now, key, found.as_ref());
@@ -446,7 +450,11 @@ impl OperationsHandler<'_> {
             Some(Recipient::Executors(message)) => self.lrm_invoke(&message),
             Some(Recipient::Controller) if message.get("subt") == Some("request") => {
                 let [task, from] = ["crm_task", "src"].map(|name| message.get(name).unwrap_or(""));
-                self.cx.log(Priority::Error, format!("Unexpected request ({task}) from {from}"));
+                let text = format!(
+                    "Unexpected request ({task}) from {from}; ignoring it. If this repeats, report \
+                     it as a bug"
+                );
+                self.cx.log(Priority::Error, text);
             }
             Some(Recipient::Controller) | None => {}
         }

@@ -56,7 +56,10 @@ impl Attrd {
             // Accepted without a warning, and ignored.
             Some("flush") => {}
             Some(task) => {
-                let text = format!("Unknown message {task:?} from {from}");
+                let text = format!(
+                    "Ignoring unknown message {task:?} from {from}; that node may run a newer \
+                     version"
+                );
                 self.log(base::log::Priority::Warning, text);
             }
         }
@@ -215,7 +218,9 @@ impl Attrd {
     /// Applies one update. During a sync (`is_sync`), this node keeps its own values.
     pub(super) fn apply(&mut self, now: Now, update: &Element, is_sync: bool) {
         let Some(name) = update.get("attr_name").filter(|name| !name.is_empty()) else {
-            self.log(base::log::Priority::Error, "Peer update without attribute name".into());
+            let text = "Ignoring a peer's update that has no attribute name. If this repeats, \
+                        report it as a bug";
+            self.log(base::log::Priority::Error, text.into());
             return;
         };
         let name = name.to_owned();
@@ -250,7 +255,10 @@ impl Attrd {
                     }
                 }
                 _ => {
-                    let text = format!("Could not update {name}: dampening missing or invalid");
+                    let text = format!(
+                        "Could not update {name}: dampening missing or invalid. Give a duration, \
+                         such as `attrd_updater --delay 5s`"
+                    );
                     self.log(base::log::Priority::Error, text);
                     return;
                 }
@@ -316,8 +324,9 @@ impl Attrd {
         let mut write = false;
         if is_sync && differs && is_own {
             let text = format!(
-                "{name}[{host}]: local value {:?} takes priority over {wanted:?} from {}",
-                value.current,
+                "{name}[{host}]: local value '{}' takes priority over '{}' from {}",
+                value.current.as_deref().unwrap_or("(unset)"),
+                wanted.unwrap_or("(unset)"),
                 update.get("src").unwrap_or("the writer"),
             );
             let mine = sync_value_xml(attribute, &host.to_ascii_lowercase());

@@ -156,7 +156,11 @@ impl Based {
             self.last_digest = Some(now.mono);
         }
         for problem in outcome.problems.iter().take(PROBLEMS_MAX) {
-            self.log(Priority::Error, format!("The update is refused: {problem}"));
+            let text = format!(
+                "Rejecting the CIB update from {client} on {origin} because it violates the \
+                 schema: {problem}"
+            );
+            self.log(Priority::Error, text);
         }
         for message in outcome.upgrade_steps.iter().flat_map(|step| &step.messages) {
             let priority = match message.level {

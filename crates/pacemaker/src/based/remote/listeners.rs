@@ -329,7 +329,8 @@ impl RemoteListeners {
                         }
                         Err(error) => {
                             base::error!(
-                                "Cannot start the password check for a remote CIB client: {error}"
+                                "Cannot start the password check for a remote CIB client: {error}; \
+                                 rejecting the login"
                             );
                             self.sessions
                                 .handle_input(now, Input::Checked(conn, AuthResult::Unavailable));
@@ -392,7 +393,9 @@ impl RemoteListeners {
         if interest != conn.interest {
             match lp.modify(&conn.channel, Token(FIRST_CONN + 2 * number), interest) {
                 Ok(()) => conn.interest = interest,
-                Err(error) => base::error!("Cannot watch a remote CIB client: {error}"),
+                Err(error) => base::error!(
+                    "Cannot poll the connection of a remote CIB client: {error}; retrying"
+                ),
             }
         }
     }
@@ -413,7 +416,12 @@ impl Port {
         let priority = if self.failure_logged { Priority::Debug } else { Priority::Error };
         self.failure_logged = true;
         let port = self.configured.as_deref().unwrap_or("");
-        base::log!(priority, "Cannot listen on {} {port}: {error}", self.attribute);
+        base::log!(
+            priority,
+            "Cannot listen on {} {port}: {error}; retrying every {}s",
+            self.attribute,
+            RETRY.as_secs()
+        );
     }
 }
 

@@ -220,7 +220,10 @@ impl RemoteSessions {
         if n_suppressed > 0 {
             self.log(
                 Priority::Warning,
-                format!("{n_suppressed} messages about remote CIB clients were suppressed"),
+                format!(
+                    "{n_suppressed} log messages about unauthenticated remote CIB clients were \
+                     suppressed by the rate limit"
+                ),
             );
         }
         self.log(priority, text);
@@ -239,8 +242,11 @@ impl RemoteSessions {
             || !self.accept_limit.take(now)
         {
             let text = format!(
-                "Refusing remote CIB client from {address}: connection limit reached with {n_clients} clients and \
-                 {n_pending} pending authentication ({n_from_there} from this address)"
+                "Refusing remote CIB client from {address}: connection limit reached with \
+                 {n_clients} clients and {n_pending} pending authentication ({n_from_there} from \
+                 this address). The limits are {CLIENTS_MAX} clients, {PENDING_MAX} pending \
+                 ({PENDING_PER_ADDRESS_MAX} per address) and {ACCEPTS_PER_SECOND} new connections \
+                 per second"
             );
             self.log_limited(now, Priority::Warning, text);
             return false;
@@ -387,7 +393,10 @@ impl RemoteSessions {
                 Err(error) => error.to_string(),
             };
             let uuid = conn.uuid.clone();
-            self.log(Priority::Warning, format!("Remote CIB client {uuid}: {problem}"));
+            let text = format!(
+                "Disconnecting remote CIB client {uuid} after an invalid request: {problem}"
+            );
+            self.log(Priority::Warning, text);
             self.close(number);
         }
     }
@@ -436,7 +445,8 @@ impl RemoteSessions {
 
     fn on_failed(&mut self, now: Time, number: u64, why: &str) {
         if let Some(conn) = self.conns.get(&number) {
-            let text = format!("Remote CIB client from {}: {why}", conn.address);
+            let text =
+                format!("Remote CIB client from {}: {why}; closing the connection", conn.address);
             match conn.state {
                 // Tools often disconnect abruptly.
                 State::Client => self.log(Priority::Info, text),

@@ -27,15 +27,20 @@ impl Context<'_> {
         let Some(to) = message.get("crm_sys_to").filter(|to| !to.is_empty()) else {
             self.log(
                 Priority::Warning,
-                format!("Cannot route {task:?} message without destination"),
+                format!(
+                    "Dropping {task:?} message: it has no destination (crm_sys_to). Report this as \
+                     a bug in its sender"
+                ),
             );
             return None;
         };
         if message.get("t") != Some("crmd") {
-            self.log(
-                Priority::Warning,
-                format!("Cannot route message of type {:?}", message.get("t")),
+            let kind = message.get("t").unwrap_or("");
+            let text = format!(
+                "Dropping {task:?} message: its type is {kind:?}, not \"crmd\". Report this as a \
+                 bug in its sender"
             );
+            self.log(Priority::Warning, text);
             return None;
         }
         let host = message.get("crm_host_to").filter(|host| !host.is_empty());

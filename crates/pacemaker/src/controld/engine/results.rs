@@ -124,7 +124,10 @@ impl EngineHandler<'_> {
             Ok(record) => record,
             Err(RecordError::NoResult) => return,
             Err(RecordError::BadKey(key)) => {
-                let text = format!("Ignoring malformed transition key {key:?}");
+                let text = format!(
+                    "Ignoring an operation result with the malformed transition key {key:?}; \
+                     planning a new transition"
+                );
                 self.cx.log(Priority::Warning, text);
                 self.abort("Bad event");
                 return;

@@ -66,7 +66,9 @@ impl EngineHandler<'_> {
             Some(notice) if first => self.cx.log(
                 Priority::Warning,
                 format!(
-                    "{}: retrying in {}s. The delay grows to at most 60s, until the configuration or the membership changes or the resource is cleaned up",
+                    "{}: retrying in {}s. The delay grows to at most 60s. Fix the cause, then run \
+                     `crm resource cleanup RESOURCE`; a configuration or membership change also \
+                     resets the delay",
                     notice.description(),
                     notice.wait
                 ),

@@ -6,7 +6,7 @@ use super::*;
 use crate::controld::output::{CibRequest, Service};
 use crate::controld::transition::planning::{Blocker, Reply};
 
-const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The state outside the transition engine that determines whether the scheduler may run.
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +77,12 @@ impl EngineHandler<'_> {
             return None;
         }
         let Some(cib) = cib.filter(|_| rc == 0) else {
-            self.cx.log(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
+            let text = format!(
+                "Could not retrieve the CIB for the scheduler: {}; exiting. Check the log of \
+                 pacemaker-based",
+                cib::ResultCode::from_wire(rc)
+            );
+            self.cx.log(Priority::Error, text);
             self.cx.fsm.raise_error(FsmInput::Error, "do_pe_invoke_callback");
             return None;
         };

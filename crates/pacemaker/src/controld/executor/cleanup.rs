@@ -44,13 +44,19 @@ impl Executor {
     pub(super) fn cancel(&mut self, data: &Element, info: &RscInfo, requester: Requester) {
         let params = parameters(data.child("attributes"));
         let Some(task) = params.get("CRM_meta_operation") else {
-            self.log(Priority::Error, "Cannot cancel an operation without its name");
+            let text = format!(
+                "Ignoring a cancel request for {}: it names no operation. This is a bug; please \
+                 report it",
+                info.id
+            );
+            self.log(Priority::Error, text);
             return;
         };
         let interval = meta_ms(&params, "CRM_meta_interval");
         let key = format!("{}_{task}_{interval}", info.id);
         let Some(pending) = self.pending.find_mut(&info.id, &key) else {
-            self.log(Priority::Info, format!("Nothing known about operation {key}: cancelled"));
+            let text = format!("Operation {key} is not active; treating it as cancelled");
+            self.log(Priority::Info, text);
             return self.erase_entry(&info.id, &key, Some(requester));
         };
         pending.remove = Some(requester.clone());

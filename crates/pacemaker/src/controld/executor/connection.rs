@@ -459,8 +459,11 @@ impl Connection {
                 }
             }
             Takeover::None => {
-                let text =
-                    format!("Another controller has connected to {} unexpectedly", self.node);
+                let text = format!(
+                    "Another controller has connected to remote node {} unexpectedly; closing this \
+                     connection. Check that no other cluster or connection resource uses that host",
+                    self.node
+                );
                 self.output(Output::Log(Priority::Error, text));
                 self.close();
                 let reason = "Another controller has taken over the connection";

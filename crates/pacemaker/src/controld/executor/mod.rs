@@ -58,6 +58,9 @@ const EINPROGRESS: i32 = -115;
 /// The placeholder call id for results that did not come from the daemon.
 const NO_CALL: i32 = 999_999_999;
 
+const NO_OPERATION: &str =
+    "Ignoring a resource request that names no operation. Report this as a bug in its sender";
+
 /// Identifies the node on which operations run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRef {
@@ -325,8 +328,11 @@ impl Executor {
                     return self.output(Output::Attribute("probe_complete", Some("true")));
                 }
                 Task::Reprobe => return self.reprobe_all(),
-                Task::Nothing => "Cannot perform a request without an operation".to_owned(),
-                task => format!("Invalid resource definition in a request for {task}"),
+                Task::Nothing => NO_OPERATION.to_owned(),
+                task => format!(
+                    "Ignoring a {task} request with an invalid resource definition. Report this as \
+                     a bug in its sender"
+                ),
             };
             return self.log(Priority::Error, text);
         };
@@ -348,7 +354,7 @@ impl Executor {
                 }
             }
             Task::Nothing => {
-                self.log(Priority::Error, "Cannot perform a request without an operation");
+                self.log(Priority::Error, NO_OPERATION);
             }
         }
     }

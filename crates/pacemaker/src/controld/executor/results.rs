@@ -3,6 +3,8 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
 
+use cib::ResultCode;
+
 use super::history::is_recordable;
 use super::*;
 
@@ -48,7 +50,10 @@ impl Executor {
                 op.call_id = self.fake_call_id(&op.rsc);
                 op.run_time = self.now.unix_seconds;
                 op.rc_change = self.now.unix_seconds;
-                op.exit_reason = format!("Executor could not accept the operation: error {rc}");
+                op.exit_reason = format!(
+                    "Executor did not accept the operation: {} (rc={rc})",
+                    ResultCode::from_wire(rc)
+                );
                 self.process_result(op, None);
             }
             Some(Call::Cancel { rsc, key, requester }) => {
@@ -338,13 +343,21 @@ impl Executor {
         match kind {
             // ENXIO: there was nothing to delete.
             CibRequestKind::Plain(what) if rc != 0 && rc != -6 => {
-                let text = format!("Update of the CIB ({what}) failed: error {rc}");
+                let text = format!(
+                    "Update of the CIB ({what}) failed: {}. Check the log of pacemaker-based",
+                    ResultCode::from_wire(rc)
+                );
                 self.log(Priority::Warning, text);
             }
             CibRequestKind::Plain(_) => {}
             CibRequestKind::History => {
                 if rc != 0 {
-                    let text = format!("Resource history update failed: error {rc}");
+                    let text = format!(
+                        "Could not write the resource history of {} to the CIB: {}. Check the log \
+                         of pacemaker-based",
+                        self.node_ref.name,
+                        ResultCode::from_wire(rc)
+                    );
                     self.log(Priority::Error, text);
                 }
                 self.records.handle_cib_reply();
@@ -355,7 +368,11 @@ impl Executor {
             }
             CibRequestKind::Erased { key, rsc, requester } => {
                 if rc != 0 && rc != -6 {
-                    let text = format!("Could not erase history of {key}: error {rc}");
+                    let text = format!(
+                        "Could not erase the history of {key} from the CIB: {}. Check the log of \
+                         pacemaker-based",
+                        ResultCode::from_wire(rc)
+                    );
                     self.log(Priority::Error, text);
                 }
                 self.erased(&rsc, rc, &requester);

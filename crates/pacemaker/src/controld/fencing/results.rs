@@ -58,7 +58,8 @@ impl FencingHandler<'_> {
         // has no resources to stop, so it is treated the same.
         let unseen = data.get("st_unseen") == Some("true") || !has_joined;
         if ok && self.cx.is_own(&target) && self.nodes.predates_start(unseen) {
-            let text = "Ignoring fencing of this node that happened before it started";
+            let text = "Ignoring a notification that this node was fenced: the fencing happened \
+                        before this controller started";
             self.cx.log(Priority::Notice, text);
             return;
         }
@@ -169,7 +170,9 @@ impl FencingHandler<'_> {
         match verdict {
             FencingEffect::Down => self.mark_down(target, uuid),
             FencingEffect::AlreadyRejoined => {
-                let text = format!("{target} was fenced and has already come back");
+                let text = format!(
+                    "Not marking {target} as down: it has already rejoined after being fenced"
+                );
                 self.cx.log(Priority::Notice, text);
             }
         }

@@ -164,7 +164,10 @@ impl JoinHandler<'_> {
         let Some(peer) = self.cx.group.peers().by_name(&from) else {
             self.cx.log(
                 Priority::Warning,
-                format!("Cannot send a join offer to unknown node {from:?}"),
+                format!(
+                    "Cannot send a join offer to unknown node {from:?}; ignoring its announcement. \
+                     Check that the nodelist in corosync.conf is the same on all nodes"
+                ),
             );
             return;
         };
@@ -214,14 +217,21 @@ impl JoinHandler<'_> {
         let data = envelope::data(message).cloned();
         let set = self.cx.feature_set.current();
         let refusal = if !active {
-            Some("it is not active".to_owned())
+            Some("the node is not an active cluster member".to_owned())
         } else if data.is_none() {
-            Some("its request has no CIB version".to_owned())
+            Some("the request has no CIB version. Report this as a bug".to_owned())
         } else if !FeatureSet::of(message).is_some_and(|joiner| joiner.can_join(set)) {
             let theirs = message.get("crm_feature_set").unwrap_or("");
-            Some(format!("its feature set {theirs:?} is not compatible with {set}"))
+            Some(format!(
+                "its feature set {theirs:?} is not compatible with the cluster's ({set}). Install \
+                 a version on that node that supports {set}"
+            ))
         } else if self.nodes.sync_failed(id) {
-            Some("an earlier attempt to sync the CIB from it failed".to_owned())
+            Some(
+                "an earlier attempt to sync the CIB from that node failed. Check the log of \
+                 pacemaker-based, then restart pacemaker on that node"
+                    .to_owned(),
+            )
         } else {
             None
         };
@@ -357,8 +367,11 @@ impl JoinHandler<'_> {
             return;
         }
         if rc != 0 {
-            self.cx
-                .log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
+            let text = format!(
+                "Could not sync CIB for join-{join_id}: {}; starting a new join round",
+                ResultCode::from_wire(rc)
+            );
+            self.cx.log(Priority::Error, text);
             // A CIB that was merely outdated is retried in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source =
@@ -445,9 +458,9 @@ impl JoinHandler<'_> {
         let Some(id) = self.cx.group.peers().by_name(&from).map(|peer| peer.id) else { return };
         if self.nodes.phase(id) != Phase::Finalized {
             let text = format!(
-                "Ignoring out-of-sequence join-{} confirmation from {from} (currently {:?})",
+                "Ignoring out-of-sequence join-{} confirmation from {from} (currently {})",
                 self.join.id,
-                self.nodes.phase(id)
+                format!("{:?}", self.nodes.phase(id)).to_lowercase()
             );
             self.cx.log(Priority::Info, text);
             return;
@@ -496,7 +509,11 @@ impl JoinHandler<'_> {
             self.cx.log(Priority::Error, text);
         }
         if n_confirmed > n_active {
-            self.cx.log(Priority::Warning, "More join confirmations than active peers");
+            let text = format!(
+                "{n_confirmed} nodes confirmed their join, but only {n_active} are active; \
+                 starting a new election"
+            );
+            self.cx.log(Priority::Warning, text);
             self.cx.fsm.queue_input(FsmInput::Election, Cause::Internal, "do_state_transition");
         } else if n_confirmed < n_active && self.cx.quorum.ring != self.join.offered_ring {
             self.cx.fsm.queue_input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");

@@ -360,7 +360,9 @@ impl OperationsHandler<'_> {
         let nodes = downed.into_iter().flat_map(|downed| downed.children_named("node"));
         let names: Vec<String> = nodes.filter_map(Element::id).map(str::to_owned).collect();
         for name in names {
-            self.cx.log(Priority::Notice, format!("Guest node {name} went down with its host"));
+            let text =
+                format!("Guest node {name} is down: its virtual machine or container has stopped");
+            self.cx.log(Priority::Notice, text);
             self.remote_node_down(&name, "/*");
         }
     }

@@ -28,8 +28,8 @@ impl JoinHandler<'_> {
         };
         if wrong {
             let text = format!(
-                "Not updating DC to {from}: we are using {}",
-                known.as_deref().unwrap_or("ourselves")
+                "Not updating DC to {from}: the current DC is {}; asking to join again",
+                known.as_deref().unwrap_or("this node")
             );
             self.cx.log(Priority::Warning, text);
             let actions = Actions::of(&[Action::ClJoinQuery, Action::DcTimerStart]);
@@ -52,7 +52,12 @@ impl JoinHandler<'_> {
     pub fn on_query_reply(&mut self, offer: &Element, rc: i32, output: Option<&Element>) {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
-            self.cx.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
+            let text = format!(
+                "Could not query the local CIB to join DC {from}: {}; exiting. Check the log of \
+                 pacemaker-based",
+                ResultCode::from_wire(rc)
+            );
+            self.cx.log(Priority::Error, text);
             self.cx.fsm.raise_error(FsmInput::Error, "join_query_callback");
             return;
         };
@@ -80,7 +85,10 @@ impl JoinHandler<'_> {
         if message.get("join_ack_nack") != Some("true") {
             self.cx.log(
                 Priority::Error,
-                format!("The DC {from} rejected the join request; not retrying. See the DC's log"),
+                format!(
+                    "The DC {from} rejected the join request; stopping pacemaker on this node. See \
+                     the DC's log for the reason"
+                ),
             );
             return Err(Rejected);
         }
