@@ -89,6 +89,7 @@ pub fn parse_options_with(name: &str, args: &[String], own: &[HelpEntry]) -> Res
         }
         Some(other) => {
             eprintln!("{name}: unrecognized option '{other}'");
+            eprintln!("Run `{name} --help` for the options");
             Err(CrmExit::Usage.code())
         }
         None => Ok(Options {
@@ -147,16 +148,22 @@ pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     restrict_files();
     if let Some(word) = options.words.first() {
         // Probably a mistyped command, so do not start the daemon.
-        eprintln!("{name}: unexpected argument '{word}'");
+        eprintln!("{name}: unexpected argument '{word}'; run `{name} --help` for the usage");
         return Err(CrmExit::Usage.code());
     }
     crate::logging::open(name, &options, &|name| std::env::var(name).ok());
     if let Err(error) = qb::progress::open() {
-        base::info!("Cannot publish the progress counter for pacemakerd's health checks: {error}");
+        base::info!(
+            "Cannot publish the progress counter for pacemakerd's health checks: {error}. They \
+             will use only this daemon's processor time"
+        );
     }
     let cores = base::paths::CORES.path();
     if let Err(error) = std::env::set_current_dir(cores) {
-        base::info!("Cannot change directory to {}: {error}", cores.display());
+        base::info!(
+            "Cannot change directory to {}: {error}. Core dumps will not be written there",
+            cores.display()
+        );
     }
     Ok(options)
 }

@@ -22,7 +22,10 @@ pub(crate) fn start(daemon: &str, logger: &Logger, is_enabled: bool) {
         recorder.turn_on();
     }
     if let Err(error) = recorder.listen() {
-        base::warning!("Cannot set up signal handling for the flight recorder: {error}");
+        base::warning!(
+            "Cannot set up signal handling for the flight recorder (blackbox): {error}. SIGUSR1, \
+             SIGUSR2 and SIGTRAP will not control it until this daemon restarts"
+        );
     }
 }
 
@@ -67,7 +70,11 @@ impl Recorder {
                         "Blackbox dump requested, please see {} for contents",
                         path.display()
                     ),
-                    Err(error) => base::error!("Cannot write {}: {error}", self.stem),
+                    Err(error) => base::error!(
+                        "Cannot write the blackbox dump {}: {error}. Check that the disk has free \
+                         space and that hacluster owns the directory",
+                        self.stem
+                    ),
                 }
             }
             _ => {}

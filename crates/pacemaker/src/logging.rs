@@ -19,7 +19,12 @@ pub(crate) fn open(
     let config = Config::pacemaker_daemon(daemon, options.verbose, account::daemon_ids(), &named);
     let (logger, errors) = qb::log::install(config);
     for error in errors {
-        base::warning!("Cannot log to {}: {}", error.path.display(), error.source);
+        base::warning!(
+            "Cannot log to {}: {}. Continuing without this file; check its directory and \
+             permissions, or change PCMK_logfile",
+            error.path.display(),
+            error.source
+        );
     }
     let is_enabled = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
     crate::flight::start(daemon, &logger, qb::log::is_enabled(is_enabled, daemon));

@@ -154,7 +154,15 @@ pub fn uuid() -> String {
 
 impl Service {
     pub fn bind(endpoint: IpcService) -> io::Result<Service> {
-        Service::listen(endpoint.service())
+        let name = endpoint.service();
+        Service::listen(name).map_err(|error| {
+            let hint = match error.kind() {
+                io::ErrorKind::AddrInUse => " (is Pacemaker already running on this host?)",
+                _ => "",
+            };
+            let text = format!("cannot listen on IPC endpoint {name}: {error}{hint}");
+            io::Error::new(error.kind(), text)
+        })
     }
 
     fn listen(name: &str) -> io::Result<Service> {
@@ -242,7 +250,10 @@ impl Service {
                             Request { id, flags, xml: xml::parse(&text).ok() }
                         }
                         Err(error) => {
-                            base::warning!("Ignoring unreadable IPC message: {error}");
+                            base::warning!(
+                                "Ignoring unreadable IPC message from process {}: {error}",
+                                connection.client.pid
+                            );
                             // The header says whether the client waits for an answer.
                             let (id, flags) = connection.layout().id_and_flags(&self.buffer);
                             Request { id, flags, xml: None }
@@ -275,7 +286,8 @@ impl Service {
         let user = account::user_name(uid);
         if !role.may_connect() {
             base::warning!(
-                "Refused process {pid} of user {} at {}: not a member of group {}",
+                "Refused process {pid} of user {} at IPC endpoint {}: not a member of group {}. To \
+                 allow access, add the user to that group",
                 user.unwrap_or_else(|| uid.to_string()),
                 self.server.name(),
                 account::DAEMON_GROUP
@@ -333,7 +345,11 @@ impl Service {
                 true
             }
             Err(error) => {
-                base::warning!("The answer to {} is too long: {error}", self.describe(client));
+                base::warning!(
+                    "The reply to {} is too long and was not sent: {error}. Run that program with \
+                     a larger PCMK_ipc_buffer",
+                    self.describe(client)
+                );
                 false
             }
         }
@@ -347,7 +363,7 @@ impl Service {
 
     fn describe(&self, client: u64) -> String {
         let pid = self.client(client).map_or(0, |client| client.pid);
-        format!("process {pid} at {}", self.server.name())
+        format!("process {pid} at IPC endpoint {}", self.server.name())
     }
 
     /// Acknowledges a request with a status, if the client waits for one.
@@ -384,7 +400,11 @@ impl Service {
                     self.check_backlog(*client);
                 }
                 Err(error) => {
-                    base::warning!("An event for {} is too long: {error}", self.describe(*client));
+                    base::warning!(
+                        "An event for {} is too long and was not sent: {error}. Run that program \
+                         with a larger PCMK_ipc_buffer",
+                        self.describe(*client)
+                    );
                     skipped.push(*client);
                 }
             }
@@ -405,7 +425,10 @@ impl Service {
         if queued <= connection.limit {
             connection.backlog = 0;
         } else if connection.backlog == 0 {
-            base::warning!("Client {uuid} (process {pid}) has a backlog of {queued} messages");
+            base::warning!(
+                "Client {uuid} (process {pid}) has a backlog of {queued} messages that it has not \
+                 read. It will be disconnected if the backlog doubles"
+            );
             connection.backlog = queued;
         } else if connection.backlog >= connection.limit
             && queued >= connection.backlog.saturating_mul(2)

@@ -59,7 +59,10 @@ pub fn sbd_pid() -> Option<u32> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TimeoutError {
     /// Nothing would reset this node.
-    #[error("stonith-watchdog-timeout is configured but sbd is not running")]
+    #[error(
+        "stonith-watchdog-timeout is configured but sbd is not running. Set up sbd on this node, \
+         or set stonith-watchdog-timeout=0 to disable watchdog fencing"
+    )]
     NoSbd,
     #[error(
         "SBD_WATCHDOG_TIMEOUT is '{0}', which is not a valid duration, so \
@@ -69,7 +72,8 @@ pub enum TimeoutError {
     Unreadable(String),
     /// The watchdog would fire too late.
     #[error(
-        "stonith-watchdog-timeout {wanted_ms} ms is shorter than sbd's watchdog timeout {sbd_ms} ms"
+        "stonith-watchdog-timeout {wanted_ms} ms is shorter than sbd's watchdog timeout {sbd_ms} \
+         ms. Set stonith-watchdog-timeout to twice SBD_WATCHDOG_TIMEOUT"
     )]
     TooShort { wanted_ms: i64, sbd_ms: i64 },
 }

@@ -65,7 +65,14 @@ impl Controller {
         match message.get("subt") {
             Some("request") => self.on_request(message),
             Some("response") => {}
-            other => self.out.log(Priority::Error, format!("Unknown message type {other:?}")),
+            other => {
+                let kind = other.unwrap_or("");
+                let text = format!(
+                    "Unknown message type '{kind}' (expected request or response); ignoring the \
+                     message"
+                );
+                self.out.log(Priority::Error, text);
+            }
         }
     }
 
@@ -165,7 +172,13 @@ impl Controller {
             }
             "noop" | "join_announce" | "join_request" | "join_confirm" | "hello" => {}
             other => {
-                self.out.log(Priority::Error, format!("Unexpected request ({other}) from {from}"));
+                self.out.log(
+                    Priority::Error,
+                    format!(
+                        "Unexpected request ({other}) from {from}: this version does not support \
+                         it; ignoring it"
+                    ),
+                );
             }
         }
     }
@@ -199,14 +212,17 @@ impl Controller {
 
     fn on_shutdown_order(&mut self, from: &str) {
         if self.dc_name.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(from)) {
-            let text = format!("Ignoring shutdown order from {from}: not our DC");
+            let text = format!("Ignoring shutdown order from {from}: that node is not the DC");
             self.out.log(Priority::Warning, text);
             return;
         }
         if !self.flags.shutdown {
             self.out.log(
                 Priority::Error,
-                format!("Shutting down as ordered by {from}, without having requested it"),
+                format!(
+                    "Shutting down as ordered by {from}, although this node did not request it. \
+                     Look for the reason in the log of {from}, then start Pacemaker here again"
+                ),
             );
             self.flags.stay_down = true;
         }

@@ -131,13 +131,21 @@ fn setup() -> Setup {
 fn run() -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let metadata = MetadataReader::start()?;
-    let (wire, group) = Wire::connect("crmd", false)
-        .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
+    let (wire, group) = Wire::connect("crmd", false).map_err(|error| {
+        io::Error::other(format!(
+            "cannot connect to Corosync: {error}. Check `systemctl status corosync`"
+        ))
+    })?;
     let lp = Loop::new()?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
     lp.add(metadata.fd(), METADATA, Interest::READ)?;
     let recorder = RecorderThread::start(group.own_id(), group.own_name())
-        .inspect_err(|error| base::warning!("Cannot record events in the journal: {error}"))
+        .inspect_err(|error| {
+            base::warning!(
+                "Cannot start the journal of events: {error}. The controller continues, but \
+                 records no events until it restarts"
+            )
+        })
         .ok();
     let mut shell = Shell {
         lp,
@@ -333,7 +341,10 @@ impl Shell {
         match self.lp.add(fd, token, Interest::READ) {
             Ok(()) => true,
             Err(error) => {
-                base::error!("Cannot watch a connection: {error}");
+                base::error!(
+                    "Cannot add a connection to the event loop: {error}. Its messages will not be \
+                     read; restart Pacemaker on this node"
+                );
                 false
             }
         }

@@ -128,9 +128,8 @@ impl Job {
             (None, Some(finished)) => {
                 self.plan.outcome_of(&finished.ended, &finished.stderr, self.timeout)
             }
-            (None, None) => {
-                Outcome::new(1, ExecStatus::Error).with_reason("Internal error: no command to run")
-            }
+            (None, None) => Outcome::new(1, ExecStatus::Error)
+                .with_reason("Internal error (please report this bug): no command to run"),
         };
         let (stdout, stderr) =
             finished.map(|finished| (finished.stdout, finished.stderr)).unwrap_or_default();

@@ -109,7 +109,10 @@ impl Core {
         }
         let outcome = match outcome.status {
             ExecStatus::Pending => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout)
-                .with_reason("Resource did not reach a stable state in time"),
+                .with_reason(
+                    "Service was still starting or stopping at the timeout; check its log or raise \
+                     the operation's timeout",
+                ),
             _ => outcome,
         };
         let cancelled = cmd.cancelled;

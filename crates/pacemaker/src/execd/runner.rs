@@ -173,7 +173,8 @@ impl Runner {
                     }
                     if let Some(running) = self.jobs.get_mut(&job.0) {
                         let label = self.labels.get(&job.0).map_or("?", String::as_str);
-                        base::warning!("{label} is being killed");
+                        let why = if is_late { "timed out" } else { "was cancelled" };
+                        base::warning!("{label} is being killed because the action {why}");
                         running.kill(group);
                     }
                 }
@@ -237,7 +238,11 @@ impl Runner {
                         .into_iter()
                         .try_for_each(|fd| self.lp.add(fd, token, Interest::READ));
                     if let Err(error) = watched {
-                        base::error!("Killing an agent whose process cannot be polled: {error}");
+                        let label = self.labels.get(&number).map_or("?", String::as_str);
+                        base::error!(
+                            "Killing the agent of {label}: cannot add its process to the event \
+                             loop: {error}"
+                        );
                         job.kill(true);
                     }
                 }
@@ -359,7 +364,10 @@ impl Runner {
                 }
             }
             Err(error) => {
-                base::warning!("Lost connection to the fencer");
+                base::warning!(
+                    "Lost connection to the fencer: {error}. Pending actions of fence devices \
+                     fail; the next action reconnects"
+                );
                 let abandoned = self.fencer.take().map(Fencer::abandoned).unwrap_or_default();
                 self.handle_input(Input::FencerLost);
                 for job in abandoned {
@@ -384,7 +392,11 @@ fn make_agents_directory() {
     if let Err(error) = made
         && error.kind() != io::ErrorKind::AlreadyExists
     {
-        base::warning!("Cannot create the agents' directory {}: {error}", base::paths::AGENTS_RUN);
+        base::warning!(
+            "Cannot create {}: {error}. Resource agents that keep their state there will fail \
+             until you create it",
+            base::paths::AGENTS_RUN
+        );
     }
 }
 

@@ -100,7 +100,10 @@ impl Shell {
             return;
         };
         if !request.wants_response() {
-            base::warning!("Ignoring a request without the IPC response flag");
+            base::warning!(
+                "Ignoring a request without the IPC response flag, which the executor requires. \
+                 Report this as a bug in the client"
+            );
             return;
         }
         self.runner.handle_input(Input::Request { client, request: message });
@@ -115,7 +118,10 @@ impl Shell {
                     self.service.respond(client, request.id, request.flags, &reply);
                 }
                 (Output::Notify { client, event }, _) => self.service.event(client, &event),
-                (other, _) => base::error!("Dropping unexpected executor output: {other:?}"),
+                _ => base::error!(
+                    "Internal error (please report this bug): dropping a reply that matches no \
+                     request, or a message that only Pacemaker Remote handles"
+                ),
             }
         }
     }

@@ -245,8 +245,10 @@ impl Core {
                 continue;
             }
             if job.until <= now.mono {
-                let outcome = Outcome::new(1, ExecStatus::Error)
-                    .with_reason("Timed out while the device was busy with other actions");
+                let outcome = Outcome::new(1, ExecStatus::Error).with_reason(
+                    "Timed out while the device was busy with other actions; raise \
+                     pcmk_action_limit if it can run several at once",
+                );
                 if let Some(job) = self.jobs.remove(&number) {
                     self.job_done(now, job, &outcome, "");
                 }

@@ -46,7 +46,10 @@ impl FenceRequest {
         let target = get("st_target").unwrap_or_default();
         let action = get("st_device_action").unwrap_or_default();
         if target.is_empty() || !matches!(action, "off" | "reboot" | "on") {
-            return Err(format!("Cannot '{action}' target '{target}'"));
+            return Err(format!(
+                "Invalid fencing request (action '{action}', target '{target}'): expected off, \
+                 reboot or on, and a node name"
+            ));
         }
         Ok(FenceRequest {
             target: core.name_of(target, options),
@@ -129,7 +132,7 @@ impl Core {
         }
         if self.has_unread_result(to, request, &op) {
             let text = format!(
-                "{target} was fenced ({action}) already; not repeating it for {}",
+                "{target} was fenced ({action}) already; not fencing it again for client {}",
                 op.requester.client_name
             );
             self.log(Priority::Notice, text);

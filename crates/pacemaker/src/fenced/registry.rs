@@ -106,7 +106,12 @@ impl Core {
                 self.metadata_retries.insert(agent.to_owned(), (now.mono + wait, next));
                 self.log(
                     Priority::Warning,
-                    format!("Could not get metadata of fence agent {agent}"),
+                    format!(
+                        "Could not get metadata of fence agent {agent}; retrying in {} s. Check \
+                         that the agent is installed and works: `stonith_admin --metadata --agent \
+                         {agent}`",
+                        wait.as_secs()
+                    ),
                 );
             }
         }
@@ -182,7 +187,7 @@ impl Core {
         let index = index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0);
         if add {
             let Some(level) = Level::from_element(element) else {
-                return wire::invalid(2, "Fencing level cannot be read");
+                return wire::invalid(2, "Fencing level needs a target and an index from 1 to 9");
             };
             self.api_levels.push(level);
         } else {

@@ -104,10 +104,15 @@ pub fn main(args: &[String]) -> i32 {
 
 fn run() -> io::Result<CrmExit> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-    let (mut wire, group) = Wire::connect("stonith-ng", true)
-        .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
+    let (mut wire, group) = Wire::connect("stonith-ng", true).map_err(|error| {
+        io::Error::other(format!(
+            "cannot connect to Corosync: {error}. Check `systemctl status corosync`"
+        ))
+    })?;
     wire.join().map_err(|error| {
-        io::Error::other(format!("cannot join the corosync process group: {error}"))
+        io::Error::other(format!(
+            "cannot join the corosync process group: {error}. Check `systemctl status corosync`"
+        ))
     })?;
     let service = Service::bind(IpcService::Fencer)?;
     let lp = Loop::new()?;
@@ -272,7 +277,9 @@ impl Shell {
         let events = match self.wire.dispatch(&mut self.group) {
             Ok(events) => events,
             Err(error) => {
-                base::error!("Cluster connection failed: {error}");
+                base::error!(
+                    "Cluster connection failed: {error}. Check `systemctl status corosync`"
+                );
                 return;
             }
         };
@@ -376,7 +383,9 @@ impl Shell {
                     .into_iter()
                     .try_for_each(|fd| self.lp.add(fd, token, Interest::READ));
                 if let Err(error) = watched {
-                    base::error!("Cannot watch a fence agent: {error}");
+                    base::error!(
+                        "Killing a fence agent: cannot add its process to the event loop: {error}"
+                    );
                     run.process.kill(true);
                 }
                 self.runs.insert(number, run);

@@ -167,7 +167,9 @@ impl Core {
     /// Executes an action of the built-in device.
     pub(super) fn use_watchdog(&mut self, action: &str) -> Outcome {
         if matches!(action, "off" | "reboot") {
-            self.outputs.push_back(Output::Panic("this host is fenced by its watchdog"));
+            self.outputs.push_back(Output::Panic(
+                "this node is the target of watchdog fencing and must reset itself",
+            ));
             return Outcome::new(0, ExecStatus::Pending);
         }
         wire::done()

@@ -130,8 +130,9 @@ pub fn invalid(rc: i32, reason: impl Into<String>) -> Outcome {
 
 /// The result for an operation whose originator was lost.
 pub fn lost_originator() -> Outcome {
-    Outcome::new(1, ExecStatus::Error)
-        .with_reason("Fencing was interrupted by the loss of its originator")
+    Outcome::new(1, ExecStatus::Error).with_reason(
+        "The node that coordinated this fencing left the cluster before it reported a result",
+    )
 }
 
 /// The result when no device is capable.

@@ -37,7 +37,8 @@ pub(super) fn write(journal: &Journal, records: &Receiver<String>) {
         match (&written, is_failing) {
             (Err(error), false) => base::warning!(
                 "Cannot write the journal of events in {}: {error}. Only the other nodes store \
-                 events until writing succeeds. Check the disk",
+                 events until writing succeeds. Check that the disk has free space and that \
+                 hacluster can write to the directory",
                 base::paths::EVENTS
             ),
             (Ok(_), true) => base::notice!("Writing to the journal of events has resumed"),

@@ -102,7 +102,10 @@ impl RecorderThread {
             drop(latest);
             let (names, unsent) = (BTreeMap::new(), VecDeque::new());
             if let Err(error) = (Shell { lp, own, core, cpg, names, unsent, disk }).run(&inputs) {
-                base::error!("Events are no longer recorded: {error}. Restart the controller");
+                base::error!(
+                    "The journal of events has stopped recording: {error}. Resources are not \
+                     affected. To resume recording, restart Pacemaker on this node"
+                );
             }
         })?;
         Ok(RecorderThread { shared, written })
@@ -199,7 +202,10 @@ impl Shell {
                 Err(error) if error == CsError::TRY_AGAIN => return,
                 // The controller exits too when corosync is gone.
                 Err(error) => {
-                    base::info!("Events are no longer shared with other nodes: {error}");
+                    base::info!(
+                        "Events are no longer shared with other nodes: the journal's connection to \
+                         Corosync failed: {error}"
+                    );
                     let _ = self.lp.remove(cpg.fd());
                     self.cpg = None;
                     Input::Members(vec![self.own])

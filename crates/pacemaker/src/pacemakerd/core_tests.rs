@@ -193,7 +193,7 @@ fn an_inactive_daemon_is_killed_after_forty_seconds() {
     let (killed, logged) = unresponsive_fencer(60, |_| Activity::default());
     assert_eq!(killed.len(), 1);
     assert!((42..50).contains(&killed[0]), "{killed:?}");
-    let why = "no answer for 42 s; meanwhile it used 0.0 s of processor time";
+    let why = "no answer to health checks for 42 s; meanwhile it used 0.0 s of processor time";
     assert!(logged.iter().any(|line| line == why), "{logged:?}");
 }
 
@@ -205,7 +205,8 @@ fn a_busy_daemon_is_logged_but_not_killed() {
     assert_eq!(killed, [0u64; 0]);
     assert_eq!(
         logged[0],
-        "no answer for 6 s; meanwhile it made 54 steps and used 4.2 s of processor time"
+        "no answer to health checks for 6 s; meanwhile it advanced its progress counter by 54 and \
+         used 4.2 s of processor time"
     );
     assert!(logged.len() < 130, "{} lines in an hour", logged.len());
     // On an overloaded machine it may get almost no CPU time.

@@ -102,9 +102,9 @@ impl Unresponsive {
 
 impl std::fmt::Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "no answer for {} s; meanwhile it ", self.duration.as_secs())?;
+        write!(f, "no answer to health checks for {} s; meanwhile it ", self.duration.as_secs())?;
         if let Some(steps) = self.steps {
-            write!(f, "made {steps} steps and ")?;
+            write!(f, "advanced its progress counter by {steps} and ")?;
         }
         write!(f, "used {:.1} s of processor time", self.cpu.as_secs_f64())
     }

@@ -70,7 +70,15 @@ pub fn panic(action: Action) -> CrmExit {
             return CrmExit::Panic;
         }
     }
-    base::crit!("Resetting this host ({:?})", action.mode);
+    let mode = match action.mode {
+        ResetMode::Reboot => "reboot",
+        ResetMode::Off => "power off",
+        ResetMode::Crash => "kernel crash",
+    };
+    base::crit!(
+        "Resetting this host ({mode}) after a daemon panicked, a daemon failed with PCMK_fail_fast \
+         set, or pacemakerd received SIGQUIT"
+    );
     // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::power_off();
     if action.sync {
@@ -79,14 +87,19 @@ pub fn panic(action: Action) -> CrmExit {
     if !in_container()
         && let Err(error) = trigger(action)
     {
-        base::error!("Could not trigger SysRq: {error}");
+        base::error!(
+            "Could not reset this host through SysRq: {error}; trying the reboot system call"
+        );
     }
     let command = match action.mode {
         ResetMode::Off => RebootCommand::PowerOff,
         ResetMode::Reboot | ResetMode::Crash => RebootCommand::Restart,
     };
     if let Err(error) = rustix::system::reboot(command) {
-        base::crit!("Could not reset this host: {error}");
+        base::crit!(
+            "Could not reset this host: {error}. Resources may still be running here; power the \
+             host off or reboot it now"
+        );
     }
     CrmExit::Panic
 }

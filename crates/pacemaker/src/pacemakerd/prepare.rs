@@ -43,7 +43,10 @@ pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExi
         match Cmap::connect() {
             Ok(cmap) => return Ok(Some(cmap)),
             Err(error) if begun.elapsed() > ENGINE_TIMEOUT => {
-                let text = format!("Could not connect to Corosync: {error}");
+                let text = format!(
+                    "Could not connect to Corosync: {error}. Start it with `systemctl start \
+                     corosync`; if that fails, run `quorate doctor`"
+                );
                 return Err((CrmExit::Unavailable, text));
             }
             Err(error) => {
@@ -70,7 +73,11 @@ pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExi
 pub(super) fn allow_cluster_group(cmap: &mut Cmap, user: Option<(u32, u32)>) {
     let Some((_, gid)) = user else { return };
     if let Err(error) = cmap.set(&format!("uidgid.gid.{gid}"), &Value::U8(1)) {
-        base::warning!("Could not grant group {gid} access to Corosync: {error}");
+        base::warning!(
+            "Could not grant group {gid} access to Corosync: {error}. Daemons that run as \
+             hacluster may be unable to connect; add a uidgid section with this gid to \
+             corosync.conf"
+        );
     }
 }
 
@@ -105,7 +112,10 @@ pub(super) fn prepare_env(env: &mut Env, cmap: &mut Cmap) {
 pub(super) fn prepare_dirs(user: Option<(u32, u32)>) {
     for (dir, mode) in DIRS.into_iter().chain([LOG_DIR]) {
         if let Err(error) = prepare_dir(dir.path(), mode, user) {
-            base::warning!("Could not prepare directory {dir}: {error}");
+            base::warning!(
+                "Could not create directory {dir} or set its owner and mode: {error}. Make sure \
+                 that it exists and belongs to hacluster:haclient"
+            );
         }
     }
 }

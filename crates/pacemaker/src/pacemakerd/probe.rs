@@ -79,7 +79,11 @@ impl Prober {
                 self.pending.insert(daemon, pid);
             }
             Err(error) => {
-                base::warning!("Cannot start a health check of {}: {error}", daemon.name())
+                base::warning!(
+                    "Cannot start a thread for the health check of {}: {error}; skipping this \
+                     check",
+                    daemon.name()
+                )
             }
         }
         None

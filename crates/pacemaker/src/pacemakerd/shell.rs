@@ -133,7 +133,7 @@ fn show_features(args: &[String], as_xml: bool, to: Option<&str>) -> i32 {
         None | Some("-") => print!("{text}"),
         Some(path) => {
             if let Err(error) = std::fs::write(path, text) {
-                eprintln!("pacemakerd: {path}: {error}");
+                eprintln!("pacemakerd: cannot write {path}: {error}");
                 return CrmExit::Cantcreat.code();
             }
         }
@@ -194,14 +194,20 @@ fn help(all: bool) -> i32 {
 /// `pacemakerd -S`: asks the running instance to stop and waits until it has.
 fn request_shutdown() -> i32 {
     let Listener::Trusted(pid) = probe::find_listener("pacemakerd") else {
-        eprintln!("pacemakerd: no instance is running");
+        eprintln!(
+            "pacemakerd: cannot request shutdown: no instance is running, or this user may not \
+             connect to it"
+        );
         return CrmExit::Disconnect.code();
     };
     let gone = ChildWatch::new(pid);
     let requested = Pacemakerd::connect("pacemakerd")
         .and_then(|mut running| running.shutdown(Duration::from_secs(30)));
     if let Err(error) = requested {
-        eprintln!("pacemakerd: cannot request shutdown of the running instance: {error}");
+        eprintln!(
+            "pacemakerd: cannot request shutdown of the running instance: {error}. Run `systemctl \
+             stop pacemaker` as root"
+        );
         return CrmExit::Error.code();
     }
     if let (Ok(gone), Ok(lp)) = (gone, Loop::new())
@@ -229,7 +235,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     base::notice!("Starting Pacemaker {VERSION} | build={BUILD} features:{FEATURES}");
     let signals =
         Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGQUIT, libc::SIGPIPE])
-            .map_err(fail(CrmExit::Oserr, "Cannot receive signals"))?;
+            .map_err(fail(CrmExit::Oserr, "Cannot set up signal handling"))?;
     let user = account::daemon_ids();
     if user.is_none() {
         let text = format!("Cluster user {} does not exist", account::DAEMON_USER);
@@ -245,20 +251,24 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     prepare_env(&mut env, &mut cmap);
     let quorum_provider = cmap.get_str("quorum.provider").ok().flatten();
     if quorum_provider.is_none() {
-        base::error!("Corosync quorum is not configured: the controller will refuse to run");
+        base::error!(
+            "Corosync quorum is not configured: the controller will refuse to run. Set \
+             quorum.provider to corosync_votequorum in corosync.conf, then restart Corosync"
+        );
     }
     allow_cluster_group(&mut cmap, user);
     drop(cmap);
-    let service =
-        Service::bind(IpcService::Pacemakerd).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
-    let prober = Prober::new().map_err(fail(CrmExit::Oserr, "Cannot start a thread"))?;
+    let service = Service::bind(IpcService::Pacemakerd)
+        .map_err(fail(CrmExit::Oserr, "Cannot accept clients"))?;
+    let prober =
+        Prober::new().map_err(fail(CrmExit::Oserr, "Cannot set up the daemons' health checks"))?;
     let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;
     let watch = || {
         lp.add(service.fd(), IPC, Interest::READ)?;
         lp.add(&signals, SIGNALS, Interest::READ)?;
         lp.add(&prober, PROBES, Interest::READ)
     };
-    watch().map_err(fail(CrmExit::Oserr, "Cannot watch descriptors"))?;
+    watch().map_err(fail(CrmExit::Oserr, "Cannot add file descriptors to the event loop"))?;
     let fail_fast = env::option(&env, "fail_fast").is_some_and(env::is_true);
     let setting = env.get("SBD_SYNC_RESOURCE_STARTUP").map(|word| env::is_true(word));
     let sbd = SbdSync::new(watchdog::sbd_pid().is_some(), setting);
@@ -424,7 +434,11 @@ impl Shell {
                     self.children.insert(daemon, watch);
                     found.push((daemon, pid));
                 }
-                Err(error) => base::warning!("Cannot watch {} ({pid}): {error}", daemon.name()),
+                Err(error) => base::warning!(
+                    "Cannot track the existing {} process (pid={pid}): {error}. Starting another \
+                     one, which will fail until you stop the existing process",
+                    daemon.name()
+                ),
             }
         }
         found
@@ -451,7 +465,10 @@ impl Shell {
         if let Some(watch) = self.children.get(&daemon)
             && let Err(error) = watch.kill(signal)
         {
-            base::warning!("Could not signal {}: {error}", daemon.name());
+            base::warning!(
+                "Could not send a signal to stop {}: {error}. If it is still running, kill it",
+                daemon.name()
+            );
         }
     }
 
@@ -498,7 +515,10 @@ impl Shell {
                 Ok(Some(request)) if request.asking => {
                     // Veto Corosync's shutdown while resources may be running.
                     if let Err(error) = cfg.reply_to_shutdown(false) {
-                        base::warning!("Could not refuse Corosync's shutdown: {error}");
+                        base::warning!(
+                            "Could not reject a request to shut down Corosync: {error}. Corosync \
+                             may stop while resources run here; always stop Pacemaker first"
+                        );
                     }
                 }
                 Ok(Some(_)) => {}
@@ -521,7 +541,10 @@ fn token_of(daemon: Daemon) -> Token {
 fn stop_engine() {
     let stopped = Cfg::connect().and_then(|mut cfg| cfg.try_shutdown(Shutdown::Immediate));
     if let Err(error) = stopped {
-        base::warning!("Could not stop Corosync: {error}");
+        base::warning!(
+            "Could not stop Corosync after a daemon's fatal error: {error}. Run `systemctl stop \
+             corosync`"
+        );
     }
 }
 
@@ -548,7 +571,11 @@ fn log(event: Event) {
                 agents::exit_status::signal_name(signal)
             ),
             ExitStatus::Gone => {
-                base::error!("{} is gone; its exit status is unknown", daemon.name())
+                base::error!(
+                    "{} is not running; its exit status is unknown. Look for the cause in the \
+                     preceding log lines",
+                    daemon.name()
+                )
             }
         },
         Event::Respawning(daemon) => {

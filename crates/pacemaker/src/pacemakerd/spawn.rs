@@ -42,7 +42,9 @@ pub fn start(
         .stdout(Stdio::null())
         .stderr(Stdio::null());
     if !daemon.is_root() {
-        let (uid, gid) = user.ok_or_else(|| io::Error::other("this host has no user hacluster"))?;
+        let (uid, gid) = user.ok_or_else(|| {
+            io::Error::other("this host has no user hacluster. Run `quorate install`")
+        })?;
         command.uid(uid).gid(gid);
     }
     agents::start::with_default_signals(&mut command);

@@ -103,7 +103,14 @@ impl ControllerConnections {
     pub fn open(options: Options) -> io::Result<ControllerConnections> {
         let listener = listen(&options).map_err(|error| {
             let host = options.address.as_deref().unwrap_or("all addresses");
-            io::Error::new(error.kind(), format!("port {} of {host}: {error}", options.port))
+            io::Error::new(
+                error.kind(),
+                format!(
+                    "cannot listen on port {} of {host}: {error}. Free the port, or change \
+                     PCMK_remote_port or PCMK_remote_address",
+                    options.port
+                ),
+            )
         })?;
         let lp = Loop::new()?;
         lp.add(&listener, LISTENER, Interest::READ)?;
@@ -182,7 +189,8 @@ impl ControllerConnections {
             .map(|(client, _)| *client)
             .collect();
         for client in late {
-            self.disconnect(client, &"it did not register in time", &mut events);
+            let why = format!("it did not register within {} s", REGISTER_TIMEOUT.as_secs());
+            self.disconnect(client, &why, &mut events);
         }
         Ok(events)
     }
@@ -196,7 +204,10 @@ impl ControllerConnections {
                     io::ErrorKind::WouldBlock => return,
                     io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => continue,
                     _ => {
-                        base::error!("Cannot accept a connection: {error}");
+                        base::error!(
+                            "Cannot accept a controller connection: {error}; retrying in {} s",
+                            ACCEPT_RETRY_DELAY.as_secs()
+                        );
                         // The listener stays readable, so pause it to avoid a busy loop.
                         if self.lp.modify(listener, LISTENER, Interest::NONE).is_ok() {
                             self.paused_until = Some(now + ACCEPT_RETRY_DELAY);
@@ -212,7 +223,8 @@ impl ControllerConnections {
                 .count();
             if unregistered >= UNREGISTERED_MAX {
                 base::warning!(
-                    "Refusing {}: {unregistered} other connections have not registered yet",
+                    "Refusing a connection from {}: {unregistered} other connections have not \
+                     registered yet. If this persists, allow only cluster nodes to reach this port",
                     peer.ip()
                 );
                 continue;
@@ -223,7 +235,11 @@ impl ControllerConnections {
                     self.next += 1;
                     let interest = link.interest();
                     if let Err(error) = self.lp.add(&link, Token(client), interest) {
-                        base::error!("Cannot watch a connection: {error}");
+                        base::error!(
+                            "Refusing a connection from {}: cannot add it to the event loop: \
+                             {error}",
+                            peer.ip()
+                        );
                         continue;
                     }
                     let register_by = Some(now + REGISTER_TIMEOUT);
@@ -231,7 +247,10 @@ impl ControllerConnections {
                         Connection { link, peer, interest, register_by, is_client: false };
                     self.connections.insert(client, connection);
                 }
-                Err(error) => base::error!("Refusing {}: {error}", peer.ip()),
+                Err(error) => base::error!(
+                    "Refusing a connection from {}: cannot set up TLS: {error}",
+                    peer.ip()
+                ),
             }
         }
     }
@@ -292,7 +311,11 @@ fn update_interest(lp: &Loop, client: u64, connection: &mut Connection) {
     if wanted != connection.interest {
         match lp.modify(&connection.link, Token(client), wanted) {
             Ok(()) => connection.interest = wanted,
-            Err(error) => base::error!("Cannot watch a connection: {error}"),
+            Err(error) => base::error!(
+                "Cannot update the event loop for the connection from {}: {error}. If the \
+                 connection stalls, restart pacemaker_remote",
+                connection.peer.ip()
+            ),
         }
     }
 }

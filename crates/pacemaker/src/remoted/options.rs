@@ -24,12 +24,14 @@ pub const VARIABLES: [HelpEntry; 13] = [
     ("PCMK_remote_address", "name or address of this host to listen on (default: all addresses)"),
     (
         "PCMK_authkey_location",
-        "file with the cluster's key (default: /etc/pacemaker/authkey, else /etc/corosync/authkey)",
+        "file with the Pacemaker Remote key (default: /etc/pacemaker/authkey, else \
+         /etc/corosync/authkey)",
     ),
     (
         "PCMK_ca_file",
-        "certificates of the authorities to trust. With this and the next two set, certificates replace \
-         the key; the cluster's nodes need the same setting",
+        "certificates of the authorities to trust. If PCMK_cert_file and PCMK_key_file are set \
+         too, certificates replace the Pacemaker Remote key; the cluster's nodes then also need \
+         all three",
     ),
     ("PCMK_cert_file", "this host's certificate"),
     ("PCMK_key_file", "the certificate's private key"),
@@ -112,7 +114,8 @@ impl Options {
                 SbdTimeout::Ms(ms) if ms > 0 => Some(Duration::from_millis(ms.unsigned_abs()) / 2),
                 SbdTimeout::Unreadable(text) => {
                     base::warning!(
-                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a valid duration and is ignored"
+                        "SBD_WATCHDOG_TIMEOUT: '{text}' is not a valid duration (such as 5 or 30s) \
+                         and is ignored"
                     );
                     None
                 }

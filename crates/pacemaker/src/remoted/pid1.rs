@@ -65,7 +65,7 @@ fn variables_of_host() -> BTreeMap<String, String> {
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
         Err(error) => {
-            eprintln!("{VARIABLES}: {error}");
+            eprintln!("Cannot read {VARIABLES}: {error}; continuing without its variables");
             BTreeMap::new()
         }
     }
@@ -86,14 +86,20 @@ pub fn serve(args: &[String]) -> Option<i32> {
     daemon.env("PCMK_remote_pid1", "default");
     if !tasks.parent {
         let error = daemon.exec();
-        eprintln!("pacemaker-remoted cannot re-execute itself: {error}");
+        eprintln!(
+            "pacemaker-remoted cannot re-execute itself to apply {VARIABLES}: {error}. Check that \
+             /proc is mounted"
+        );
         // 71 is `CrmExit::Oserr`.
         return Some(71);
     }
     Some(match supervise(daemon) {
         Ok(status) => status,
         Err(error) => {
-            eprintln!("pacemaker-remoted cannot run as PID 1: {error}");
+            eprintln!(
+                "pacemaker-remoted, acting as PID 1, cannot run the daemon as its child: {error}. \
+                 Check that /proc is mounted"
+            );
             71
         }
     })
@@ -103,7 +109,7 @@ pub fn serve(args: &[String]) -> Option<i32> {
 fn supervise(mut daemon: Command) -> io::Result<i32> {
     // In a bundle, an empty host directory is mounted over `/var/log`.
     if let Err(error) = std::fs::create_dir_all(&LOGS) {
-        eprintln!("{LOGS}: {error}");
+        eprintln!("Cannot create the log directory {LOGS}: {error}; continuing without it");
     }
     let signals = Signals::new(&[libc::SIGCHLD, libc::SIGTERM, libc::SIGINT])?;
     let lp = Loop::new()?;

@@ -187,7 +187,8 @@ impl ProxySessions {
         if matches!(self.shutdown, Shutdown::Requested(limit) if limit <= now) {
             self.log(
                 Priority::Warning,
-                "Timed out waiting for the cluster to answer the shutdown request; exiting",
+                "Timed out waiting for the cluster to answer the shutdown request; exiting. \
+                 Resources may still be running here, and the cluster may fence this node",
             );
             self.outputs.push_back(Output::Exit);
         }
@@ -328,7 +329,8 @@ impl ProxySessions {
             Shutdown::Requested(_) => {
                 self.log(
                     Priority::Notice,
-                    "The cluster will not stop this host's resources; exiting",
+                    "The cluster will not stop this host's resources because of maintenance mode; \
+                     exiting",
                 );
                 self.outputs.push_back(Output::Exit);
             }

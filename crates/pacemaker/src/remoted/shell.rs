@@ -95,16 +95,6 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-fn bind(endpoint: IpcService) -> io::Result<Service> {
-    Service::bind(endpoint).map_err(|error| {
-        let hint = match error.kind() {
-            io::ErrorKind::AddrInUse => " (is Pacemaker already running on this host?)",
-            _ => "",
-        };
-        io::Error::new(error.kind(), format!("{}: {error}{hint}", endpoint.service()))
-    })
-}
-
 fn run(options: Options) -> io::Result<()> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     if let Err(error) = gnutls::available() {
@@ -121,12 +111,12 @@ fn run(options: Options) -> io::Result<()> {
     let mut shell = Shell {
         runner: Runner::of_remote_node(start_state)?,
         controllers: ControllerConnections::open(options)?,
-        executor: bind(IpcService::Executor)?,
+        executor: Service::bind(IpcService::Executor)?,
         proxied: PROXIED_SERVICES
             .iter()
-            .map(|endpoint| Ok((*endpoint, bind(*endpoint)?)))
+            .map(|endpoint| Ok((*endpoint, Service::bind(*endpoint)?)))
             .collect::<io::Result<_>>()?,
-        launcher: bind(IpcService::Pacemakerd)?,
+        launcher: Service::bind(IpcService::Pacemakerd)?,
         proxy: ProxySessions::default(),
         longest: DOCUMENT_SIZE,
         exit: false,
@@ -229,7 +219,10 @@ impl Shell {
                     // 76 is `CrmExit::Protocol`.
                     None => self.executor.acknowledge(client, &request, "lrmd_ipc_dispatch", 76),
                     Some(_) if !request.wants_response() => {
-                        base::warning!("Ignoring a request without the IPC response flag");
+                        base::warning!(
+                            "Ignoring a request without the IPC response flag, which the executor \
+                             requires. Report this as a bug in the client"
+                        );
                     }
                     Some(message) => {
                         self.runner.handle_input(ToExecutor::Request { client, request: message });
@@ -262,7 +255,8 @@ impl Shell {
                         self.controllers.send(client, &reply);
                     }
                     ReplyTo::NoRequest => base::error!(
-                        "Dropping a reply that matches no request: {}",
+                        "Internal error (please report this bug): dropping a reply that matches no \
+                         request: {}",
                         reply.to_text()
                     ),
                 },
@@ -375,7 +369,11 @@ fn store_schemas(files: &[File]) {
             base::info!("Stored {} schemas of the cluster in {}", files.len(), folder.display())
         }
         Err(error) => {
-            base::error!("Cannot store the cluster's schemas in {}: {error}", folder.display());
+            base::error!(
+                "Cannot store the cluster's schemas in {}: {error}. Tools on this host may reject \
+                 the CIB; make the directory writable, or change PCMK_remote_schema_directory",
+                folder.display()
+            );
         }
     }
 }

@@ -108,7 +108,10 @@ impl Shell {
         self.service.acknowledge(client, &request, "pe_ipc_dispatch", status);
         if for_us && message.get("crm_task") == Some("pe_calc") {
             if data(message).is_none() {
-                base::error!("Ignoring a scheduling request without a CIB");
+                base::error!(
+                    "Ignoring a scheduling request without a CIB. Report this as a bug in the \
+                     client"
+                );
             } else if let Some(request) = request.xml
                 && self.queue.put(client, request)
             {

@@ -100,7 +100,11 @@ impl Planner {
         let Some(cib) = data(request) else { return };
         let saved = store::save(store::DIR.path(), input.series, input.wrap, cib, input.now);
         if let Err(error) = saved {
-            base::warning!("Cannot save the input in {}: {error}", store::DIR);
+            base::warning!(
+                "Cannot save the scheduler input in {}: {error}. The transition is not affected. \
+                 Check that the disk has free space and that hacluster owns the directory",
+                store::DIR
+            );
             self.last_file = None;
         }
     }

@@ -14,7 +14,14 @@ impl Shell {
         match result {
             Ok(()) => true,
             Err(error) => {
-                base::info!("{service:?} cannot be reached yet: {error}");
+                let daemon = match service {
+                    Service::Cib => "CIB manager",
+                    Service::Executor => "executor",
+                    Service::Fencer => "fencer",
+                    Service::Scheduler => "scheduler",
+                    Service::Attributes => "attribute manager",
+                };
+                base::info!("The {daemon} cannot be reached yet: {error}");
                 false
             }
         }
@@ -41,7 +48,7 @@ impl Shell {
         let reply = client.call(&hello, CALL_TIMEOUT)?;
         let Some(token) = reply.get("lrmd_clientid") else {
             return Err(ClientError::Protocol(
-                "the daemon did not confirm the registration".into(),
+                "the executor did not confirm the registration".into(),
             ));
         };
         self.executor_client_id = token.to_owned();
@@ -118,7 +125,10 @@ impl Shell {
                 self.quorum = Some(quorum);
             }
             Err(error) => {
-                base::crit!("Cannot join the cluster: {error}");
+                base::crit!(
+                    "Cannot join Corosync's process group or use its quorum service: {error}; \
+                     exiting. Check that Corosync runs and that corosync.conf sets quorum.provider"
+                );
                 self.exit = Some(CrmExit::Error.code());
             }
         }
@@ -131,7 +141,7 @@ impl Shell {
                 self.endpoint = Some(endpoint);
             }
             Err(error) => {
-                base::crit!("Cannot accept clients: {error}");
+                base::crit!("Cannot accept clients: {error}; exiting");
                 self.exit = Some(CrmExit::Fatal.code());
             }
         }

@@ -66,7 +66,10 @@ impl Shell {
                 Ok(None) => return,
                 Err(error) if error == CsError::TRY_AGAIN => return,
                 Err(error) => {
-                    base::crit!("Lost connection to the quorum service: {error}");
+                    base::crit!(
+                        "Lost connection to Corosync's quorum service: {error}; exiting. Check \
+                         `systemctl status corosync`"
+                    );
                     self.exit = Some(CrmExit::Disconnect.code());
                     return;
                 }
@@ -98,7 +101,9 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Cib);
                 }
-                Err(error) => base::warning!("Invalid message from the CIB manager: {error}"),
+                Err(error) => {
+                    base::warning!("Ignoring an invalid message from the CIB manager: {error}")
+                }
             }
             self.drain();
         }
@@ -113,7 +118,9 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Executor);
                 }
-                Err(error) => base::warning!("Invalid message from the executor: {error}"),
+                Err(error) => {
+                    base::warning!("Ignoring an invalid message from the executor: {error}")
+                }
             }
             self.drain();
         }
@@ -140,7 +147,9 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Fencer);
                 }
-                Err(error) => base::warning!("Invalid message from the fencer: {error}"),
+                Err(error) => {
+                    base::warning!("Ignoring an invalid message from the fencer: {error}")
+                }
             }
             self.drain();
         }
@@ -155,7 +164,9 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Scheduler);
                 }
-                Err(error) => base::warning!("Invalid message from the scheduler: {error}"),
+                Err(error) => {
+                    base::warning!("Ignoring an invalid message from the scheduler: {error}")
+                }
             }
             self.drain();
         }

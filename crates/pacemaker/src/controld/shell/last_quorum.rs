@@ -22,7 +22,8 @@ pub(super) fn write(ring: Option<u64>) {
         && let Err(error) = fs::write(&path, format!("{ring}\n"))
     {
         base::warning!(
-            "Cannot write {}: {error}. Check the disk and the folder's owner",
+            "Cannot write {}: {error}. Check that the disk has free space and that hacluster owns \
+             the directory",
             path.display()
         );
     }

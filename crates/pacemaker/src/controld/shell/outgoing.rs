@@ -27,7 +27,11 @@ impl Shell {
                 self.cib_calls.insert(call, tag);
             }
             Err(error) => {
-                base::error!("Could not send {} to the CIB manager: {error}", request.op);
+                base::error!(
+                    "Could not send {} to the CIB manager: {error}. Check the log of \
+                     pacemaker-based",
+                    request.op
+                );
                 self.input(Input::CibReply { tag, rc: error.rc().wire(), output: None });
             }
         }
@@ -41,7 +45,10 @@ impl Shell {
                 reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71)
             }
             Some(Err(error)) => {
-                base::error!("Could not send a command to the executor: {error}");
+                base::error!(
+                    "Could not send a command to the executor: {error}. Check the log of \
+                     pacemaker-execd"
+                );
                 error.rc().wire()
             }
             None => -107,
@@ -58,15 +65,26 @@ impl Shell {
             executor.call(&command, CALL_TIMEOUT).map(|reply| reply.get("lrmd_rc") == Some("0"));
         match rc {
             Ok(true) => {}
-            Ok(false) => base::warning!("The executor refused to run alert {}", call.id()),
-            Err(error) => base::warning!("Alert {} could not be sent: {error}", call.id()),
+            Ok(false) => base::warning!(
+                "The executor refused to run alert {}, so this notification is lost. Report this \
+                 as a bug",
+                call.id()
+            ),
+            Err(error) => base::warning!(
+                "Alert {} could not be sent to the executor: {error}. This notification is lost; \
+                 check the log of pacemaker-execd",
+                call.id()
+            ),
         }
     }
 
     pub(super) fn send_to_scheduler(&mut self, request: &Element) {
         let sent = self.scheduler.as_mut().map(|client| client.send(request, 0));
         if let Some(Err(error)) = sent {
-            base::error!("Could not send a request to the scheduler: {error}");
+            base::error!(
+                "Could not send a request to the scheduler: {error}. Check the log of \
+                 pacemaker-schedulerd"
+            );
             self.on_connection_lost(Service::Scheduler);
         }
     }
@@ -91,7 +109,10 @@ impl Shell {
                 self.fencer_calls.insert(call, tag);
             }
             Some(Err(error)) => {
-                base::error!("Could not send a request to the fencer: {error}");
+                base::error!(
+                    "Could not send a request to the fencer: {error}. Check the log of \
+                     pacemaker-fenced"
+                );
                 let answer = FencerReply::failure(8, "the fencer is not reachable");
                 self.input(Input::FencerReply { tag, reply: &answer });
             }

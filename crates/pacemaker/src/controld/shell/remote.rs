@@ -219,7 +219,10 @@ impl Shell {
                         self.remotes.by_token.insert(channel, new);
                     }
                     Err(error) => {
-                        base::warning!("Cannot connect a tool on {node} to {service}: {error}");
+                        base::warning!(
+                            "Cannot connect a tool on remote node {node} to the local IPC service \
+                             {service}: {error}; disconnecting the tool"
+                        );
                         self.end_session(token, &session);
                     }
                 },
@@ -285,7 +288,10 @@ impl Shell {
                 self.close_channel(token);
                 self.end_session(link, &session);
             }
-            Err(error) => base::warning!("Invalid message for a tool on a remote node: {error}"),
+            Err(error) => base::warning!(
+                "Ignoring an invalid message from a local daemon to a tool on a remote node: \
+                 {error}"
+            ),
         }
         true
     }

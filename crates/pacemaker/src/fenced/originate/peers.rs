@@ -98,7 +98,8 @@ impl Core {
         for number in orphaned_jobs {
             let Some(job) = self.jobs.remove(&number) else { continue };
             let text = format!(
-                "Not starting '{}' targeting {} using {}: its originator left the cluster",
+                "Not starting '{}' targeting {} using {}: the node that coordinated this fencing \
+                 left the cluster",
                 job.action,
                 job.target.as_deref().unwrap_or("no node"),
                 job.device
@@ -133,8 +134,10 @@ impl Core {
             match loss {
                 Loss::Candidates => self.advance(now, &id),
                 Loss::Executor => {
-                    let outcome = Outcome::new(1, ExecStatus::NotConnected)
-                        .with_reason("Peer was lost while it was fencing");
+                    let outcome = Outcome::new(1, ExecStatus::NotConnected).with_reason(
+                        "The node that ran the fence device left the cluster before it reported a \
+                         result",
+                    );
                     self.step_ended(now, &id, outcome, true);
                 }
                 Loss::Originator => self.restart_duplicates(now, &id),
