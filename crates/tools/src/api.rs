@@ -31,7 +31,7 @@ pub fn files() -> Vec<File> {
 
 fn file(name: &str, contents: &[&'static str]) -> File {
     let grammar = grammar(contents).to_pretty();
-    let comment = format!("<!-- What a tool answers in XML, api-version {API_VERSION}. -->");
+    let comment = format!("<!-- The XML output of the tools, api-version {API_VERSION}. -->");
     let text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{comment}\n{grammar}");
     File { name: format!("{name}.rng"), text }
 }

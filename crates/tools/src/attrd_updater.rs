@@ -27,7 +27,7 @@ pub(crate) const TABLE: Table = Table {
     options: &[
         value("name", 'n', "NAME", "required", "The attribute's name"),
         value("pattern", 'P', "PATTERN", "required", "Operate on all attributes matching this pattern (with -B, -D, -U, -Y)"),
-        value("update", 'U', "VALUE", "command", "Update the attribute's value; if it changes it is written to the CIB, too"),
+        value("update", 'U', "VALUE", "command", "Update the attribute's value; a changed value is also written to the CIB"),
         value("update-both", 'B', "VALUE", "command", "Update the attribute's value and its dampening (needs -d)"),
         flag("update-delay", 'Y', "command", "Update the attribute's dampening (needs -d)"),
         flag("query", 'Q', "command", "Query the attribute's value"),

@@ -34,7 +34,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(rounds) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            eprintln!("quorate bench cib: {error}");
+            eprintln!("quorate bench cib: the benchmark failed: {error}");
             CrmExit::Error.code()
         }
     }
@@ -270,6 +270,8 @@ fn time(files: &Files, mut command: Command) -> io::Result<Duration> {
     // crm_diff exits with 1 if the documents differ.
     match status.code() {
         Some(0 | 1) => Ok(time),
-        _ => Err(io::Error::other(format!("{command:?} ended with {status}"))),
+        _ => Err(io::Error::other(format!(
+            "{command:?} ended with {status}; run it by hand with a CIB file to see its error"
+        ))),
     }
 }

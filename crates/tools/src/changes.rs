@@ -59,7 +59,13 @@ pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     let unreadable = |rc: cib::ResultCode| {
-        Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
+        Fail::new(
+            rc.exit(),
+            format!(
+                "Could not read the cluster's CIB: {rc}. Run this as root on a node where the \
+                 cluster is running"
+            ),
+        )
     };
     let source = location.open("quorate", mode).map_err(unreadable)?;
     if !source.is_local() && !plan::is_dry_run(location) {
@@ -75,7 +81,13 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
         let unreadable = |rc: cib::ResultCode| {
-            Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
+            Fail::new(
+                rc.exit(),
+                format!(
+                    "Could not read the cluster's CIB: {rc}. Run this as root on a node where the \
+                     cluster is running"
+                ),
+            )
         };
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
@@ -103,14 +115,19 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
             }
         }
     }
-    let message = "The change journal has not caught up with ongoing changes: try again later";
+    let message = "The change journal has not caught up with ongoing changes: try again when the \
+                   configuration has not changed for 3 seconds";
     Err(Fail::new(CrmExit::Tempfail, message))
 }
 
 /// The journaled changes, newest first, each with the CIB before and after it.
 fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
-    let behind =
-        |_| Fail::new(CrmExit::Tempfail, "The change journal is not up to date yet: try again");
+    let behind = |_| {
+        Fail::new(
+            CrmExit::Tempfail,
+            "The change journal does not have the latest change yet: try again in 3 seconds",
+        )
+    };
     journal.walk(now).map_err(behind)
 }
 
@@ -163,7 +180,12 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.as_slice() {
         [] => last_manual_change(&journal).ok_or_else(|| {
-            Fail::new(CrmExit::Nosuch, "No user changes are recorded on this node".to_owned())
+            Fail::new(
+                CrmExit::Nosuch,
+                "No change by an administrator is recorded on this node. To undo another change, \
+                 give its number from `quorate changes`"
+                    .to_owned(),
+            )
         })?,
         [word] => version_of(word).ok_or_else(|| {
             Fail::usage(format!("invalid change number `{word}`: see `quorate changes`"))
@@ -184,7 +206,8 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
         let mut message = error.to_string();
         if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
             message = format!(
-                "Change {} conflicts with later changes; nothing was undone:",
+                "Change {} conflicts with later changes; nothing was undone. Undo the later \
+                 changes first (see `quorate changes`). The conflicts:",
                 number(version)
             );
             for conflict in all {
@@ -193,7 +216,7 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
         }
         Fail::new(exit, message)
     })?;
-    out.line(&format!("Change {} is taken back:", number(version)));
+    out.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
     let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)

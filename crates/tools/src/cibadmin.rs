@@ -89,7 +89,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("no-bcast", 'b', "local", Arg::None),
     ],
     formats: &["text", "xml"],
-    notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml\n\nWith --plan as the first option, it only shows what would change.",
+    notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml\n\nWith --plan as the first option, the command only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -207,7 +207,12 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         match base::interval::parse(text) {
             Ok(span) if !span.is_zero() => source.set_timeout(span),
             Ok(_) => {}
-            Err(_) => return Err(Fail::usage(format!("Invalid value '{text}' for --timeout"))),
+            Err(_) => {
+                return Err(Fail::usage(format!(
+                    "Invalid value '{text}' for --timeout: expected a number with an optional \
+                     unit, such as 30s or 2min"
+                )));
+            }
         }
     }
     if shows_access {
@@ -232,7 +237,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         element.child_or_new("status");
         // With --verbose, warn before sending a CIB that names no schema.
         if element.get("validate-with").is_none() && parsed.has("verbose") {
-            base::warning!("the given CIB names no schema");
+            base::warning!("the new CIB names no schema; set validate-with in its <cib> element");
         }
     }
     let section = xpath.clone().or(scope.filter(|scope| scope != "all"));
@@ -336,7 +341,13 @@ fn digest(out: &mut Out, hash: &str) -> CrmExit {
 fn empty(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let schema = parsed.value("empty");
     let document = source::empty_cib(schema).ok_or_else(|| {
-        Fail::new(CrmExit::Config, format!("Unknown schema '{}'", schema.unwrap_or("")))
+        Fail::new(
+            CrmExit::Config,
+            format!(
+                "Unknown schema '{}': expected a name such as pacemaker-3.9, or none",
+                schema.unwrap_or("")
+            ),
+        )
     })?;
     out.element(&document);
     out.xml(|| text_element("output", &document.to_pretty()));

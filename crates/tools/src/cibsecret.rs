@@ -217,7 +217,10 @@ impl Job<'_> {
         parameter: &str,
     ) -> Result<store::SecretFile, CrmExit> {
         self.store.secret_file(resource, parameter).map_err(|name| {
-            self.system.error(&format!("\"{name}\" is not a valid file name for a secret"));
+            self.system.error(&format!(
+                "\"{name}\" is not a valid file name for a secret; check the resource and \
+                 parameter names"
+            ));
             CrmExit::InvalidParam
         })
     }
@@ -260,7 +263,10 @@ impl Job<'_> {
         let root = self.store.root().display().to_string();
         // Syncing from a node without secrets would delete them on all other nodes.
         if !self.store.root().is_dir() {
-            self.system.error(&format!("{root} is not on this node, nothing to sync"));
+            self.system.error(&format!(
+                "{root} does not exist on this node, nothing to sync; run \"cibsecret sync\" on a \
+                 node that has the secrets"
+            ));
             return Err(CrmExit::Nosuch);
         }
         let parent = self.store.root().parent().map(|dir| dir.display().to_string());

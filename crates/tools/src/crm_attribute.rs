@@ -65,7 +65,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("inhibit-policy-engine", '!', "inhibit", Arg::None),
     ],
     formats: &["text", "xml"],
-    notes: "With --plan as the first option, it only shows what would change.",
+    notes: "With --plan as the first option, the command only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -167,7 +167,11 @@ fn section_of(
     match lifetime {
         Some("reboot") => kind = Some("status".to_owned()),
         Some("forever") => kind = Some("nodes".to_owned()),
-        Some(other) => return Err(Fail::usage(format!("Invalid lifetime '{other}'"))),
+        Some(other) => {
+            return Err(Fail::usage(format!(
+                "Invalid lifetime '{other}': expected reboot or forever"
+            )));
+        }
         None => {}
     }
     let node = parsed.value("node").filter(|node| !node.is_empty());
@@ -192,7 +196,12 @@ fn section_of(
             attributes::section_of(source, node, until, parsed.has("utilization"))
                 .map_err(|error| Fail::new(error.exit(), error.to_string()))?
         }
-        other => return Err(Fail::usage(format!("Invalid section '{other}'"))),
+        other => {
+            return Err(Fail::usage(format!(
+                "Invalid section '{other}' for --type: expected crm_config, rsc_defaults, \
+                 op_defaults, tickets, nodes or status"
+            )));
+        }
     };
     Ok(section)
 }

@@ -64,7 +64,10 @@ fn load(parsed: &Parsed, file: &str, string: &str) -> Result<Option<Element>, Fa
 }
 
 fn missing_input(which: &str) -> Fail {
-    let text = format!("Could not parse the {which} XML fragment: none was given");
+    let text = format!(
+        "Could not parse the {which} XML fragment: none was given. Give the first with -o or -O, \
+         and the second with -n, -N or -p"
+    );
     Fail::new(CrmExit::Dataerr, text)
 }
 

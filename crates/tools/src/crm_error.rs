@@ -139,7 +139,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         });
     }
     if let Some(word) = invalid.first() {
-        return Err(Fail::usage(format!("Invalid return code: {word}")));
+        return Err(Fail::usage(format!("Invalid return code: {word} (expected a number)")));
     }
     Ok(CrmExit::Ok)
 }

@@ -67,8 +67,8 @@ pub(crate) const TABLE: Table = Table {
     ],
     formats: &["console", "text", "html", "xml", "none"],
     notes: "Output control: by default text and HTML show the summary, nodes, resources and failures, XML everything. \
-            --include and --exclude change that, from left to right.\n\nInteractive use: '?' shows what keys do.\n\n\
-            TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
+            --include and --exclude change that, from left to right.\n\nInteractive use: press '?' to list the keys.\n\n\
+            TIMESPEC is a number of seconds, or a number with a unit (ms, us, s, sec, m, min, h, hr).",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

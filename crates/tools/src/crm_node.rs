@@ -87,7 +87,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         }
         "name-for-id" => {
             let Some(id) = argument.parse::<u32>().ok().filter(|id| *id > 0) else {
-                return Err(Fail::usage(format!("'{argument}' is not a node id")));
+                return Err(Fail::usage(format!(
+                    "'{argument}' is not a node id: expected a number above 0 (crm_node -l lists \
+                     the ids)"
+                )));
             };
             let info = check_reply(open()?.node_info(Some(id), None, TIMEOUT))?;
             let Some(name) = info.uname else {

@@ -125,14 +125,18 @@ pub fn main(args: &[String]) -> i32 {
 
 /// Prints the output of `pacemakerd --features` on one line.
 fn features() -> Result<(), Failure> {
-    let failed = |error: &dyn std::fmt::Display| (CrmExit::Oserr, format!("pacemakerd: {error}"));
+    let failed = |error: &dyn std::fmt::Display| {
+        (CrmExit::Oserr, format!("cannot get the features from `pacemakerd --features`: {error}"))
+    };
     let exe = std::env::current_exe().map_err(|error| failed(&error))?;
     let mut command = std::process::Command::new(exe);
     let output = command.arg0("pacemakerd").arg("--features").output();
     let output = output.map_err(|error| failed(&error))?;
     let text = String::from_utf8_lossy(&output.stdout);
     let list = text.split_once(" Supporting ").and_then(|(_, list)| list.split_once(": "));
-    let (_, list) = list.ok_or_else(|| failed(&"no features"))?;
+    let (_, list) = list.ok_or_else(|| {
+        failed(&"its output has no feature list; this is a bug, please report it")
+    })?;
     print_best_effort(&format!("{VERSION}: {}\n", list.trim()));
     Ok(())
 }
@@ -157,11 +161,19 @@ fn range(parsed: &Parsed, now: i64) -> Result<(i64, i64), Failure> {
         let log = parsed
             .value("cts-log")
             .ok_or_else(|| usage("no CTS log given; specify it with --cts-log".to_owned()))?;
-        let text = logs::read(Path::new(log))
-            .map_err(|error| (CrmExit::Noinput, format!("{log}: {error}")))?;
+        let text = logs::read(Path::new(log)).map_err(|error| {
+            (CrmExit::Noinput, format!("cannot read the CTS log {log}: {error}"))
+        })?;
         let tests = cts::numbers(parsed.values("cts")).map_err(usage)?;
-        return cts::range(&text, &tests, now, &zone)
-            .ok_or_else(|| (CrmExit::Nosuch, format!("{log} does not contain these tests")));
+        return cts::range(&text, &tests, now, &zone).ok_or_else(|| {
+            (
+                CrmExit::Nosuch,
+                format!(
+                    "{log} contains none of the tests given with -T; check their numbers and \
+                     --cts-log"
+                ),
+            )
+        });
     }
     let from = match parsed.value("from") {
         Some(text) => time(text)?,
@@ -192,14 +204,23 @@ fn plan(parsed: &Parsed) -> Result<Plan, Failure> {
     let named = named.map_or_else(|| format!("pcmk-{stamp}"), str::to_owned);
     let named = named.trim_end_matches('/');
     let named = named.strip_suffix(".tar.bz2").unwrap_or(named);
-    let dest = std::path::absolute(named).map_err(|error| usage(format!("{named}: {error}")))?;
+    let dest = std::path::absolute(named)
+        .map_err(|error| usage(format!("invalid report name \"{named}\": {error}")))?;
     let top = dest.file_name().map(|name| name.to_string_lossy().into_owned());
-    let top = top.ok_or_else(|| usage(format!("{named} is not a valid report name")))?;
+    let top = top.ok_or_else(|| {
+        usage(format!("{named} is not a valid report name; give a path that ends in a file name"))
+    })?;
     Ok(Plan { from, to, dest, top })
 }
 
 fn io_failure(path: &Path, error: &std::io::Error) -> Failure {
-    (CrmExit::Cantcreat, format!("cannot write {}: {error}", path.display()))
+    (
+        CrmExit::Cantcreat,
+        format!(
+            "cannot write {}: {error}; check the directory's permissions and free space",
+            path.display()
+        ),
+    )
 }
 
 /// Creates a directory that only its owner can read. An existing one is rejected, because its
@@ -251,7 +272,10 @@ fn print_progress(text: &str) {
 /// Implements `--collect`: writes this node's archive to stdout.
 fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
     if node.contains('/') || node.starts_with('.') {
-        return Err((CrmExit::Usage, format!("{node} is not a valid node name")));
+        return Err((
+            CrmExit::Usage,
+            format!("{node} is not a valid node name: it contains a slash or starts with a dot"),
+        ));
     }
     let (from, to) = range(parsed, status::clock::now())?;
     let dest = std::env::temp_dir().join(format!("crm_report-{}", std::process::id()));

@@ -108,7 +108,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("xml-file", 'x', "xml-file", Arg::Required("")),
     ],
     formats: &["text", "xml"],
-    notes: "With --plan as the first option, it only shows what would change.",
+    notes: "With --plan as the first option, the command only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

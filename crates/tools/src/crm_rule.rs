@@ -50,7 +50,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         None => DateTime { epoch: now, offset: zone },
         Some(text) => DateTime::read(text, now, zone).map_err(|error| {
             base::error!("{error}");
-            Fail::new(CrmExit::Dataerr, format!("No --date given or invalid: {text}"))
+            Fail::new(
+                CrmExit::Dataerr,
+                format!("Invalid --date '{text}': expected ISO 8601, like 2024-02-29 12:00:00Z"),
+            )
         })?,
     };
     let document = match parsed.value("xml-text") {
@@ -134,12 +137,18 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
         "gt" => match start {
             Some(start) if at.epoch > start.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
             Some(_) => Verdict::Is(ResultCode::BEFORE_RANGE),
-            None => Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has an invalid start date"),
+            None => Verdict::Unknown(
+                ResultCode::UNPACK_ERROR,
+                "Rule has a missing or invalid start date (expected ISO 8601)",
+            ),
         },
         "lt" => match end {
             Some(end) if at.epoch < end.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
             Some(_) => Verdict::Is(ResultCode::AFTER_RANGE),
-            None => Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has an invalid end date"),
+            None => Verdict::Unknown(
+                ResultCode::UNPACK_ERROR,
+                "Rule has a missing or invalid end date (expected ISO 8601)",
+            ),
         },
         _ => {
             let end = end.or_else(|| end_after_duration(expression, start?));
@@ -184,7 +193,10 @@ fn years(spec: &Element, at: DateTime) -> Verdict {
     let ranges: Vec<(i64, i64)> =
         spec.get("years").unwrap_or("").split(',').filter_map(range).collect();
     let Some(last) = ranges.iter().map(|(_, high)| *high).max() else {
-        return Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has invalid years");
+        return Verdict::Unknown(
+            ResultCode::UNPACK_ERROR,
+            "Rule has invalid years (expected a year or a range, like 2024-2026)",
+        );
     };
     if fields.year > last {
         return Verdict::Is(ResultCode::AFTER_RANGE);

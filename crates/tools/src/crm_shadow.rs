@@ -63,7 +63,7 @@ const COMMANDS: &[&str] = &[
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let Some(command) = parsed.items.iter().rev().find(|item| COMMANDS.contains(&item.name)) else {
-        return Err(Fail::usage("A query or command is required"));
+        return Err(Fail::usage("A query or command is required; --help-all lists them"));
     };
     let name = match (&command.value, location.shadow.as_deref()) {
         (Some(name), _) => name.clone(),
@@ -213,7 +213,10 @@ fn create_empty(
     refuse_overwrite(parsed, name, file)?;
     let schema = parsed.value("validate-with");
     let Some(document) = source::empty_cib(schema) else {
-        return Err(Fail::usage(format!("Invalid schema '{}'", schema.unwrap_or(""))));
+        return Err(Fail::usage(format!(
+            "Invalid schema '{}': expected a name such as pacemaker-3.9, or none",
+            schema.unwrap_or("")
+        )));
     };
     shadow::save(location, name, &document).map_err(fail)?;
     out.line(&format!(

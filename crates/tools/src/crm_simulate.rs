@@ -61,7 +61,7 @@ pub(crate) const TABLE: Table = Table {
         flag("xml-pipe", 'p', "source", "Retrieve XML from stdin"),
     ],
     formats: &["text", "xml"],
-    notes: "Operation Specification:\n\nOPSPEC is ${resource}_${task}_${interval_in_ms}@${node}=${rc}, where ${rc} is\nthe exit status of the resource agent, for example web_monitor_10000@node1=7.\n\nExamples:\n\nWhat would the cluster do now?\n\n\tcrm_simulate -LS\n\nThe same after a failed monitor, when the stop that follows fails as well; and\nwhat comes after that:\n\n\tcrm_simulate -LS --op-inject web_monitor_10000@node1=7 --op-fail web_stop_0@node1=1 --save-output after.xml\n\tcrm_simulate -S --xml-file after.xml\n\nThe transition if a node were lost, as a picture:\n\n\tcrm_simulate -L --node-down node1 --save-dotfile lost.dot",
+    notes: "Operation Specification:\n\nOPSPEC is ${resource}_${task}_${interval_in_ms}@${node}=${rc}, where ${rc} is\nthe exit status of the resource agent, for example web_monitor_10000@node1=7.\n\nExamples:\n\nWhat would the cluster do now?\n\n\tcrm_simulate -LS\n\nWhat would it do if a monitor failed and the following stop failed too? The\nsecond command shows the next transition:\n\n\tcrm_simulate -LS --op-inject web_monitor_10000@node1=7 --op-fail web_stop_0@node1=1 --save-output after.xml\n\tcrm_simulate -S --xml-file after.xml\n\nSave the transition after a node goes offline as a Graphviz file:\n\n\tcrm_simulate -L --node-down node1 --save-dotfile lost.dot",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

@@ -46,7 +46,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &["text", "xml"],
-    notes: "With --plan as the first option, it only shows what would change.",
+    notes: "With --plan as the first option, the command only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -105,7 +105,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         return Err(without_value());
     }
     if command.is_empty() {
-        return Err(Fail::usage("Must supply a command"));
+        return Err(Fail::usage("Must supply a command; --help-all lists them"));
     }
     let writes = !changes.is_empty() || command == "cleanup";
     let mode = if writes { OpenMode::ReadWrite } else { OpenMode::ReadOnly };

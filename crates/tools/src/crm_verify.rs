@@ -56,8 +56,9 @@ fn read_input(location: &CibLocation, parsed: &Parsed) -> Result<(Element, Optio
         return Ok((parse(text, "input string")?, None));
     }
     if parsed.has("xml-pipe") {
-        let text = source::read_stdin()
-            .map_err(|error| Fail::new(CrmExit::Noinput, format!("stdin: {error}")))?;
+        let text = source::read_stdin().map_err(|error| {
+            Fail::new(CrmExit::Noinput, format!("Couldn't read stdin: {error}"))
+        })?;
         return Ok((parse(&text, "stdin")?, None));
     }
     Err(Fail::usage("No configuration source specified.\nUse -L, -x, -X or -p (see --help)."))

@@ -21,7 +21,7 @@ pub(crate) const TABLE: Table = Table {
     usage: "[OPTION…]",
     groups: &[("command", "Commands:"), ("additional", "Additional Options:")],
     options: &[
-        value("status", 'S', "NODE", "command", "Display the state of this node's controller"),
+        value("status", 'S', "NODE", "command", "Display the state of the controller on NODE"),
         flag("pacemakerd", 'P', "command", "Display the state of the local pacemakerd and its daemons"),
         flag("dc_lookup", 'D', "command", "Display the name of the node that co-ordinates the cluster"),
         optional_value("nodes", 'N', "TYPE", "command", "Display all nodes, or those of these types (comma separated): all, cluster, guest, remote"),
@@ -33,7 +33,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("debug_inc", ' ', "verbose", Arg::Required("")),
     ],
     formats: &["text", "xml"],
-    notes: "TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
+    notes: "TIMESPEC is a number of seconds, or a number with a unit (ms, us, s, sec, m, min, h, hr).",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -64,8 +64,12 @@ fn open(out: &mut Out) -> Result<Controld, Fail> {
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = match parsed.value("timeout") {
         None => Duration::from_secs(30),
-        Some(text) => base::interval::parse(text)
-            .map_err(|_| Fail::usage(format!("Invalid value '{text}' for --timeout")))?,
+        Some(text) => base::interval::parse(text).map_err(|_| {
+            Fail::usage(format!(
+                "Invalid value '{text}' for --timeout: expected a number with an optional unit, \
+                 such as 30s or 2min"
+            ))
+        })?,
     };
     let command = parsed.items.iter().find(|item| {
         matches!(item.name, "status" | "pacemakerd" | "dc_lookup" | "nodes" | "shutdown")
@@ -80,7 +84,9 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "nodes" => list(location, parsed, command.value.as_deref(), out),
         "dc_lookup" => show_dc(out, timeout),
         "status" => state(command.value.as_deref().unwrap_or(""), out, timeout),
-        "shutdown" => Err(Fail::usage("error: -K is not supported by any current cluster")),
+        "shutdown" => Err(Fail::usage(
+            "error: -K is no longer supported; run `systemctl stop pacemaker` on that node",
+        )),
         _ => pacemakerd(parsed.value("ipc-name").unwrap_or("crmadmin"), out, timeout),
     }
 }
@@ -167,7 +173,9 @@ fn list(
     let wanted: Vec<&str> = types.split(',').filter(|word| !word.is_empty()).collect();
     for word in &wanted {
         if !matches!(*word, "all" | "cluster" | "guest" | "remote" | "member") {
-            return Err(Fail::usage(format!("error: Invalid node type '{word}'")));
+            return Err(Fail::usage(format!(
+                "error: Invalid node type '{word}': expected all, cluster, guest or remote"
+            )));
         }
     }
     let mut source = location.open("crmadmin", OpenMode::ReadOnly).map_err(failed)?;

@@ -75,7 +75,8 @@ fn write_all(dir: &Path) -> std::io::Result<()> {
 
 const USAGE: &str = "Usage: quorate docs DIRECTORY
 
-Writes manual pages and completions below DIRECTORY (usually /usr/share). `quorate install` does so, too.";
+Writes manual pages and completions below DIRECTORY (usually /usr/share).
+`quorate install` also writes them.";
 
 pub fn main(args: &[String]) -> i32 {
     let dir = match args {
@@ -92,7 +93,7 @@ pub fn main(args: &[String]) -> i32 {
     match write_all(Path::new(dir)) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            eprintln!("quorate docs: {dir}: {error}");
+            eprintln!("quorate docs: cannot write below {dir}: {error}");
             CrmExit::Cantcreat.code()
         }
     }

@@ -291,7 +291,9 @@ fn run_stonith(stonith: &str, request: &Args, action: &str, quiet: bool) -> i32 
     let code = match Command::new(stonith).args(&words).envs(params).status() {
         Ok(status) => status.code().unwrap_or(1),
         Err(error) => {
-            eprintln!("{stonith}: {error}");
+            eprintln!(
+                "cannot run {stonith}: {error}; install cluster-glue, or give the command with -s"
+            );
             127
         }
     };

@@ -47,7 +47,13 @@ impl State {
             Some(path) => State::from_file(&path),
             None => {
                 let unreadable = |rc: cib::ResultCode| {
-                    Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
+                    Fail::new(
+                        rc.exit(),
+                        format!(
+                            "Could not read the cluster's CIB: {rc}. Run this as root on a node \
+                             where the cluster is running, or give a saved CIB with --xml-file"
+                        ),
+                    )
                 };
                 let mut source = location.open(tool, OpenMode::ReadOnly).map_err(unreadable)?;
                 let live = source.is_live();
@@ -93,13 +99,18 @@ impl State {
 /// Reads XML from a file, which may be compressed, or from stdin if `path` is `-`.
 fn read_document(path: &str) -> Result<Element, Fail> {
     let text = if path == "-" { source::read_stdin() } else { source::read_file(path) };
-    let text = text.map_err(|error| Fail::new(CrmExit::Noinput, format!("{path}: {error}")))?;
-    xml::parse(&text).map_err(|error| Fail::new(CrmExit::Dataerr, format!("{path}: {error}")))
+    let text =
+        text.map_err(|error| Fail::new(CrmExit::Noinput, format!("cannot read {path}: {error}")))?;
+    xml::parse(&text)
+        .map_err(|error| Fail::new(CrmExit::Dataerr, format!("invalid XML in {path}: {error}")))
 }
 
 /// Finds a node by name or id.
 fn node_named(sched: &scheduler::Cluster, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
-    sched
-        .find_node(Some(word), Some(word))
-        .ok_or_else(|| Fail::new(CrmExit::Nosuch, format!("there is no node `{word}`")))
+    sched.find_node(Some(word), Some(word)).ok_or_else(|| {
+        Fail::new(
+            CrmExit::Nosuch,
+            format!("there is no node `{word}`; `crm_mon -1` lists the cluster's nodes"),
+        )
+    })
 }

@@ -314,7 +314,10 @@ impl Out {
             Format::Text | Format::Console | Format::None => {}
         }
         let Some(error) = self.write_error else { return exit.code() };
-        print_error(&format!("{}: could not write output: {error}", self.tool));
+        print_error(&format!(
+            "{}: could not write output: {error}; the output is incomplete",
+            self.tool
+        ));
         if exit == CrmExit::Ok { CrmExit::Ioerr.code() } else { exit.code() }
     }
 }

@@ -55,7 +55,10 @@ const SHELL: [(&str, &[&str]); 3] = [
 /// An error message if the command does not support `--plan`.
 fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
-        return Some(format!("{name} does not support {OPTION}"));
+        return Some(format!(
+            "{name} does not support {OPTION}; only these commands do: {}",
+            COMMANDS.join(", ")
+        ));
     }
     if name != "crm" {
         return None;
@@ -84,7 +87,10 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
     let dry_run = match DryRun::begin(&CibLocation::from_environment()) {
         Ok(dry_run) => dry_run,
         Err(rc) => {
-            eprintln!("{name}: cannot make a copy of the configuration: {rc}");
+            eprintln!(
+                "{name}: cannot make a copy of the configuration for {OPTION}: {rc}. Run this as \
+                 root on a node where the cluster is running"
+            );
             return rc.exit().code();
         }
     };
@@ -100,7 +106,10 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
             0
         }
         Err(rc) => {
-            eprintln!("{name}: cannot read the copy of the configuration: {rc}");
+            eprintln!(
+                "{name}: cannot show the plan: its temporary copy of the configuration is \
+                 unreadable: {rc}. The cluster was not changed"
+            );
             rc.exit().code()
         }
     }

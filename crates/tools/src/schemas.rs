@@ -45,7 +45,7 @@ pub fn main(args: &[String]) -> i32 {
     match write(Path::new(directory), newest) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            eprintln!("quorate schemas: {directory}: {error}");
+            eprintln!("quorate schemas: cannot write to {directory}: {error}");
             CrmExit::Cantcreat.code()
         }
     }

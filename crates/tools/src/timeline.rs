@@ -124,7 +124,7 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
         }
         let (clock, kind) = (time.strftime("%H:%M:%S%.3f"), event.kind().name());
         lines.push(format!("{clock}  {kind:<8}  {}", event.text));
-        let mut more = Vec::from_iter(event.data.says().map(|says| format!("says: {says}")));
+        let mut more = Vec::from_iter(event.data.says().map(|says| format!("message: {says}")));
         match &event.data {
             EventData::Decision { steps, input, .. } => {
                 // List the steps only if the event's text cannot name them all.

@@ -18,7 +18,7 @@ pub(crate) const STANDBY: Table = Table {
         value("update", 'v', "VALUE", "", "Update the value of standby mode (on/off)"),
         flag("delete", 'D', "", "Let standby mode use the default value"),
         value("node", 'N', "NODE", "", "Operate on this node instead of the current one"),
-        value("lifetime", 'l', "VALUE", "", "Until when the setting takes effect: reboot, forever"),
+        value("lifetime", 'l', "VALUE", "", "How long the setting lasts: reboot, forever"),
         value("id", 'i', "VALUE", "", "(Advanced) XML ID used to identify the attribute"),
         flag("quiet", 'q', "", "Print only the standby status (if querying)"),
         hidden_alias("uname", 'U', "node", Arg::Required("")),
@@ -68,7 +68,7 @@ pub(crate) const MASTER: Table = Table {
         value("update", 'v', "VALUE", "", "Update the value of the promotion score"),
         flag("delete", 'D', "", "Delete the promotion score"),
         value("node", 'N', "NODE", "", "Use the promotion score on this node (instead of the current one)"),
-        value("lifetime", 'l', "VALUE", "", "Until when the setting takes effect: reboot (default), forever"),
+        value("lifetime", 'l', "VALUE", "", "How long the setting lasts: reboot (default), forever"),
         value("id", 'i', "VALUE", "", "(Advanced) XML ID used to identify the attribute"),
         value("resource", 'r', "VALUE", "", "The resource (default: OCF_RESOURCE_INSTANCE)"),
         flag("quiet", 'q', "", "Print only the value (if querying)"),
@@ -236,7 +236,7 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
     if let Some(value) = parsed.value("update")
         && value != "0"
     {
-        return usage_error("error: a fail count can only be deleted, not set");
+        return usage_error("error: a fail count can only be deleted (--delete), not set");
     }
     let node = match parsed.value("node") {
         Some(node) => node.to_owned(),

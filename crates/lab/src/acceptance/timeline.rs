@@ -103,7 +103,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
     let patterns = [
         &format!("decision *start shop on {node}"),
         &format!("The start of shop on {node} failed."),
-        "says: shop.conf not found",
+        "message: shop.conf not found",
         &format!("because: The start of shop on {node} failed."),
         &format!("The stop of shop on {node} succeeded."),
     ];

@@ -55,7 +55,13 @@ pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
         ));
     }
     let failed = |error: std::io::Error| {
-        Fail::new(CrmExit::Oserr, format!("cannot run in the background: {error}"))
+        Fail::new(
+            CrmExit::Oserr,
+            format!(
+                "cannot start the background process: {error}; run without --daemonize to stay in \
+                 the foreground"
+            ),
+        )
     };
     let program = std::env::current_exe().map_err(failed)?;
     Command::new(program)
@@ -76,7 +82,13 @@ struct PidFile(PathBuf);
 impl PidFile {
     fn take(path: PathBuf) -> Result<PidFile, Fail> {
         std::fs::write(&path, format!("{}\n", std::process::id())).map_err(|error| {
-            Fail::new(CrmExit::Cantcreat, format!("{}: {error}", path.display()))
+            Fail::new(
+                CrmExit::Cantcreat,
+                format!(
+                    "cannot write the pid file {}: {error}; choose another with --pid-file",
+                    path.display()
+                ),
+            )
         })?;
         Ok(PidFile(path))
     }
@@ -85,7 +97,7 @@ impl PidFile {
 impl Drop for PidFile {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_file(&self.0) {
-            base::info!("Cannot remove {}: {error}", self.0.display());
+            base::info!("Cannot remove the pid file {}: {error}; leaving it", self.0.display());
         }
     }
 }
@@ -210,7 +222,11 @@ impl Agent<'_> {
             .spawn();
         match started {
             Ok(child) => self.children.push(child),
-            Err(error) => base::error!("Cannot run {}: {error}", self.program),
+            Err(error) => base::error!(
+                "Cannot run the external agent {}: {error}; skipping this event. Check the \
+                 program given with --external-agent",
+                self.program
+            ),
         }
     }
 }
@@ -262,15 +278,22 @@ pub(super) fn run(
         true => {
             // Detach from the controlling terminal.
             if let Err(error) = rustix::process::setsid() {
-                base::info!("Cannot detach from the terminal: {error}");
+                base::info!("Cannot detach from the terminal: {error}; continuing attached");
             }
             Some(PidFile::take(pid_file(parsed))?)
         }
         false => None,
     };
     let wanted = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT].map(Signal::as_raw);
-    let signals = Signals::new(&wanted)
-        .map_err(|error| Fail::new(CrmExit::Oserr, format!("cannot receive signals: {error}")))?;
+    let signals = Signals::new(&wanted).map_err(|error| {
+        Fail::new(
+            CrmExit::Oserr,
+            format!(
+                "cannot set up signal handling: {error}; check the limit of open files \
+                 (ulimit -n)"
+            ),
+        )
+    })?;
     let file = parsed.value("output-to").filter(|file| *file != "-");
     let mut agent = parsed.value("external-agent").map(|program| Agent {
         program,
@@ -285,7 +308,13 @@ pub(super) fn run(
             let mut show = show.clone();
             super::restrict(parsed, view, &mut show);
             if let Err(error) = write_file(parsed, path, format, (view, &show), interval) {
-                return Err(Fail::new(CrmExit::Cantcreat, format!("{path}: {error}")));
+                return Err(Fail::new(
+                    CrmExit::Cantcreat,
+                    format!(
+                        "cannot write the status to {path}: {error}; its directory must be \
+                         writable and have free space"
+                    ),
+                ));
             }
         }
         let until = Instant::now()

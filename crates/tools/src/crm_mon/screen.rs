@@ -144,13 +144,24 @@ pub(super) fn run(
 ) -> Result<CrmExit, Fail> {
     let wanted =
         [Signal::INT, Signal::TERM, Signal::HUP, Signal::WINCH, Signal::QUIT].map(Signal::as_raw);
-    let signals = Signals::new(&wanted)
-        .map_err(|error| Fail::new(CrmExit::Oserr, format!("cannot receive signals: {error}")))?;
+    let signals = Signals::new(&wanted).map_err(|error| {
+        Fail::new(
+            CrmExit::Oserr,
+            format!(
+                "cannot set up signal handling: {error}; check the limit of open files \
+                 (ulimit -n)"
+            ),
+        )
+    })?;
     let terminal = match console && termios::isatty(rustix::stdio::stdin()) {
-        true => Some(
-            Terminal::take()
-                .map_err(|rc| Fail::new(rc.exit(), format!("cannot use the terminal: {rc}")))?,
-        ),
+        true => Some(Terminal::take().map_err(|rc| {
+            Fail::new(
+                rc.exit(),
+                format!(
+                    "cannot set up the terminal: {rc}; use --one-shot or --output-as=text instead"
+                ),
+            )
+        })?),
         false => None,
     };
     let mut connection = connect(location);

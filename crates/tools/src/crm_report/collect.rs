@@ -51,7 +51,13 @@ pub(super) fn problems<'a>(more: impl Iterator<Item = &'a str>) -> Result<Vec<Re
     ["CRIT:", "ERROR:"]
         .into_iter()
         .chain(more)
-        .map(|text| Regex::new(text).map_err(|error| format!("pattern \"{text}\": {error}")))
+        .map(|text| {
+            Regex::new(text).map_err(|error| {
+                format!(
+                    "the log pattern \"{text}\" (-L) is not a valid regular expression: {error}"
+                )
+            })
+        })
         .collect()
 }
 
@@ -165,7 +171,8 @@ impl Collector {
         let (text, state) = match live {
             Ok(document) => (document.to_pretty(), "RUNNING"),
             Err(rc) => {
-                self.notes.push(format!("no live CIB ({rc}); taken from disk"));
+                self.notes
+                    .push(format!("cannot query the live CIB ({rc}); using the copy on disk"));
                 let path = self.root.join("var/lib/pacemaker/cib/cib.xml");
                 (self.read(&path).unwrap_or_default(), "STOPPED")
             }
@@ -183,7 +190,10 @@ impl Collector {
                 Ok(nodes.into_iter().map(|node| node.name).collect())
             }
             Err(error) => {
-                self.notes.push(format!("the CIB cannot be parsed: {error}"));
+                self.notes.push(format!(
+                    "the CIB cannot be parsed: {error}; taking the node names from -n or \
+                     corosync.conf"
+                ));
                 Ok(Vec::new())
             }
         }
@@ -194,7 +204,7 @@ impl Collector {
         match fs::read(path) {
             Ok(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
             Err(error) => {
-                self.notes.push(format!("{}: {error}", path.display()));
+                self.notes.push(format!("cannot read {}: {error}; skipping it", path.display()));
                 None
             }
         }
@@ -216,7 +226,9 @@ impl Collector {
                 Ok(text) => {
                     self.write(&dir.join(file), &format!("$ {name} {}\n{text}\n", args.join(" ")))?;
                 }
-                Err(error) => self.notes.push(format!("{name}: {error}")),
+                Err(error) => self
+                    .notes
+                    .push(format!("cannot run {name}: {error}; its output is not in this report")),
             }
         }
         Ok(())
@@ -242,7 +254,9 @@ impl Collector {
     /// Saves masked copies of the scheduler inputs in the time range.
     fn scheduler_inputs(&mut self, dir: &Path) -> io::Result<()> {
         let Ok(entries) = fs::read_dir(self.root.join("var/lib/pacemaker/pengine")) else {
-            self.notes.push("no scheduler inputs".into());
+            self.notes.push(
+                "no scheduler inputs in this report: cannot read the pengine directory".into(),
+            );
             return Ok(());
         };
         let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
@@ -255,7 +269,8 @@ impl Collector {
             let text = match admin::source::read_file(&path.to_string_lossy()) {
                 Ok(text) => text,
                 Err(error) => {
-                    self.notes.push(format!("{}: {error}", path.display()));
+                    self.notes
+                        .push(format!("cannot read {}: {error}; skipping it", path.display()));
                     continue;
                 }
             };
@@ -312,7 +327,9 @@ impl Collector {
                     Ok(log) => {
                         part.push_str(&times::cut(&log, self.from, self.to, self.now, &self.zone));
                     }
-                    Err(error) => self.notes.push(format!("{}: {error}", file.display())),
+                    Err(error) => self
+                        .notes
+                        .push(format!("cannot read {}: {error}; skipping it", file.display())),
                 }
             }
             let mut name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -330,7 +347,9 @@ impl Collector {
             command.args(words).arg(&until);
             match capture_output(&mut command, dir, JOURNAL_TIMEOUT) {
                 Ok(text) => parts.push(("journal.log".into(), text)),
-                Err(error) => self.notes.push(format!("journalctl: {error}")),
+                Err(error) => self.notes.push(format!(
+                    "cannot run journalctl: {error}; the systemd journal is not in this report"
+                )),
             }
         }
         for (name, part) in parts {

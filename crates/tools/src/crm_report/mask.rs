@@ -42,7 +42,9 @@ impl Name {
 }
 
 fn build(text: &str) -> Result<Regex, String> {
-    Regex::new(text).map_err(|error| format!("pattern \"{text}\" is not usable: {error}"))
+    Regex::new(text).map_err(|error| {
+        format!("the mask pattern \"{text}\" (-p) is not a valid regular expression: {error}")
+    })
 }
 
 /// `word` must be in lower case and not empty.

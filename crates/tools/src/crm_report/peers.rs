@@ -61,23 +61,25 @@ pub(super) fn fetch(
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(|error| format!("{program}: {error}"))?;
+        .map_err(|error| format!("cannot run the remote shell {program}: {error}"))?;
     unpack(child, node, dest)
 }
 
 fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(), String> {
     let unpacked = match child.stdout.take() {
         Some(pipe) => archive::unpack(pipe, node, dest),
-        None => Err(io::Error::other("no output")),
+        None => Err(io::Error::other("cannot read the remote shell's output")),
     };
     let status = child.wait().map_err(|error| error.to_string())?;
     match (unpacked, status.success()) {
         (Ok(_), true) => Ok(()),
-        (Ok(0), false) => Err(format!("the command ended with {status}")),
+        (Ok(0), false) => Err(format!("the remote shell sent no data and ended with {status}")),
         // The command failed, but its archive is valid, so keep it. The command has already printed
         // its error.
         (Ok(_), false) => Ok(()),
-        (Err(error), _) => Err(format!("no valid report was received ({error}); {status}")),
+        (Err(error), _) => Err(format!(
+            "no valid report was received ({error}), and the remote shell ended with {status}"
+        )),
     }
 }
 

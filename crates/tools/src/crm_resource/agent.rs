@@ -193,10 +193,15 @@ pub(super) fn by_spec(
     level: Option<&str>,
 ) -> Result<CrmExit, Fail> {
     let (Some(class), Some(kind)) = (parsed.value("class"), parsed.value("agent")) else {
-        return Err(Fail::usage("--class and --agent are required with --validate and --force-*"));
+        return Err(Fail::usage(
+            "--class and --agent must be given together; for a configured resource, use -r \
+             instead",
+        ));
     };
     let Some(parsed_class) = Class::parse(class) else {
-        return Err(Fail::usage(format!("Unknown class '{class}'")));
+        return Err(Fail::usage(format!(
+            "Unknown class '{class}'; crm_resource --list-standards lists the classes"
+        )));
     };
     let provider = parsed.value("provider");
     if parsed_class == Class::Ocf && provider.is_none() {
@@ -205,7 +210,8 @@ pub(super) fn by_spec(
     let agent = AgentName::new(parsed_class, provider, kind);
     if !AgentDirs::system().exists(&agent) {
         return Err(Fail::usage(format!(
-            "Invalid resource agent: {class}:{}:{kind}",
+            "Invalid resource agent: {class}:{}:{kind} is not installed on this node; \
+             crm_resource --list-agents {class} lists the installed agents",
             provider.unwrap_or("")
         )));
     }
@@ -231,7 +237,10 @@ pub(super) fn by_resource(
     if sched.rscs[rsc].variant != scheduler::model::Variant::Primitive {
         return Err(failure_with_reason(
             CrmExit::UnimplementFeature,
-            &format!("We can only process primitive resources, not {name}"),
+            &format!(
+                "{name} is not a primitive resource; give one of its primitives with -r \
+                 (crm_resource -l lists them)"
+            ),
         ));
     }
     let (class, provider, kind) = sched.agent(rsc);
@@ -267,8 +276,12 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
         return Err(operation_failure(CrmExit::UnimplementFeature));
     }
     let timeout = match parsed.value("timeout") {
-        Some(text) => base::interval::parse(text)
-            .map_err(|_| Fail::usage(format!("Invalid timeout '{text}'")))?,
+        Some(text) => base::interval::parse(text).map_err(|_| {
+            Fail::usage(format!(
+                "Invalid timeout '{text}': expected a number with an optional unit, such as 30s \
+                 or 2min"
+            ))
+        })?,
         None => Duration::from_secs(20),
     };
     let mut params = run.params.clone();

@@ -16,9 +16,12 @@ use crate::output::{Fail, Out};
 fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
     match parsed.value("timeout") {
         None => Ok(None),
-        Some(text) => base::interval::parse(text)
-            .map(Some)
-            .map_err(|_| Fail::usage(format!("Invalid timeout '{text}'"))),
+        Some(text) => base::interval::parse(text).map(Some).map_err(|_| {
+            Fail::usage(format!(
+                "Invalid timeout '{text}': expected a number with an optional unit, such as 30s \
+                 or 2min"
+            ))
+        }),
     }
 }
 
@@ -46,11 +49,20 @@ const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 /// `--restart`: stops a resource and its dependents, then starts them again.
 pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     if !job.cluster.source.is_live() {
-        return Err(Fail::usage("--restart is only possible in a running cluster"));
+        return Err(Fail::usage(
+            "--restart is only possible in a running cluster; unset CIB_file and CIB_shadow",
+        ));
     }
     let span = timeout(job.parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
-    let signals = Signals::new(&INTERRUPTS)
-        .map_err(|error| Fail::new(CrmExit::Error, format!("cannot watch signals: {error}")))?;
+    let signals = Signals::new(&INTERRUPTS).map_err(|error| {
+        Fail::new(
+            CrmExit::Error,
+            format!(
+                "cannot set up signal handling: {error}; nothing was restarted. Check the limit \
+                 of open files (ulimit -n)"
+            ),
+        )
+    })?;
     let request = Restart {
         resource: job.required_name()?,
         node: job.parsed.value("node"),

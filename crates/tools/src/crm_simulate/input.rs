@@ -40,8 +40,12 @@ impl Destination {
     pub(super) fn save(&self, cib: &Element) -> Result<(), Fail> {
         match self {
             Destination::File(path) => write_file(path, &cib.to_pretty()),
-            Destination::Shadow(path) => file_cib::save(path, cib)
-                .map_err(|rc| Fail::new(rc.exit(), format!("Could not write the CIB: {rc}"))),
+            Destination::Shadow(path) => file_cib::save(path, cib).map_err(|rc| {
+                Fail::new(
+                    rc.exit(),
+                    format!("Could not write the shadow CIB {}: {rc}", path.display()),
+                )
+            }),
         }
     }
 }

@@ -16,10 +16,16 @@ pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<
         None => 1,
         Some(text) => match text.parse::<u32>() {
             Ok(n) if n > 0 => n,
-            _ => return Err(Fail::usage(format!("`{text}` is not a valid number of repetitions"))),
+            _ => {
+                return Err(Fail::usage(format!(
+                    "`{text}` is not a valid number of repetitions: expected 1 or more"
+                )));
+            }
         },
     };
-    let unreadable = |error: std::io::Error| Fail::new(CrmExit::Noinput, format!("{dir}: {error}"));
+    let unreadable = |error: std::io::Error| {
+        Fail::new(CrmExit::Noinput, format!("cannot read the directory {dir}: {error}"))
+    };
     let mut files = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(unreadable)? {
         let path = entry.map_err(unreadable)?.path();
@@ -34,7 +40,7 @@ pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<
         let name = file.to_string_lossy();
         let Some(cib) = source::read_file(&name).ok().and_then(|text| xml::parse(&text).ok())
         else {
-            out.err(&format!("{name}: not a CIB"));
+            out.err(&format!("{name}: not a readable XML file; skipping it"));
             continue;
         };
         let now = cib

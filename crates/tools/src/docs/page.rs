@@ -173,7 +173,7 @@ fn setting(out: &mut String, setting: &Setting) {
 /// pacemaker-options(7), which lists cluster, resource and operation options.
 pub(super) fn options_page() -> String {
     let mut out = String::new();
-    head(&mut out, "pacemaker-options", 7, "options of the cluster, of resources and operations");
+    head(&mut out, "pacemaker-options", 7, "cluster, resource and operation options");
     for (title, table) in [
         ("CLUSTER OPTIONS", settings::CLUSTER),
         ("RESOURCE META-ATTRIBUTES", settings::PRIMITIVE),

@@ -52,7 +52,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut texts = Vec::new();
     for word in &parsed.rest {
         let Some(subject) = plan.subject(word, on) else {
-            let message = format!("there is no resource, node or action `{word}`");
+            let message = format!(
+                "there is no resource, node or action `{word}`; `crm_mon -1r` lists the cluster's \
+                 resources and nodes"
+            );
             return Err(Fail::new(CrmExit::Nosuch, message));
         };
         match subject {

@@ -25,7 +25,7 @@ const TABLE: Table = Table {
     groups: &[],
     options: &[
         value("failures", 'k', "K", "", "Maximum number of simultaneous node failures (1 or 2; default 1)"),
-        flag("keep-quorum", ' ', "", "Assume that quorum is never lost (a quorum device, no-quorum-policy=ignore)"),
+        flag("keep-quorum", ' ', "", "Assume that quorum is never lost (as with a quorum device or no-quorum-policy=ignore)"),
         value("threads", ' ', "N", "", "Number of threads (default: one per CPU)"),
         FILE,
         JSON,
@@ -125,7 +125,7 @@ impl Progress {
         let mut stderr = std::io::stderr().lock();
         let (start, end) = if self.terminal { ("\r", "") } else { ("", "\n") };
         // Keep going if progress cannot be printed.
-        let _ = write!(stderr, "{start}survive: {done} of {} failures tried{end}", self.total);
+        let _ = write!(stderr, "{start}survive: {done} of {} failures simulated{end}", self.total);
         let _ = stderr.flush();
     }
 

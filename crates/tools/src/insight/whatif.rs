@@ -39,7 +39,7 @@ const TABLE: Table = Table {
         events::TICKET_GRANT,
         value("ticket-revoke", ' ', "TICKET", "", "The ticket is revoked"),
         hidden_alias("node-up", ' ', "online", Arg::Required("")),
-        flag("all", 'a', "", "List where everything runs in the end, not only what changes"),
+        flag("all", 'a', "", "List the final placement of all resources, not only the changes"),
         FILE,
         JSON,
     ],

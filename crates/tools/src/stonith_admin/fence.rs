@@ -24,7 +24,10 @@ pub(super) fn fence(
         None => 0,
         Some((_, Ok(span))) => u32::try_from(span.as_secs()).unwrap_or(u32::MAX),
         Some((text, Err(_))) => {
-            return Err(Fail::unparsed(format!("Cannot parse time “{text}” for --tolerance")));
+            return Err(Fail::unparsed(format!(
+                "Cannot parse time “{text}” for --tolerance: expected a number with an optional \
+                 unit, such as 30s or 2min"
+            )));
         }
     };
     let confirmed = if command == "confirm" { options::MANUAL_ACK } else { 0 };
