@@ -68,7 +68,11 @@ fn weak_bond(
     );
     let definitions = text::definitions(&lines, agents)?;
     session.load(Scope::Update, definitions).map_err(|error| error.to_string())?;
-    Ok(format!("Created: {constraint} keeps {} where {dummy} runs", ids.join(", ")))
+    Ok(format!(
+        "Created the colocation {constraint}, which keeps {} on the node of the new dummy resource \
+         {dummy}",
+        ids.join(", ")
+    ))
 }
 
 /// Creates a resource template for primitives that use the same agent.
@@ -81,10 +85,13 @@ fn template(session: &mut Session, ids: &[String]) -> Result<String, String> {
     };
     let first = agent(session, &ids[0]);
     let Some(kind) = first[2].clone() else {
-        return Err(format!("{} already uses a template", ids[0]));
+        return Err(format!("{} already uses a template; omit it", ids[0]));
     };
     if let Some(other) = ids.iter().find(|id| agent(session, id) != first) {
-        return Err(format!("{other} uses a different agent than {}", ids[0]));
+        return Err(format!(
+            "{other} uses a different agent than {}; list only primitives with the same agent",
+            ids[0]
+        ));
     }
     let base = format!("template-{}", kind.to_lowercase());
     let id = format!("{base}-{}", free_suffix(session, &[&base]));

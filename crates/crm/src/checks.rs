@@ -93,7 +93,10 @@ pub(crate) fn semantic(session: &Session, agents: &InstalledAgents) -> bool {
             && !is_installed(&agent, agents)
         {
             let id = primitive.id().unwrap_or("");
-            console::error(&format!("{id}: {agent}: no such resource agent on this node"));
+            console::error(&format!(
+                "{id}: {agent}: no such resource agent on this node; install its package, or look \
+                 up the name with `crm ra list CLASS`"
+            ));
             valid = false;
         }
         check_monitors(primitive);

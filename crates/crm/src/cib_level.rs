@@ -104,9 +104,17 @@ fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
         [] => format!("{TEMPORARY_PREFIX}{}", std::process::id()),
         ["live"] => return Err("Shadow name 'live' is not allowed".into()),
         [name] if is_name(name) => name.to_owned(),
-        [name] => return Err(format!("`{name}` is not a valid shadow CIB name")),
+        [name] => {
+            return Err(format!(
+                "`{name}` is not a valid shadow CIB name; use one that has no `/` and does not \
+                 start with `-` or `.`"
+            ));
+        }
         [_, more, ..] => {
-            return Err(format!("expected {}, found `{more}`", OPTIONS.join(", ")));
+            return Err(format!(
+                "unexpected argument `{more}`; expected one name and any of {}",
+                OPTIONS.join(", ")
+            ));
         }
     };
     if shadow::names(location).contains(&name) && !has("force") {
@@ -116,8 +124,8 @@ fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
         ));
     }
     if has("empty") {
-        let empty =
-            source::empty_cib(None).ok_or("cannot create an empty CIB: no schema is available")?;
+        let empty = source::empty_cib(None)
+            .ok_or("cannot create an empty CIB: no schema is available; please report this bug")?;
         shadow::save(location, &name, &empty).map_err(|error| error.to_string())?;
     } else {
         copy(location, &name)?;
@@ -135,7 +143,12 @@ fn is_name(name: &str) -> bool {
 fn copy(location: &CibLocation, name: &str) -> Result<(), String> {
     let document =
         location.open_real("crm", OpenMode::ReadOnly).and_then(|mut real| real.document());
-    let document = document.map_err(|rc| format!("cannot read the cluster's CIB: {rc}"))?;
+    let document = document.map_err(|rc| {
+        format!(
+            "cannot read the cluster's CIB: {rc}; `crm cluster status` shows whether the \
+             cluster is running"
+        )
+    })?;
     shadow::save(location, name, &document).map_err(|error| error.to_string())
 }
 
@@ -187,7 +200,10 @@ pub(crate) fn save_shadow(
     document: &Element,
 ) -> Result<(), String> {
     if !is_name(name) || name == "live" {
-        return Err(format!("`{name}` is not a valid shadow CIB name"));
+        return Err(format!(
+            "`{name}` is not a valid shadow CIB name; use one that is not `live`, has no `/` and \
+             does not start with `-` or `.`"
+        ));
     }
     shadow::save(location, name, document).map_err(|error| error.to_string())
 }

@@ -121,9 +121,9 @@ impl Snapshot {
         };
         let view = self.view();
         let sched = &view.sched;
-        let rsc = sched
-            .find_resource(resource)
-            .ok_or_else(|| format!("there is no resource {resource}"))?;
+        let rsc = sched.find_resource(resource).ok_or_else(|| {
+            format!("there is no resource {resource}; `crm resource status` lists the resources")
+        })?;
         let (state, node) = match more {
             [] => (0, None),
             [one] => match number(one, OP_STATUSES) {
@@ -131,7 +131,11 @@ impl Snapshot {
                 Err(_) => (0, Some(self.known_node(one)?)),
             },
             [state, node] => (number(state, OP_STATUSES)?, Some(self.known_node(node)?)),
-            _ => return Err("too many arguments".into()),
+            _ => {
+                return Err(
+                    "too many arguments; expected OPERATION RSC EXIT [STATUS] [NODE]".into()
+                );
+            }
         };
         let active_node =
             sched.rscs[rsc].active.first().map(|node| sched.nodes[*node].name.to_string());
@@ -141,8 +145,9 @@ impl Snapshot {
         let (task, interval) = match operation.split_once(':') {
             Some((task, interval)) => (
                 task,
-                base::interval::parse_ms(interval)
-                    .map_err(|_| format!("`{interval}` is not a valid interval"))?,
+                base::interval::parse_ms(interval).map_err(|_| {
+                    format!("`{interval}` is not a valid interval; expected a time such as 10s")
+                })?,
             ),
             None if *operation == "probe" => ("monitor", 0),
             None if *operation == "monitor" => ("monitor", monitor_interval(&sched.rscs[rsc].xml)?),

@@ -162,7 +162,10 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
             return Err(format!(
                 "this node was not online within {} s ({}); `crm cluster status` shows its services",
                 timeout.as_secs_f64(),
-                view.err().map_or("the cluster is reachable".to_owned(), |rc| rc.to_string())
+                view.err().map_or(
+                    "its daemons respond, but it has not joined the cluster".to_owned(),
+                    |rc| rc.to_string()
+                )
             ));
         }
         std::thread::sleep(left.min(Duration::from_secs(1)));
@@ -215,7 +218,7 @@ fn health(location: &CibLocation) -> Result<bool, String> {
 /// Copies a file or directory to the same path on other nodes.
 fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, String> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
-    std::fs::metadata(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    std::fs::metadata(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     let Some(dir) = path.parent() else { return Err("expected a file, found `/`".into()) };
     let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;

@@ -42,9 +42,9 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, Strin
     let ok = files.len() == all.len();
     let Some((last, others)) = files.split_last() else { return Ok(ok) };
     for other in others {
-        console::out(
-            &difference(other, last).map_err(|error| format!("cannot run diff: {error}"))?,
-        );
+        console::out(&difference(other, last).map_err(|error| {
+            format!("cannot compare the files with diff: {error}; --checksum works without diff")
+        })?);
     }
     Ok(ok)
 }

@@ -107,7 +107,11 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 let primitive = run_agent::primitive(location, session.cib(), id)?;
                 match run_agent::run(&primitive, "validate-all", agents.places()) {
                     0 => Ok(()),
-                    status => Err(format!("{id}: validation failed with exit status {status}")),
+                    status => Err(format!(
+                        "{id}: the agent's validate-all action failed with exit status {status}; \
+                         `crm ra info {}` describes the parameters",
+                        primitive.agent
+                    )),
                 }
             }),
             _ => crate::usage("configure", name),

@@ -173,8 +173,8 @@ fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     };
     conf_file::replace(&conf.text())?;
     console::info(&format!(
-        "{} has node id {id}; next: crm corosync push, crm corosync reload, then crm cluster start \
-         there",
+        "{} was added to the local corosync.conf with node id {id}; now run `crm corosync push` \
+         and `crm corosync reload` here, then `crm cluster start` on the new node",
         name.unwrap_or(address)
     ));
     Ok(true)
@@ -192,8 +192,8 @@ fn delete_node(node: &str) -> Result<bool, String> {
     }
     conf_file::replace(&conf.text())?;
     console::info(&format!(
-        "{node} was removed from corosync.conf; next: crm corosync push, crm corosync reload, \
-         then crm_node --remove NAME"
+        "{node} was removed from the local corosync.conf; now run `crm corosync push`, `crm \
+         corosync reload`, then `crm_node --force --remove NAME` with the node's name"
     ));
     Ok(true)
 }
@@ -207,7 +207,9 @@ fn log() -> Result<bool, String> {
         let pager = pager.unwrap_or_else(|| "less".into());
         let line = format!("{pager} {}", nodes::quoted(&path));
         let status = Command::new("/bin/sh").args(["-c", &line]).status();
-        return status.map(|status| status.success()).map_err(|error| error.to_string());
+        return status
+            .map(|status| status.success())
+            .map_err(|error| format!("cannot run the pager `{pager}`: {error}"));
     }
     let mut file =
         std::fs::File::open(&path).map_err(|error| format!("cannot read {path}: {error}"))?;

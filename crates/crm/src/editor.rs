@@ -14,15 +14,26 @@ pub(crate) fn change(text: &str) -> Result<String, String> {
         .find_map(|editor| editor.filter(|value| !value.trim().is_empty()))
         .unwrap_or_else(|| "vi".into());
     let dir = std::env::temp_dir();
-    let file = TempFile::new(&dir, "crm-edit", text.as_bytes())
-        .map_err(|error| format!("cannot write to {}: {error}", dir.display()))?;
+    let file = TempFile::new(&dir, "crm-edit", text.as_bytes()).map_err(|error| {
+        format!(
+            "cannot create a temporary file in {}: {error}; set TMPDIR to a writable directory",
+            dir.display()
+        )
+    })?;
     let mut words = editor.split_whitespace();
     let program = words.next().unwrap_or("vi");
     let status = Command::new(program).args(words).arg(file.path()).status();
     let edited = std::fs::read_to_string(file.path());
     match status {
-        Err(error) => Err(format!("cannot run the editor `{editor}`: {error}; set EDITOR")),
-        Ok(status) if !status.success() => Err(format!("the editor `{editor}` failed: {status}")),
-        Ok(_) => edited.map_err(|error| format!("cannot read the edited file: {error}")),
+        Err(error) => Err(format!(
+            "cannot run the editor `{editor}`: {error}; select another with `crm options editor \
+             PROGRAM`"
+        )),
+        Ok(status) if !status.success() => {
+            Err(format!("the editor `{editor}` failed ({status}); the edits were discarded"))
+        }
+        Ok(_) => edited.map_err(|error| {
+            format!("cannot read the edited file: {error}; the edits were discarded")
+        }),
     }
 }

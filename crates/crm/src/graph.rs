@@ -32,7 +32,8 @@ pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
             let output = programs::decode("dot", programs::capture(command, Some(text.as_bytes())));
             if !output.is_ok() {
                 return Err(format!(
-                    "cannot render the graph with Graphviz's dot: {}",
+                    "cannot render the graph with Graphviz's dot: {}; omit the format to save the \
+                     graph without running dot",
                     output.stderr.trim()
                 ));
             }

@@ -125,10 +125,13 @@ impl HistoryData {
     }
 
     fn file<'a>(&self, transition: &'a Transition) -> Result<&'a Path, String> {
-        transition
-            .file
-            .as_deref()
-            .ok_or_else(|| format!("the input of {} is no longer stored", transition.title()))
+        transition.file.as_deref().ok_or_else(|| {
+            format!(
+                "the scheduler input of {} is no longer stored; `history peinputs` lists those \
+                 that are",
+                transition.title()
+            )
+        })
     }
 }
 
@@ -396,18 +399,21 @@ fn no_incident_text(data: &HistoryData) -> Vec<String> {
             "Nothing has failed since {}, the time of the oldest transition examined.",
             clock::iso_local(first.begun / 1000)
         )],
-        ([], "", None) => vec!["No transitions were found in this period.".to_owned()],
+        ([], "", None) => vec![
+            "No transitions were found in this period; `history limit` selects another.".to_owned(),
+        ],
         ([], unresponsive, _) => vec![format!(
-            "No failure is known here, but {unresponsive} did not answer, so the history may be \
+            "No failure was found, but {unresponsive} did not answer, so the history may be \
              incomplete."
         )],
         _ => vec![
-            "These failures are recorded, but the transitions examined have no details:".to_owned(),
+            "The CIB records these failures, but the transitions examined have no details:"
+                .to_owned(),
         ],
     };
     text.extend(problems.iter().take(MAX_FAILURES).map(|line| format!("  {line}")));
     if problems.len() > MAX_FAILURES {
-        text.push(format!("  and {} more: crm status", problems.len() - MAX_FAILURES));
+        text.push(format!("  and {} more: crm status lists them", problems.len() - MAX_FAILURES));
     }
     if !problems.is_empty() && !unresponsive.is_empty() {
         text.push(format!("{unresponsive} did not answer, so the history may be incomplete."));
@@ -424,13 +430,17 @@ fn open_report(path: &Path) -> Result<PathBuf, String> {
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if !path.is_file() {
-        return Err(format!("{}: there is no such report", path.display()));
+        return Err(format!(
+            "{}: there is no such report; expected `live`, or an archive or directory from `crm \
+             report`",
+            path.display()
+        ));
     }
     let folder = others::cache()?.join("reports").join(&name);
     // The cache may hold a different report with the same name.
     match std::fs::remove_dir_all(&folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            return Err(format!("{}: {error}", folder.display()));
+            return Err(format!("cannot remove the cached report {}: {error}", folder.display()));
         }
         _ => {}
     }

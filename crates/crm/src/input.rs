@@ -40,7 +40,8 @@ fn text(line: &[u8], number: usize) -> Result<String, String> {
             let at = error.valid_up_to();
             let column = String::from_utf8_lossy(&line[..at]).chars().count() + 1;
             Err(format!(
-                "line {number}, column {column}: the byte {:#04x} is not valid UTF-8",
+                "line {number}, column {column}: the byte {:#04x} is not valid UTF-8; skipping \
+                 this line. Convert the input to UTF-8",
                 line[at]
             ))
         }
@@ -59,7 +60,12 @@ mod tests {
             assert_eq!(read(bytes), [Ok("a é".to_owned()), Ok("b".to_owned())], "{bytes:?}");
         }
         let latin = read(b"a\nb \xe9\nc\n");
-        assert_eq!(latin[1], Err("line 2, column 3: the byte 0xe9 is not valid UTF-8".to_owned()));
+        assert_eq!(
+            latin[1],
+            Err("line 2, column 3: the byte 0xe9 is not valid UTF-8; skipping this line. Convert \
+                 the input to UTF-8"
+                .to_owned())
+        );
         assert_eq!(latin[2], Ok("c".to_owned()));
         assert!(read(b"").is_empty());
     }

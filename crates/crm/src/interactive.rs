@@ -100,7 +100,10 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
     let mut editor = match editor {
         Ok(editor) => editor,
         Err(error) => {
-            console::error(&format!("cannot use the terminal: {error}"));
+            console::error(&format!(
+                "cannot use the terminal: {error}; pass the command as arguments, as in `crm \
+                 status`"
+            ));
             return false;
         }
     };
@@ -141,7 +144,9 @@ pub(crate) fn run(shell: &mut Shell) -> bool {
                 break;
             }
             Err(error) => {
-                console::error(&format!("cannot read from the terminal: {error}"));
+                console::error(&format!(
+                    "cannot read from the terminal: {error}; leaving the shell"
+                ));
                 shell.leave();
                 ok = false;
                 break;

@@ -42,7 +42,9 @@ impl Cluster {
 fn check(fault: &Fault, cluster: &Cluster, process: Option<u32>) -> Result<(), String> {
     let here = &cluster.here;
     if cluster.is_online(here) != Some(true) {
-        return Err(format!("Cluster not running: {here} is not online (`crm cluster start`)"));
+        return Err(format!(
+            "Cluster not running: {here} is not online; start it with `crm cluster start`"
+        ));
     }
     if !cluster.fencing_enabled {
         return Err("Require stonith enabled: `crm configure property stonith-enabled=true`".into());
@@ -178,8 +180,9 @@ impl CrashTest {
         let limit = seconds(self.limit);
         match (&self.fault, self.restarted) {
             (Fault::Kill(daemon), Some(_)) if self.kill_loop => format!(
-                "Process {} was killed {} times and came back each time, so this node was not \
-                 fenced within {limit}",
+                "Process {} was killed {} times and came back each time, but this node was not \
+                 fenced within {limit}, although -l expects that: check `stonith_admin --history \
+                 '*'` for failed attempts",
                 daemon.process(),
                 self.kills
             ),

@@ -82,7 +82,7 @@ fn init_site(
 }
 
 fn print_start_hint() {
-    console::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
+    console::info(&format!("To start booth in this cluster, run `crm resource start {GROUP}`"));
 }
 
 /// `geo_join`. The outer `Err` is a usage error.
@@ -163,7 +163,7 @@ fn check_prerequisites<'a>(
     let name = cluster_name(&cib);
     let own = own_site(sites, name.as_deref())?;
     if shell.session().is_none() {
-        return Err("the configuration cannot be read".into());
+        return Err("cannot read the CIB; see the error above".into());
     }
     Ok((shell, own))
 }
@@ -222,7 +222,11 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
 fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
-        return Err("the file transfer was incomplete; try again".into());
+        return Err(
+            "the file transfer was incomplete, although ssh succeeded; check that no login \
+             script or forced command on that host prevents ssh from running commands"
+                .into(),
+        );
     };
     let members = Members::parse(conf)?;
     members.check_key(!key.is_empty())?;
@@ -236,7 +240,7 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     let ip = shell.agents.virtual_ip_agent();
     let text = definitions(sites, ip);
     let Some((session, agents)) = shell.session_and_agents() else {
-        return Err("the configuration cannot be read".into());
+        return Err("cannot read the CIB; see the error above".into());
     };
     let definitions = text::definitions(&text, agents)?;
     let loaded = session.load(Scope::Update, definitions);
@@ -244,7 +248,9 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     loaded.map_err(|error| error.to_string())?;
     // Identical resources may already exist.
     if session.is_changed() && configure::commit(shell, false) != Outcome::Done {
-        return Err("cannot commit the booth resources; /etc/booth is unchanged".into());
+        return Err("cannot commit the booth resources (see the errors above); /etc/booth is \
+                    unchanged"
+            .into());
     }
     Ok(())
 }

@@ -34,7 +34,11 @@ fn stage(word: &str) -> Result<Stage, String> {
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
         "sbd" | "qdevice" | "ocfs2" | "gfs2" | "vgfs" => {
-            return Err(format!("the stage {word} is not supported; see docs/fencing.md"));
+            return Err(format!(
+                "the stage {word} is not supported; set up sbd with -s DISK or -S and no stage, a \
+                 quorum device as described in `man corosync-qdevice`, and cluster file systems as \
+                 resources"
+            ));
         }
         _ => return Err(format!("Invalid stage ({word})")),
     })
@@ -51,12 +55,15 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         return Err("-N requires -y, because prompts on other hosts cannot be answered".into());
     }
     if args.watchdog.is_some() && !wants_sbd(args) {
-        return Err("-w requires -s or -S".into());
+        return Err("-w requires -s or -S, because only sbd uses the watchdog".into());
     }
     Ok(match stage {
         None => all_stages(location, args),
         Some(Stage::NotNeeded) => {
-            console::info("Nothing to do: hosts join over TLS with a join code");
+            console::info(
+                "Nothing to do: this stage is not needed, because hosts join over TLS with a \
+                 join code",
+            );
             Ok(())
         }
         Some(Stage::Corosync) => require_stopped("corosync")
@@ -227,7 +234,7 @@ fn add_admin_ip(location: &CibLocation, ip: &str) -> Result<(), String> {
 fn join_over_ssh(node: &str) -> Result<(), String> {
     nodes::validate_names(&[node.to_owned()])?;
     let code = create::new_code()?;
-    console::info(&format!("{node} joins"));
+    console::info(&format!("Adding {node} to the cluster over ssh"));
     let line = format!("quorate cluster join --yes -- {} {code}", create::own_address());
     let mut command = Command::new("ssh");
     command.args(nodes::SSH_OPTIONS).args([node, "--", &line]);

@@ -22,7 +22,10 @@ pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
         [] => {}
         [stage] if stage == "cluster" => {}
         [stage] if ["ssh", "csync2", "firewalld", "ssh_merge"].contains(&stage.as_str()) => {
-            console::info("Nothing to do: hosts join over TLS with a join code");
+            console::info(
+                "Nothing to do: this stage is not needed, because hosts join over TLS with a \
+                 join code",
+            );
             return Ok(Ok(()));
         }
         [stage] => return Err(format!("Invalid stage ({stage})")),
@@ -80,7 +83,9 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     // The last line is `ADDRESS CODE`. Any lines before it come from login scripts.
     let last = output.stdout.lines().next_back().unwrap_or("");
     let (address, code) = last.split_once(' ').unwrap_or((last, ""));
-    let code: JoinCode = code.parse().map_err(|error| format!("{host}: {error}"))?;
+    let code: JoinCode = code.parse().map_err(|error| {
+        format!("`quorate cluster code --quiet` on {host} did not print a valid join code: {error}")
+    })?;
     setup::join::join(address, &code, Role::Node, &args.interfaces, &|text| console::info(text))?;
     console::info("Done");
     Ok(())
@@ -99,7 +104,9 @@ pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
     for node in &args.words {
         let question = format!("Removing node \"{node}\" from the cluster: Are you sure");
         if !args.yes && !console::confirm(&question, false) {
-            return Ok(Err("Nothing was changed; use -y to skip the confirmation".into()));
+            return Ok(Err(format!(
+                "the removal of {node} was not confirmed; use -y to skip the confirmation"
+            )));
         }
         if let Err(why) = remove_one(node, &here, args) {
             return Ok(Err(why));
@@ -114,7 +121,14 @@ fn remove_one(node: &str, here: &str, args: &Args) -> Result<(), String> {
         let force = if args.force { "--force " } else { "" };
         let line = format!("quorate cluster remove --yes {force}-- {}", nodes::quoted(node));
         let output = ssh(host, &line);
-        return if output.is_ok() { Ok(()) } else { Err(nodes::describe_failure(&output)) };
+        return if output.is_ok() {
+            Ok(())
+        } else {
+            Err(format!(
+                "cannot remove {node} through {host}: {}",
+                nodes::describe_failure(&output)
+            ))
+        };
     }
     if node == here {
         return setup::remove::leave(false);

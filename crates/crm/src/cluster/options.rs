@@ -257,7 +257,11 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         words: parsed.rest,
     };
     if args.sbd_diskless && !args.sbd_devices.is_empty() {
-        return Err("-s and -S are mutually exclusive".into());
+        return Err(
+            "-s and -S are mutually exclusive: use -s DISK for sbd with a disk, or -S for \
+             sbd without one"
+                .into(),
+        );
     }
     Ok(args)
 }

@@ -179,7 +179,9 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
             return Err(cursor.fail("attribute is only valid in combination with tag: or type:"));
         }
         if !any {
-            return Err(cursor.fail(format!("Expected a target after `{right}`")));
+            return Err(cursor.fail(format!(
+                "Expected a target such as xpath:PATH, ref:ID or tag:TYPE after `{right}`"
+            )));
         }
     }
     object(element)
@@ -227,7 +229,11 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
         ("node", Some(name), _) => format!("//nodes/node[@uname='{name}']"),
         ("status", None, _) => "/cib/status".to_owned(),
         ("cib", None, _) => "/cib".to_owned(),
-        _ => return Err(format!("Expected xpath:, ref:, tag: or a shortcut, found `{word}`")),
+        _ => {
+            return Err(format!(
+                "Expected xpath:, ref:, tag: or a shortcut such as meta:RSC, found `{word}`"
+            ));
+        }
     };
     permission.set("xpath", xpath);
     Ok(())

@@ -145,7 +145,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
             }
             // `operation` is always set, so this means that neither `start` nor `end` was given.
             if element.attrs().len() < 2 {
-                return Err(cursor.fail("Expected start=, end= or a duration after `date in`"));
+                return Err(cursor.fail("Expected start= or end= after `date in`"));
             }
         }
         "spec" | "date_spec" => {

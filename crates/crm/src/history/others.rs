@@ -23,7 +23,8 @@ pub(super) fn cache() -> Result<PathBuf, String> {
     let home = std::env::var_os("XDG_CACHE_HOME")
         .map(PathBuf::from)
         .or_else(|| std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")));
-    home.map(|home| home.join("crm/history")).ok_or_else(|| "HOME is not set".into())
+    home.map(|home| home.join("crm/history"))
+        .ok_or_else(|| "cannot locate the history cache; set HOME or XDG_CACHE_HOME".into())
 }
 
 /// Creates a directory with mode 0700, because logs contain sensitive information.

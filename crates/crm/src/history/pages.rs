@@ -227,7 +227,11 @@ fn show_transition(
             simulate::input(&data.location, &file.to_string_lossy(), Depth::Plan, &options)?
         }
         None => {
-            console::warning(&format!("the input of {} is no longer stored", transition.title()));
+            console::warning(&format!(
+                "the scheduler input of {} is no longer stored; `history peinputs` lists those \
+                 that are",
+                transition.title()
+            ));
             true
         }
     };

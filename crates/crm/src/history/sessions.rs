@@ -15,7 +15,10 @@ fn folder() -> Result<PathBuf, String> {
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with('.') || name.contains('/') {
-        return Err(format!("`{name}` is not a valid session name"));
+        return Err(format!(
+            "`{name}` is not a valid session name; use one that has no `/` and does not start with \
+             `.`"
+        ));
     }
     Ok(folder()?.join(name))
 }
@@ -71,7 +74,8 @@ impl History {
             add("detail", "1".into());
         }
         others::create_private_dir(&folder()?)?;
-        std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
+        std::fs::write(&file, text)
+            .map_err(|error| format!("cannot write {}: {error}", file.display()))?;
         self.session = Some(name.to_owned());
         Ok(())
     }

@@ -60,7 +60,7 @@ pub(super) const CONFIGURE: Level = Level {
         command("default-timeouts", Action::Configure(ConfigureCmd::DefaultTimeouts), "ID [ID...]", "Set the timeouts that the agents advise", &[Resource]),
         Command { aliases: &["rm"],..command("delete", Action::Configure(ConfigureCmd::Delete), "[--force] ID [ID...]", "Delete CIB objects", &[Object]) },
         command("edit", Action::Configure(ConfigureCmd::Edit), "[xml] [ID...]", "Edit CIB objects", &[Object]),
-        command("erase", Action::Configure(ConfigureCmd::Erase), "[nodes]", "Erase the configuration, or the nodes", &[Words(&["nodes"])]),
+        command("erase", Action::Configure(ConfigureCmd::Erase), "[nodes]", "Erase the configuration except its nodes; with `nodes`, only the nodes", &[Words(&["nodes"])]),
         Command {
             aliases: &["fencing-topology"],
             ..definition(
@@ -82,10 +82,10 @@ pub(super) const CONFIGURE: Level = Level {
             "get_property",
             Action::Configure(ConfigureCmd::GetProperty),
             "[-t] [NAME...]",
-            "Show property values or their defaults; with -t as true or false",
+            "Show property values or their defaults; -t prints only true or false",
             &[Property],
         ),
-        command("graph", Action::Configure(ConfigureCmd::Graph), "[dot [FILE [FORMAT]]]", "Draw the configuration", &[Words(&["dot"]), Nothing]),
+        command("graph", Action::Configure(ConfigureCmd::Graph), "[dot [FILE [FORMAT]]]", "Draw the configuration as a Graphviz graph", &[Words(&["dot"]), Nothing]),
         definition("group", Keyword::Group, "ID RSC [RSC...] [description=TEXT] [meta ATTRS] [params ATTRS]", "Define a group", &[Nothing, Resource]),
         command(
             "load",
@@ -154,7 +154,7 @@ pub(super) const CONFIGURE: Level = Level {
         },
         command("refresh", Action::Configure(ConfigureCmd::Refresh), "", "Refresh from CIB", &[]),
         command("rename", Action::Configure(ConfigureCmd::Rename), "OLD NEW", "Rename a CIB object", &[Object, Nothing]),
-        definition("role", Keyword::Role, "ID {read|write|deny} WHAT...", "Define role access rights", &[Nothing]),
+        definition("role", Keyword::Role, "ID {read|write|deny} {xpath:PATH|ref:ID|tag:TYPE|meta:RSC|...}...", "Define role access rights", &[Nothing]),
         definition("rsc_defaults", Keyword::RscDefaults, "[rule ...] NAME=VALUE...", "Set resource defaults", &[ResourceDefault]),
         definition("rsc_template", Keyword::Primitive, "ID [CLASS:[PROVIDER:]]TYPE ...", "Define a resource template", &[Nothing, Agent]),
         definition(

@@ -87,7 +87,9 @@ impl Firewall {
         if output.trim() == "blocked" {
             return Ok(firewall);
         }
-        Err("the ring's ports could not be blocked: is the package iptables installed?".into())
+        Err("the ring's ports could not be blocked, because iptables or ip6tables failed (see its \
+             error above); the test requires root and the package iptables"
+            .into())
     }
 }
 

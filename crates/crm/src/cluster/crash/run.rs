@@ -34,7 +34,7 @@ pub(in crate::cluster) fn run(
     let Some(fault) = &args.fault else {
         // crmsh does not treat this as a usage error either.
         return Ok(Err("expected one of --kill-sbd, --kill-corosync, --kill-pacemakerd, \
-                       --fence-node NODE and --split-brain-iptables"
+                       --fence-node NODE or --split-brain-iptables"
             .into()));
     };
     if args.kill_loop && !matches!(fault, Fault::Kill(_)) {
@@ -81,7 +81,8 @@ fn run_test(location: &CibLocation, fault: &Fault, args: &Args) -> Result<(), St
             log.info(&format!("Process {name}({}) is running...", process.unwrap_or(0)));
             let test = CrashTest::new(fault, args.kill_loop, &cluster, process);
             log.info(&format!(
-                "If this node is fenced, `stonith_admin --history {}` on another node shows when",
+                "If this node is fenced, `stonith_admin --history {}` on another node shows the \
+                 time and result",
                 cluster.here
             ));
             log.info(&format!("Trying to run \"systemctl {}\"", kill_args(*daemon).join(" ")));
@@ -131,7 +132,9 @@ impl TestLog {
             std::fs::rename(scratch.path(), self.path)?;
             std::fs::File::open(dir)?.sync_all()
         };
-        write().map_err(|error| format!("cannot write {}: {error}", self.path.display()))
+        write().map_err(|error| {
+            format!("cannot write the test report {}: {error}", self.path.display())
+        })
     }
 }
 
@@ -141,7 +144,7 @@ fn time() -> String {
 
 fn cluster(location: &CibLocation) -> Result<Cluster, String> {
     let view = cluster_state(location, "crm")
-        .map_err(|rc| format!("Cluster not running: {rc} (`crm cluster start`)"))?;
+        .map_err(|rc| format!("Cluster not running: {rc}; start it with `crm cluster start`"))?;
     let nodes = view.sched.nodes.iter().map(|node| node.name.to_string());
     let values = Values::of(&view.cib, |_| true);
     Ok(Cluster {
@@ -172,7 +175,15 @@ fn kill(daemon: Daemon) -> Result<(), String> {
     let mut command = Command::new("systemctl");
     command.args(kill_args(daemon));
     let output = programs::decode("systemctl", programs::capture(command, None));
-    if output.is_ok() { Ok(()) } else { Err(crate::nodes::describe_failure(&output)) }
+    if output.is_ok() {
+        Ok(())
+    } else {
+        Err(format!(
+            "cannot kill {} with systemctl: {}",
+            daemon.process(),
+            crate::nodes::describe_failure(&output)
+        ))
+    }
 }
 
 /// Polls the cluster until the test ends.
@@ -197,7 +208,10 @@ fn poll(
             Step::KillAgain => {
                 if let Some(daemon) = daemon {
                     let process = observation.process.unwrap_or(0);
-                    log.info(&format!("Process {}({process}) is killed again", daemon.process()));
+                    log.info(&format!(
+                        "Process {}({process}) has restarted; killing it again",
+                        daemon.process()
+                    ));
                     kill(daemon)?;
                 }
             }
