@@ -24,7 +24,7 @@ const BOOLEANS: [(&str, &str); 11] = [
     ("interleave", "false"),
     ("globally-unique", "false"),
     ("promotable", "false"),
-    ("ordered", "no value"),
+    ("ordered", "true in a group and false in a clone"),
     ("collocated", "true"),
 ];
 
@@ -143,7 +143,7 @@ pub(crate) fn check_rules(cluster: &mut Cluster, configuration: &Element) {
             found.extend(invalid.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
                 let id = date.id().unwrap_or("");
                 let effect = if cluster.is_pacemaker_2() {
-                    format!("Ignoring {name} in date_expression {id}")
+                    format!("Ignoring {name} (expected N or N-M) in date_expression {id}")
                 } else {
                     format!("Treating date_expression {id} as not passing")
                 };
@@ -160,9 +160,13 @@ pub(crate) fn check_rules(cluster: &mut Cluster, configuration: &Element) {
 
 fn invalid_duration_message(what: &str, value: &str) -> String {
     match parse_interval(Some(value)) {
-        0 => format!("{what} counts as 0 because '{value}' is not a valid duration"),
+        0 => format!(
+            "{what} counts as 0 because '{value}' is not a valid duration; use a whole number \
+             with one unit (ms, s, min or h)"
+        ),
         ms => format!(
-            "{what} counts as {} because '{value}' is not a valid duration",
+            "{what} counts as {} because '{value}' is not a valid duration; use a whole number \
+             with one unit (ms, s, min or h)",
             readable_interval(ms)
         ),
     }

@@ -43,15 +43,18 @@ pub struct Events {
 /// Why an event cannot be simulated.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum EventError {
-    #[error("there is no node `{0}`")]
+    #[error("there is no node `{0}` in the CIB; `crm status` lists the nodes")]
     NoNode(String),
-    #[error("there is no resource `{0}`")]
+    #[error("there is no resource `{0}` in the CIB; `crm resource status` lists the resources")]
     NoResource(String),
     /// A resource that does not run cannot fail.
     #[error("resource `{0}` does not run, so it cannot fail (name a node: {0}@NODE)")]
     NotRunning(String),
     /// Only primitives can fail.
-    #[error("resource `{0}` is a group, clone or bundle: name one of its members or instances")]
+    #[error(
+        "cannot simulate a failure of `{0}`: it is a group, a bundle, a cloned group, or a clone \
+         with no running instance to fail; name one of its primitives as PRIMITIVE@NODE"
+    )]
     Collective(String),
 }
 

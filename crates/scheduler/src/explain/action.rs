@@ -104,7 +104,7 @@ pub(super) fn describe_action(plan: &Plan, ix: ActIx) -> String {
         "reload-agent" => format!("reload {id}{node}"),
         "migrate_to" => format!("migrate {id} away from{}", node.trim_start_matches(" on")),
         "migrate_from" => format!("complete the migration of {id}{node}"),
-        "running" | "stopped" | "promoted" | "demoted" => format!("{id} is {}", action.task),
+        "running" | "stopped" | "promoted" | "demoted" => format!("mark {id} as {}", action.task),
         task if collective => format!("{task} {id} as a whole"),
         task => format!("{task} {id}{node}"),
     }
@@ -132,7 +132,11 @@ pub(super) fn why_needed(plan: &Plan, ix: ActIx) -> Vec<String> {
         why.push(needed);
         at = cause;
         if !trace.required_by.contains_key(&at) && !plan.actions[at].is(flag::PSEUDO) {
-            why.push(format!("and that is needed because {}", direct_cause(plan, at)));
+            why.push(format!(
+                "{} is needed: {}",
+                describe_action(plan, at),
+                direct_cause(plan, at)
+            ));
         }
     }
     why
@@ -171,7 +175,7 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
         };
     };
     if action.is(flag::PSEUDO) && plan.cluster.rscs[rsc].variant != Variant::Primitive {
-        return format!("something in {} changes", plan.cluster.rscs[rsc].id);
+        return format!("a member or instance of {} changes its state", plan.cluster.rscs[rsc].id);
     }
     let id = &plan.cluster.rscs[rsc].id;
     let node = action.node.map_or_else(String::new, |node| plan.cluster.node_name(node));
@@ -229,7 +233,7 @@ fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
                 .map_or_else(String::new, |p| plan.cluster.node_name(p.node));
             format!("{id} moves to {to}")
         }
-        Some(Restart::Failed) => format!("{id} failed and is recovered"),
+        Some(Restart::Failed) => format!("{id} failed and must be recovered"),
         Some(Restart::Blocked) => format!("{id} is blocked"),
         Some(Restart::MultiplyActive) => {
             format!("{id} is active on more than one node (multiple-active)")
@@ -263,7 +267,7 @@ fn start_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     let id = &r.id;
     let node = plan.actions[ix].node;
     if r.active.is_empty() {
-        return format!("{id} should run and does not");
+        return format!("{id} should run but is stopped");
     }
     let moved = node.is_some_and(|node| !r.active.contains(&node));
     match (&plan.actions[ix].reason, moved) {
@@ -384,7 +388,7 @@ fn obstacle(plan: &Plan, ix: ActIx) -> Option<String> {
     };
     let n = &plan.cluster.nodes[node];
     if n.unclean && !plan.cluster.can_fence(Some(node)) {
-        return Some(format!("node {} must be fenced and cannot be", n.name));
+        return Some(format!("node {} must be fenced, but fencing is not possible", n.name));
     }
     if !n.online || n.pending || n.unclean {
         return unusable_reason(&plan.cluster, node)

@@ -100,13 +100,17 @@ fn why_not_chosen(
             score::text(candidate.score)
         ),
         (Some(TieBreak::Load), Some(best)) => format!(
-            "as good, but {name} has fewer resources ({} against {})",
+            "equally good, but {name} has fewer resources ({} against {})",
             best.load, candidate.load
         ),
-        (Some(TieBreak::Capacity), _) => format!("as good, but {name} has more room"),
-        (Some(TieBreak::Running), _) => format!("as good, but it runs on {name} already"),
-        (Some(TieBreak::Preferred), _) => format!("as good, but {name} is the preferred node"),
-        (Some(TieBreak::Name), _) => format!("as good, but the name {name} comes first"),
+        (Some(TieBreak::Capacity), _) => format!("equally good, but {name} has more free capacity"),
+        (Some(TieBreak::Running), _) => {
+            format!("equally good, but the resource already runs on {name}")
+        }
+        (Some(TieBreak::Preferred), _) => {
+            format!("equally good, but choosing {name} lets a clone instance stay on its node")
+        }
+        (Some(TieBreak::Name), _) => format!("equally good, but {name} comes first by name"),
         _ => format!("possible, but {name} was chosen"),
     }
 }
@@ -135,10 +139,10 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     let clone_id = &plan.cluster.rscs[clone].id;
     let text = match outcome.verdict {
         Verdict::Promoted if outcome.max == 1 => "it is the best candidate".into(),
-        Verdict::Promoted => format!("it is one of the {} best", outcome.max),
+        Verdict::Promoted => format!("it is one of the {} best candidates", outcome.max),
         Verdict::Negative => "its promotion score is negative".into(),
         Verdict::Max => format!(
-            "others of {clone_id} come first, and only {} may be promoted (promoted-max)",
+            "other instances of {clone_id} rank higher, and only {} may be promoted (promoted-max)",
             outcome.max
         ),
         Verdict::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
@@ -174,8 +178,8 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
                 PromotionSource::Clone => (
                     "clone",
                     None,
-                    "with the clone's scores for the node and what depends on the promoted \
-                     instance"
+                    "after adding the clone's score for the node and the preferences of dependent \
+                     resources"
                         .into(),
                 ),
             };
@@ -200,10 +204,12 @@ pub(crate) fn why_unmanaged(state: &Cluster, rsc: RscIx) -> String {
         return format!("node {} is in maintenance mode", state.nodes[*node].name);
     }
     if r.blocked {
-        return "it is blocked, because an operation failed that on-fail=block is set for (or \
-                fencing would be needed and is disabled), or because of multiple-active or a \
-                ticket; an administrator must fix the cause"
-            .into();
+        return format!(
+            "it is blocked by a failure (on-fail=block, or a failed stop on a node that cannot \
+             be fenced), by multiple-active=block, or by a lost ticket (loss-policy=freeze); \
+             after a failure, fix the cause, then run crm resource cleanup {}",
+            state.printable_id(rsc)
+        );
     }
     let mut at = Some(rsc);
     while let Some(current) = at {
@@ -233,7 +239,7 @@ pub(crate) fn why_unmanaged(state: &Cluster, rsc: RscIx) -> String {
 pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
     let r = &plan.cluster.rscs[rsc];
     if plan.cluster.options.stop_all {
-        return "It is stopped, as all resources (stop-all-resources=true).".into();
+        return "It is stopped, like all resources (stop-all-resources=true).".into();
     }
     let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
     match decision.map(|d| d.how) {
@@ -247,7 +253,8 @@ pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
         }
         Some(DecisionKind::NoInterleavedInstance(first)) => {
             return format!(
-                "It has to follow an instance of {} on the same node, and there is none.",
+                "It is ordered after an instance of {} on the same node (interleave=true), and \
+                 there is none.",
                 plan.cluster.rscs[first].id
             );
         }
@@ -275,7 +282,7 @@ pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
     if let [(text, nodes)] = reasons.as_slice()
         && nodes.len() > MANY_NODES
     {
-        return format!("It cannot run on any node. All of them: {text}.");
+        return format!("It cannot run on any node. On every node: {text}.");
     }
     format!("It cannot run on any node. {}.", all.join("; "))
 }

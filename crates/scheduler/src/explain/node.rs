@@ -52,7 +52,9 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
     let mut summary = Vec::new();
     match n.unusable() {
         None => summary.push(format!("{} is online and can run resources.", n.name)),
-        Some(why) => summary.push(format!("{} {}: it runs no resources.", n.name, unusable(why))),
+        Some(why) => {
+            summary.push(format!("{} {}, so no resource can start there.", n.name, unusable(why)))
+        }
     }
     if n.unclean {
         let reason = plan
@@ -72,8 +74,8 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
                 "the partition has no quorum"
             };
             summary.push(format!(
-                "It cannot be fenced: {why}. Until it is known to be off, what ran there \
-                 cannot be recovered."
+                "It cannot be fenced: {why}. Its resources cannot be recovered until the node is \
+                 confirmed to be off."
             ));
         }
     }

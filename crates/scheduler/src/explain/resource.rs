@@ -113,12 +113,12 @@ fn collective_summary(plan: &Plan, rsc: RscIx) -> Vec<String> {
     let mut summary = vec![match running {
         0 => format!("{id} does not run."),
         _ => format!(
-            "Of {id}, {running} of {total} {what} run, on {}.",
+            "{id} has {running} of {total} {what} running, on {}.",
             places(plan.cluster.active_nodes(rsc))
         ),
     }];
     if next == 0 {
-        summary.push("None of it may run anywhere; see below.".into());
+        summary.push(format!("None of its {what} may run on any node; see below."));
     } else if next != running || plan.cluster.active_nodes(rsc) != plan.assigned_nodes(rsc) {
         summary.push(format!(
             "{next} of {total} {what} should run, on {}.",
@@ -157,7 +157,7 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
         [one] => format!("{id} runs on {}{role}.", plan.cluster.nodes[*one].name),
         several => {
             format!(
-                "{id} runs on {}, although it should run once.",
+                "{id} runs on {}, although it should run on only one node.",
                 list(&plan.cluster.names(several))
             )
         }
@@ -285,15 +285,15 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
             score::text(other.score)
         ),
         TieBreak::Preferred => format!(
-            "{winner} and {name} are equally good (score {score}); {winner} is where it is or \
-             was meant to go."
+            "{winner} and {name} are equally good (score {score}); choosing {winner} lets a \
+             clone instance stay on its node."
         ),
         TieBreak::Running => format!(
             "{winner} and {name} are equally good (score {score}); it runs on {winner} already."
         ),
         TieBreak::Capacity => format!(
-            "{winner} and {name} are equally good (score {score}); {winner} has more room \
-             (placement-strategy=balanced)."
+            "{winner} and {name} are equally good (score {score}); {winner} has more free \
+             capacity (placement-strategy=balanced)."
         ),
         TieBreak::Load => format!(
             "{winner} and {name} are equally good (score {score}); {winner} has fewer \
@@ -301,8 +301,7 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
             own.load, other.load
         ),
         _ => format!(
-            "{winner} and {name} are equally good (score {score}); the name {winner} comes \
-             first."
+            "{winner} and {name} are equally good (score {score}); {winner} comes first by name."
         ),
     })
 }
@@ -321,10 +320,14 @@ fn why_not_on(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
         .collect();
     match view.verdict {
         "banned" => vec![format!(
-            "It could run on {name} if this did not hold: {}.",
-            if against.is_empty() { "its score".to_owned() } else { against.join("; ") }
+            "It cannot run on {name}: {}.",
+            if against.is_empty() {
+                "its score is negative".to_owned()
+            } else {
+                against.join("; ")
+            }
         )],
-        "possible" => vec![format!("It is not on {name}: {}.", view.text)],
+        "possible" => vec![format!("It is not placed on {name}: that node is {}.", view.text)],
         _ => vec![format!("On {name}: {}.", view.text)],
     }
 }

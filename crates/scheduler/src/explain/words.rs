@@ -89,7 +89,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
                 .ok()
                 .and_then(base::CrmExit::from_code)
                 .map_or_else(String::new, |code| format!(" ({})", code.description()));
-            term.text = format!("operation {op} failed there with {rc}{meaning}");
+            term.text = format!("operation {op} failed there with exit status {rc}{meaning}");
             if !reason.is_empty() {
                 term.text.push_str(&format!(": {reason}"));
             }
@@ -129,7 +129,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             term.source = "shutdown-lock";
             let locked = &plan.cluster.nodes[*locked].name;
             term.text = format!(
-                "it ran on {locked}, which was shut down cleanly, and waits for it \
+                "it is locked to {locked}, which was shut down cleanly, until that node rejoins \
                  (shutdown-lock)"
             );
         }
@@ -157,7 +157,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             term.source = "colocation-undone";
             term.id = Some(plan.constraints[*ix].id.to_string());
             term.text = format!(
-                "{} would have left no node at all, so it was not applied",
+                "a colocation was ignored, because it would exclude every node ({})",
                 colocation_name(plan, *ix)
             );
         }
@@ -177,22 +177,23 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::Promotion => {
             term.source = "promotion-score";
-            term.text = "the promotion score of the node counts for the instance, too".into();
+            term.text = "its promotion score on the node".into();
         }
         Source::Container => {
             term.source = "container";
-            term.text = "it belongs to its container".into();
+            term.text = "built-in placement rule for bundles and guest nodes".into();
         }
         Source::NotOnRemote => {
             term.source = "not-on-remote";
-            term.text = "connections and fence devices run on full cluster nodes only".into();
+            term.text =
+                "remote connections and fence devices cannot run on remote or guest nodes".into();
         }
         Source::CannotConnect => {
             term.source = "cannot-connect";
             term.text =
                 format!("{}; use a cluster node that runs Pacemaker", cib::connections::REASON);
         }
-        Source::Unknown => term.text = "not recorded".into(),
+        Source::Unknown => term.text = "the reason for this score was not recorded".into(),
     }
     if term.change.is_none()
         && let (Some(before), Some(after)) = (c.before, c.after)
@@ -222,8 +223,7 @@ pub(super) fn why_stopped(state: &Cluster, rsc: RscIx) -> String {
         }
         at = state.rscs[current].parent;
     }
-    "it has to be stopped: an operation failed and on-fail says so, or its connection is lost"
-        .into()
+    "an operation failed and on-fail requires a stop, or its remote connection is lost".into()
 }
 
 fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
@@ -244,12 +244,12 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
     term.text = if id.starts_with("cli-ban-") {
         format!(
             "an administrator banned {target} there: constraint {id}; crm resource clear \
-             {target} lifts it"
+             {target} removes the constraint"
         )
     } else if id.starts_with("cli-prefer-") {
         format!(
             "an administrator moved {target} there: constraint {id}; crm resource clear \
-             {target} lifts it"
+             {target} removes the constraint"
         )
     } else {
         let verb = match term.change {
@@ -295,7 +295,7 @@ fn primary_place(plan: &Plan, primary: RscIx, role: Role) -> String {
     if places.is_empty() {
         "which runs nowhere".into()
     } else {
-        format!("which goes to {}", list(&plan.cluster.names(&places)))
+        format!("which is placed on {}", list(&plan.cluster.names(&places)))
     }
 }
 
@@ -319,7 +319,7 @@ fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     } else if c.score > 0 {
         format!("{subject} should run with {primary}, {place}")
     } else {
-        format!("{subject} should keep away from {primary}, {place}")
+        format!("{subject} should not run with {primary}, {place}")
     };
     let attribute = if c.node_attribute == "#uname" {
         String::new()
@@ -340,15 +340,15 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     let lost = contribution.after.is_some_and(|score| score <= -INFINITY);
     let preference = match (lowered, c.score < 0) {
         (true, false) if lost => "cannot run there",
-        (false, false) => "would rather run there",
-        (true, false) => "would rather not run there",
-        (false, true) => "avoids it and prefers other nodes",
-        (true, true) => "avoids it and prefers this node",
+        (false, false) => "prefers the node",
+        (true, false) => "avoids the node",
+        (false, true) => "is anti-colocated and prefers other nodes",
+        (true, true) => "is anti-colocated and prefers this node",
     };
     term.text =
-        format!("{dependent}, which depends on it, {preference} ({})", colocation_name(plan, ix));
+        format!("the dependent resource {dependent} {preference} ({})", colocation_name(plan, ix));
     if lost && let Some(cause) = root_cause(plan, c.dependent, contribution.node, &mut Vec::new()) {
-        term.text.push_str(&format!("; for {cause}"));
+        term.text.push_str(&format!("; the cause is {cause}"));
     }
 }
 
@@ -397,23 +397,19 @@ pub(super) fn origin_reason(state: &Cluster, origin: &Origin) -> WaitReason {
         Origin::Group(rsc) => {
             ("group", id(*rsc), format!("group {} starts and stops in order", state.rscs[*rsc].id))
         }
-        Origin::Clone(rsc) => (
-            "clone",
-            id(*rsc),
-            format!("clone {} and its instances act together", state.rscs[*rsc].id),
-        ),
-        Origin::Bundle(rsc) => (
-            "bundle",
-            id(*rsc),
-            format!("the parts of bundle {} act together", state.rscs[*rsc].id),
-        ),
-        Origin::Own(rsc) => {
-            ("resource", id(*rsc), "a resource takes one step after the other".into())
+        Origin::Clone(rsc) => {
+            ("clone", id(*rsc), format!("built-in order within clone {}", state.rscs[*rsc].id))
         }
-        Origin::Probe => ("probe", None, "first it must be known where the resource runs".into()),
+        Origin::Bundle(rsc) => {
+            ("bundle", id(*rsc), format!("built-in order within bundle {}", state.rscs[*rsc].id))
+        }
+        Origin::Own(rsc) => {
+            ("resource", id(*rsc), "the actions of a resource run in sequence".into())
+        }
+        Origin::Probe => ("probe", None, "probes must first show where the resource runs".into()),
         Origin::Fencing => ("fencing", None, "fencing comes first".into()),
         Origin::Shutdown => {
-            ("shutdown", None, "a node leaves when its resources are stopped".into())
+            ("shutdown", None, "a node shuts down only after its resources have stopped".into())
         }
         Origin::Notify(rsc) => {
             ("notify", id(*rsc), format!("instances of {} are notified", state.rscs[*rsc].id))
@@ -421,7 +417,9 @@ pub(super) fn origin_reason(state: &Cluster, origin: &Origin) -> WaitReason {
         Origin::Remote => ("remote", None, "the connection to a remote node comes first".into()),
         Origin::Config => ("configuration", None, "its configuration changed".into()),
         Origin::Recurring => ("recurring", None, "a resource is monitored once it runs".into()),
-        Origin::Migration => ("migration", None, "the steps of a live migration".into()),
+        Origin::Migration => {
+            ("migration", None, "the steps of a live migration run in sequence".into())
+        }
     };
     WaitReason { source, id, text }
 }

@@ -24,7 +24,9 @@ impl Scheduler {
             }
             Err(Exceeded { is_first_time: true }) => {
                 let text = format!(
-                    "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
+                    "Could not order action {}: the calculation does not converge, so the \
+                     transition may be wrong. Remove any cycle from the order constraints; if \
+                     they have none, report this as a bug",
                     self.actions[then].key
                 );
                 self.cluster.add_message(Severity::Error, "update_action", text);

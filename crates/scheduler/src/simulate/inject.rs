@@ -125,7 +125,10 @@ pub fn inject(
         for node in list {
             steps.push(Step::Node { node: node.clone(), action });
             if !set_node(cib, cluster, node, (member, online)) {
-                steps.push(Step::Invalid(format!("Node {node} is not in the configuration")));
+                steps.push(Step::Invalid(format!(
+                    "Node {node} is not in the configuration; ignoring the event. Correct the \
+                     name, or add the node with --node-up"
+                )));
             }
         }
     }
@@ -261,7 +264,11 @@ fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &Cluster, now: i64)
         return vec![Step::Invalid(format!("Invalid resource name: {}", spec.rsc))];
     };
     let Some(id) = node_id(cib, cluster, &spec.node) else {
-        return vec![Step::Invalid(format!("Node {} is not in the configuration", spec.node))];
+        return vec![Step::Invalid(format!(
+            "Node {} is not in the configuration; ignoring the operation. Correct the name, or \
+             add the node with --node-up",
+            spec.node
+        ))];
     };
     let (class, provider, kind) = cluster.agent(rsc);
     let state = node_state(cib, &spec.node, Some(&id));
