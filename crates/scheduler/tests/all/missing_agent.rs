@@ -28,7 +28,7 @@ fn explanation_has_result_and_exit_reason() {
     let rsc = plan.cluster().find_resource("a").unwrap();
     let text = explain::text::resource(&explain::explain_resource(&plan, rsc, None), true);
     assert!(
-        text.contains("failed there with 5 (Not installed): there is no such script"),
+        text.contains("failed there with exit status 5 (Not installed): there is no such script"),
         "{text}"
     );
 }

@@ -68,7 +68,8 @@ impl Finding<'_> {
             Finding::ClusterDown { node } => {
                 row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
                     format!("The cluster does not run on {}.", node.unwrap_or("this node")))
-                    .help("Check another node: the services may run there. Then start the cluster on this node.")
+                    .help("Check on another node whether the services run there. Then start the \
+                           cluster on this node.")
                     .command("crm cluster start", None)
             }
             Finding::NoQuorum { node, votes } => {
@@ -76,12 +77,14 @@ impl Finding<'_> {
                 row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
                     format!("{} has no quorum{count}.", node.unwrap_or("The partition")))
                     .now("This partition starts no resource and fences no node.")
-                    .help("Check another node: the services may run there. Then start the missing nodes or repair the network.")
+                    .help("Check on another node whether the services run there. Then start the \
+                           missing nodes or repair the network.")
                     .command("quorate doctor", None)
             }
             Finding::QuorumIgnored => {
                 row(Watch, Kind::NoQuorum, cluster(), "The partition runs resources without quorum.")
-                    .help("Make sure that no other partition runs them too: no-quorum-policy is ignore.")
+                    .help("Make sure that no other partition runs them too: \
+                           no-quorum-policy=ignore allows that.")
             }
             Finding::QuorumAtRisk(votes) => {
                 row(Watch, Kind::QuorumAtRisk, cluster(),
@@ -99,7 +102,7 @@ impl Finding<'_> {
                     format!("{daemon} does not respond on {}.", node.unwrap_or("this node")));
                 match daemon {
                     "corosync" | "pacemakerd" => down(Act)
-                        .help("Read its log, then restart the cluster on this node.")
+                        .help("Read its log, then run crm cluster restart on that node.")
                         .command("journalctl -u corosync -u pacemaker", None),
                     _ => down(Wait).now("pacemakerd restarts it.").help(NOTHING_YET),
                 }
@@ -113,7 +116,7 @@ impl Finding<'_> {
             Finding::FencingDisabled => {
                 row(Watch, Kind::FencingDisabled, cluster(),
                     "Fencing is disabled, so two nodes may run the same resource.")
-                    .help("Configure a fence device for each node, then enable fencing.")
+                    .help("Configure a fence device for each node, then set stonith-enabled=true.")
             }
             Finding::ConfigurationError => {
                 row(Watch, Kind::ConfigurationError, cluster(), "The configuration has errors.")
@@ -128,7 +131,7 @@ impl Finding<'_> {
             }
             Finding::AllStopped => {
                 row(Watch, Kind::Maintenance, cluster(), "stop-all-resources keeps all resources stopped.")
-                    .help("Reset the option to start them.")
+                    .help("Set the option to false to start them.")
                     .command("crm configure property stop-all-resources=false", None)
             }
             Finding::NodeLost { node, online, unavailable, fencing } => {
@@ -140,7 +143,8 @@ impl Finding<'_> {
                 };
                 let lost = |level| row(level, Kind::NodeLost, on(node), format!("{node} {state}.{consequence}"));
                 let by_hand = |now: String| lost(Act).now(now)
-                    .help(format!("Power {node} off by hand, then confirm that it is off."))
+                    .help(format!("Power {node} off by hand, then confirm to the cluster that \
+                                  the node is off."))
                     .command("stonith_admin --confirm", Some(node));
                 match fencing {
                     Fencing::Running { has_failed: false } => {
@@ -158,7 +162,7 @@ impl Finding<'_> {
             }
             Finding::NodeOffline { node } => {
                 row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
-                    .help(format!("Start the cluster on {node}."))
+                    .help(format!("Run crm cluster start on {node}."))
             }
             Finding::NodeStandby { node, after_failure: false } => {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby."))
@@ -241,7 +245,8 @@ impl Finding<'_> {
                     format!("{resource} is active on {} at once.", names(nodes)));
                 if is_managed {
                     active(Wait).now("The cluster is stopping the extra instances.")
-                        .help("Make sure that nothing but the cluster starts it, such as systemd at boot.")
+                        .help("Make sure that only the cluster starts it: for example, disable its \
+                               systemd unit.")
                 } else {
                     active(Act).help("Stop it by hand on all nodes but one, then probe it again.")
                         .command("crm resource refresh", Some(resource))
