@@ -33,14 +33,15 @@ pub enum PatchError {
 /// Why a commit failed. The CIB is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum CommitError {
-    #[error("conflicting change by another client (conflicts: {}); nothing was written", .0.len())]
+    #[error("conflicting change by another client (conflicts: {}); nothing was written. Repeat \
+             your change on the current configuration", .0.len())]
     Conflicts(Vec<Conflict>),
     /// The CIB could not be read, or the patch was rejected.
     #[error("could not commit the changes: {0}")]
     Refused(String),
     #[error(
-        "could not commit the changes: other clients changed the CIB during all {0} attempts; try \
-         again"
+        "could not commit the changes: other clients changed the CIB during all {0} attempts. \
+         Repeat the change when `crm_resource --wait` has returned"
     )]
     TooManyRetries(u32),
 }
@@ -53,7 +54,9 @@ impl CibStore for Source {
         match (answer.rc, answer.output) {
             (ResultCode::OK, Some(cib)) => Ok(cib),
             (ResultCode::OK, None) => {
-                Err("cannot read the CIB: the CIB manager sent an empty reply".into())
+                Err("cannot read the CIB: the CIB manager sent an empty reply; see \
+                     /var/log/pacemaker/pacemaker.log"
+                    .into())
             }
             (rc, _) => Err(failed(rc)),
         }

@@ -34,7 +34,10 @@ pub enum AdminError {
         /// The number of nodes on which it is promoted, if it is promotable.
         promoted: Option<usize>,
     },
-    #[error("'{0}' is active on several nodes, but may run on only one")]
+    #[error(
+        "Cannot move '{0}': it is active on several nodes, but may run on only one. `crm status` \
+         shows where"
+    )]
     MultipleActive(String),
     /// The resource, and the node that it was to move to.
     #[error("'{0}' is already running on {1}")]
@@ -67,12 +70,12 @@ pub enum AdminError {
     #[error("These resources did not start again: {}. `crm status` shows what failed", .0.join(", "))]
     NotStarted(Vec<String>),
     /// A restart was interrupted. Its temporary changes were reverted.
-    #[error("Interrupted: the cluster will start the stopped resources again")]
+    #[error("The restart was interrupted: the cluster will start the stopped resources again")]
     Interrupted,
     /// These attributes are still in the CIB after a request to delete them.
     #[error(
-        "Still recorded: {}. The attribute managers have not deleted them yet. Try again when the \
-         cluster is quorate and idle",
+        "The cleanup is incomplete: pacemaker-attrd has not yet deleted {}. Repeat the cleanup \
+         when the cluster is quorate and idle",
         .0.join(", ")
     )]
     StillRecorded(Vec<String>),

@@ -183,7 +183,7 @@ fn lock(file: &File, exclusively: bool) -> io::Result<()> {
             Err(TryLockError::WouldBlock) => {
                 return Err(io::Error::new(
                     io::ErrorKind::ResourceBusy,
-                    "still locked by another program after 10 seconds",
+                    "still locked by another program after 10 seconds; `lslocks` shows which",
                 ));
             }
             // Some file systems do not support locks. Continue without one.

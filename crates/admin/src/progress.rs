@@ -95,7 +95,11 @@ impl Display for Progress {
                 )
             }
             Progress::TemporarilyBanned { constraint, resource, node } => {
-                write!(f, "Keeping {resource} off {node} until it has stopped there: {constraint}")
+                write!(
+                    f,
+                    "Banning {resource} from {node} until it has stopped there (temporary \
+                     constraint {constraint})"
+                )
             }
             Progress::Stopping { resources } => waiting(f, resources, "stop"),
             Progress::Starting { resources } => waiting(f, resources, "start again"),

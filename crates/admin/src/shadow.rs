@@ -15,7 +15,10 @@ use crate::source::{Call, CibLocation, OpenMode, call};
 pub enum ShadowError {
     #[error("Could not access shadow instance '{0}': {1}")]
     ReadFailed(String, ResultCode),
-    #[error("Shadow instance '{0}' is not valid XML: {1}")]
+    #[error(
+        "Shadow instance '{0}' is not valid XML: {1}. Correct the file, or recreate it with \
+         `crm_shadow --force --reset {0}`"
+    )]
     InvalidXml(String, String),
     #[error("Couldn't create user-specific shadow directory {0}: {1}")]
     CreateDirFailed(String, ResultCode),
@@ -23,7 +26,10 @@ pub enum ShadowError {
     WriteFailed(String, ResultCode),
     #[error("Could not remove shadow instance '{0}': {1}")]
     RemoveFailed(String, ResultCode),
-    #[error("Shadow instance '{0}' holds no configuration")]
+    #[error(
+        "Shadow instance '{0}' holds no configuration section, so nothing was committed. Recreate \
+         it with `crm_shadow --force --reset {0}`"
+    )]
     Empty(String),
     #[error("Could not connect to CIB: {0}")]
     NoCluster(ResultCode),

@@ -177,7 +177,10 @@ impl CibLocation {
         }
         self.open_real(tool, mode).inspect_err(|rc| {
             if let (Some(path), ResultCode::ENXIO) = (&self.file, *rc) {
-                print_error(&format!("CIB_file names {path}, which does not exist"));
+                print_error(&format!(
+                    "CIB_file names {path}, which does not exist. Correct the path, or run `unset \
+                     CIB_file` to use the cluster"
+                ));
             }
         })
     }
@@ -399,7 +402,10 @@ pub fn decode_file(path: &Path, bytes: Vec<u8>) -> io::Result<String> {
         let mut plain = MultiBzDecoder::new(bytes.as_slice()).take(limit + 1);
         let text = xml::read(&mut plain);
         if plain.limit() == 0 {
-            let why = format!("it unpacks to more than {COMPRESSION_RATIO_MAX} times its size");
+            let why = format!(
+                "it unpacks to more than {COMPRESSION_RATIO_MAX} times its size. If you trust the \
+                 file, unpack it with `bunzip2` and use the result"
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidData, why));
         }
         text

@@ -15,7 +15,8 @@ pub enum UndoError {
     #[error("there is no change {}: `quorate changes` lists the recorded changes", number(*.0))]
     Unknown(CibVersion),
     /// The journal has a gap because this node was offline, or is unreadable.
-    #[error("this node has no record of the state before change {}: try another node", number(*.0))]
+    #[error("this node has no record of the state before change {}: run the command on a node \
+             that was online at that time", number(*.0))]
     JournalGap(CibVersion),
     /// The latest change is not in the journal yet.
     #[error("the latest change is not in the journal yet: try again in a few seconds")]
@@ -102,7 +103,10 @@ fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<
             if let Some(value) = value.map(str::to_owned) {
                 child.set("value", value);
                 let name = child.get("name").unwrap_or_default();
-                not_restored.push(format!("`{name}` stays as it is: old passwords are not stored"));
+                not_restored.push(format!(
+                    "`{name}` was not reverted: old passwords are not stored. Set the old value \
+                     yourself if you need it"
+                ));
             }
         }
         keep_passwords(child, after, not_restored);
@@ -311,7 +315,9 @@ mod tests {
         assert!(!all.contains("id=\"b\"") && all.contains("value=\"2\""), "{all}");
         let journal = cluster.journal.clone();
         let not_restored = undo(&mut cluster, &journal, third).unwrap();
-        assert_eq!(not_restored, ["`password` stays as it is: old passwords are not stored"]);
+        let expected = "`password` was not reverted: old passwords are not stored. Set the old \
+                        value yourself if you need it";
+        assert_eq!(not_restored, [expected]);
         let all = cluster.resources();
         assert!(all.contains("value=\"1\"") && all.contains("secret2"), "{all}");
         let unknown = CibVersion { epoch: 77, ..CibVersion::default() };

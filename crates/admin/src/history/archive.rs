@@ -101,7 +101,12 @@ fn unpack_tar(
                 let written = Duration::from_secs(entry.header().mtime().unwrap_or(0));
                 file.set_modified(UNIX_EPOCH.checked_add(written).unwrap_or(UNIX_EPOCH))?;
             }
-            _ => return Err(invalid_data("an entry is neither a directory nor a regular file")),
+            _ => {
+                return Err(invalid_data(
+                    "it contains a link or special file, but only directories and regular files \
+                     are accepted",
+                ));
+            }
         }
         count += 1;
     }

@@ -30,8 +30,12 @@ struct Peer<'a> {
 /// Fetches a node's files for `span` into `folder`, laid out as in a report. Returns a note for
 /// each limit that was reached, or an error message for the user.
 pub fn fetch(node: &str, folder: &Path, span: Span, clock: &Clock) -> Result<Vec<String>, String> {
-    let manager = Live::connect("cib_ro", "crm")
-        .map_err(|error| format!("cannot connect to the local CIB manager: {error}"))?;
+    let manager = Live::connect("cib_ro", "crm").map_err(|error| {
+        format!(
+            "cannot connect to the local CIB manager: {error}; check `systemctl status pacemaker` \
+             on this node"
+        )
+    })?;
     let mut peer = Peer { manager, name: node };
     let files = kept::read_list(&peer.ask(&Question::List)?);
     let write_failed =
@@ -89,16 +93,21 @@ impl Peer<'_> {
             Err(cib::ResultCode::ETIMEDOUT) => {
                 Err("it did not answer; check that it runs a current release of Quorate".to_owned())
             }
-            Ok(None) => Err("it sent an empty reply".to_owned()),
+            Ok(None) => {
+                Err("it sent an empty reply; run `crm history` on that node instead".to_owned())
+            }
             Err(rc) => Err(rc.to_string()),
         }
     }
 
     fn part(&mut self, name: &str, from: u64) -> Result<Vec<u8>, String> {
         let answer = self.ask(&Question::Part { name: name.to_owned(), from })?;
-        kept::read_part(&answer)
-            .map(|part| part.bytes)
-            .map_err(|error| format!("received a corrupt copy of {name}: {error}"))
+        kept::read_part(&answer).map(|part| part.bytes).map_err(|error| {
+            format!(
+                "received a corrupt copy of {name}: {error}; run `crm history` on that node \
+                 instead"
+            )
+        })
     }
 
     /// Reads a file from byte offset `from` to its end.

@@ -150,7 +150,11 @@ pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     match &below[..] {
         _ if !nodes.is_empty() => Ok(nodes),
         [only] => nodes_of_report(only),
-        _ => Err(format!("{} is not a report: it contains no node directories", dir.display())),
+        _ => Err(format!(
+            "{} is not a report: it contains no node directories. Specify an archive or directory \
+             that `crm_report` created",
+            dir.display()
+        )),
     }
 }
 

@@ -113,7 +113,9 @@ struct Reader<'a> {
 fn explain(rc: ResultCode) -> String {
     match rc {
         ResultCode::EACCES => "with ACLs enabled, only root and hacluster may read events".into(),
-        ResultCode::EINVAL | ResultCode::EOPNOTSUPP => "its release keeps no journal".into(),
+        ResultCode::EINVAL | ResultCode::EOPNOTSUPP => {
+            "it runs a release that keeps no journal of events; read its logs instead".into()
+        }
         ResultCode::ETIMEDOUT => {
             "it did not answer; check that it runs a current release of Quorate".into()
         }
@@ -137,7 +139,9 @@ impl Reader<'_> {
     /// Adds the events of a reply. Returns where to continue, if the node has more.
     fn add(&mut self, answer: Option<Element>) -> Result<Option<EventId>, String> {
         let text = answer.map(|answer| answer.text().to_string()).unwrap_or_default();
-        self.collection.add_reply(&text).map_err(|error| format!("its reply is invalid: {error}"))
+        self.collection.add_reply(&text).map_err(|error| {
+            format!("its reply is invalid: {error}; run `quorate timeline` on that node")
+        })
     }
 
     /// Reads the events that the collection still lacks from one node; `None` is this node.

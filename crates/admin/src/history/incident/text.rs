@@ -159,12 +159,12 @@ pub fn report(incident: &Incident, now: i64) -> Vec<String> {
         match &incident.services[..] {
             [] => vec!["no service".into()],
             all => {
-                let mut groups = at_most(groups(all), 2, "ways");
+                let mut groups = at_most(groups(all), 2, "ways in which services moved or stopped");
                 if let (Some(last), false) =
                     (groups.last_mut(), incident.failure_time_unknown.is_empty())
                 {
                     last.push_str(&format!(
-                        " (since {} was missed)",
+                        " (since {} was missed), counted from when the loss was detected",
                         abbreviate(&incident.failure_time_unknown)
                     ));
                 }
