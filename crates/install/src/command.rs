@@ -145,7 +145,7 @@ fn do_install(args: &Args) -> io::Result<()> {
         if let Some(inaccessible) = machine.inaccessible_folder(&prefix.program()) {
             return Err(io::Error::other(format!(
                 "invalid prefix {prefix}: the daemons run as user `hacluster`, which has no \
-                 access to {}",
+                 access to {}. Run `chmod o+x` on that folder, or choose another --prefix",
                 inaccessible.display(),
                 prefix = prefix.as_str(),
             )));
@@ -226,7 +226,8 @@ fn put_files(
     }
     if !running.is_empty() && done.changed.contains(&prefix.program()) {
         println!(
-            "Still running the previous version: {}. To switch: systemctl restart {}",
+            "Still running the previous version: {}. To switch, run on one node at a time: \
+             systemctl restart {}",
             running.join(" and "),
             running.join(" ")
         );
@@ -324,7 +325,7 @@ fn require_root(machine: &Machine) -> io::Result<()> {
     Err(io::Error::new(
         io::ErrorKind::PermissionDenied,
         "permission denied: run this command as root, or try it on an empty folder with --root \
-         FOLDER",
+         DIR",
     ))
 }
 

@@ -291,7 +291,10 @@ fn packages_in(line: &str) -> Vec<&str> {
 }
 
 fn missing(kind: &str, name: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::NotFound, format!("this system has no {kind} {name}"))
+    io::Error::new(
+        io::ErrorKind::NotFound,
+        format!("this system has no {kind} {name}; create it, then repeat the command"),
+    )
 }
 
 /// The folders that the `tmpfiles.d` files among the entries list.

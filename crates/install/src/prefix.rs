@@ -37,7 +37,8 @@ impl Prefix {
         for volatile in ["/tmp", "/run", "/proc", "/sys", "/dev", "/var/run", "/var/tmp"] {
             if Path::new(trimmed).starts_with(volatile) {
                 return refuse(&format!(
-                    "files under {volatile} do not survive a reboot or a clean-up"
+                    "files under {volatile} do not survive a reboot or a clean-up; use /usr, \
+                     /usr/local or /opt/quorate"
                 ));
             }
         }
