@@ -52,7 +52,7 @@ fn collect(folder: &Path, path: &str, files: &mut Vec<File>) -> io::Result<()> {
     for entry in entries {
         let name = entry.file_name().into_string().map_err(|name| {
             io::Error::other(format!(
-                "{}: file name is not valid UTF-8: {name:?}",
+                "{}: file name is not valid UTF-8: {name:?}; rename or remove the file",
                 folder.display()
             ))
         })?;
