@@ -31,7 +31,7 @@ pub const OWN: &[Group] = &[
         ],
     ),
     (
-        "Page, API and monitoring",
+        "Web page, API and monitoring",
         &[("web", web::command::HELP.about), ("token", web::command::token::HELP.about)],
     ),
     (

@@ -90,7 +90,10 @@ fn services() -> String {
         .fold(page, |page, (what, limit)| page.item(what, &limit.to_string()))
         .section("Files")
         .item("/run/quorate-ais/socket", "the socket for root and the group haclient")
-        .item("/etc/default/quorate-ais, /etc/sysconfig/quorate-ais", "OPTIONS for the unit")
+        .item(
+            "/etc/default/quorate-ais, /etc/sysconfig/quorate-ais",
+            "the variable OPTIONS sets the options with which systemd starts the daemon",
+        )
         .item("/usr/include/openais", "the headers of the libraries")
         .finish("quorate-lock(8), quorate-kv(8), quorate-events(8), corosync(8)")
 }
