@@ -105,7 +105,7 @@ fn a_lost_node_is_reported_with_its_failover() {
     for line in [
         "  failed   n1 was lost",
         "  decided  start web on n2",
-        "  away     web 3.5 s: n1 -> n2 (since n1 was missed)",
+        "  away     web 3.5 s: n1 -> n2 (since n1 was missed), counted from when the loss was detected",
         "  now      n1 is still away",
         "  more     crm history transition n2:1",
     ] {

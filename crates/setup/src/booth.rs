@@ -115,8 +115,8 @@ pub fn majority_warning(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<St
     let members = sites.len() + usize::from(arbitrator.is_some());
     (members < MEMBERS_MIN).then(|| {
         format!(
-            "{members} members have no majority when one is lost, so tickets cannot fail over: \
-             add an arbitrator at a third site with -a"
+            "{members} booth members have no majority when one is lost, so tickets cannot fail \
+             over: add an arbitrator at a third site with -a"
         )
     })
 }
@@ -134,7 +134,7 @@ impl Members {
     /// Parses `booth.conf`. It must list at least one site.
     pub fn parse(conf: &[u8]) -> Result<Members, String> {
         let text = std::str::from_utf8(conf)
-            .map_err(|_| "its booth.conf is not valid UTF-8".to_owned())?;
+            .map_err(|_| "its booth.conf is not valid UTF-8; correct the file there".to_owned())?;
         let mut members = Members::default();
         for line in text.lines() {
             let Some((name, value)) = line.split_once('=') else { continue };
@@ -147,7 +147,9 @@ impl Members {
             }
         }
         if members.sites.is_empty() {
-            return Err("its booth.conf lists no site".into());
+            return Err("its booth.conf lists no site; create the file there with `crm cluster \
+                        geo_init`"
+                .into());
         }
         Ok(members)
     }
@@ -158,9 +160,10 @@ impl Members {
             Some(path) if *path != *KEY => Err(format!(
                 "its booth.conf uses the key file {path} instead of {KEY}: copy both files manually"
             )),
-            Some(_) if !has_key => {
-                Err(format!("its booth.conf refers to {KEY}, which does not exist"))
-            }
+            Some(_) if !has_key => Err(format!(
+                "its booth.conf refers to {KEY}, which does not exist; restore the key there, or \
+                 repeat `crm cluster geo_init`"
+            )),
             _ => Ok(()),
         }
     }
@@ -170,7 +173,8 @@ impl Members {
             return Ok(());
         }
         Err(format!(
-            "its booth.conf has no site {} ({}), only {}",
+            "its booth.conf has no site {} ({}), only {}. Use the same -s list as with `crm \
+             cluster geo_init`",
             site.address,
             site.name,
             self.sites.join(", ")
@@ -184,10 +188,13 @@ impl Members {
         }
         let own: Vec<String> = own.iter().map(ToString::to_string).collect();
         Err(match &self.arbitrators[..] {
-            [] => "its booth.conf lists no arbitrator: add one with `crm cluster geo_init -a IP`"
+            [] => "its booth.conf lists no arbitrator: repeat `crm cluster geo_init` there, with \
+                   -a IP"
                 .into(),
             all => format!(
-                "its booth.conf lists the arbitrator {}, but this host's addresses are {}",
+                "its booth.conf lists the arbitrator {}, but this host's addresses are {}. Run \
+                 this command on the arbitrator, or repeat `crm cluster geo_init` with -a and one \
+                 of these addresses",
                 all.join(", "),
                 own.join(", ")
             ),
@@ -256,7 +263,7 @@ mod tests {
         let own: IpAddr = "10.3.0.9".parse().unwrap();
         assert_eq!(members.check_arbitrator(&[own]), Ok(()));
         assert_eq!(majority_warning(&sites, arbitrator), None);
-        assert!(majority_warning(&sites, None).unwrap().starts_with("2 members have no majority"));
+        assert!(majority_warning(&sites, None).unwrap().starts_with("2 booth members have no"));
     }
 
     #[test]
@@ -268,7 +275,7 @@ mod tests {
         assert_eq!(members.check_site(&site("10.1.0.9")), Ok(()));
         let reason = members.check_site(&site("10.9.9.9")).unwrap_err();
         assert!(
-            reason.ends_with("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"),
+            reason.contains("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"),
             "{reason}"
         );
         assert!(members.check_key(true).unwrap_err().contains("uses the key file /k"));

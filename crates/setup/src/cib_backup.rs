@@ -67,7 +67,8 @@ impl Drop for CibBackup {
             let restored = remove(&dir).and_then(|()| move_folder(&backup_dir, &dir));
             if let Err(error) = restored {
                 eprintln!(
-                    "cannot restore the previous CIB to {}: {error}. Its backup is in {}",
+                    "cannot restore the previous CIB to {}: {error}. Its backup is in {}; move it \
+                     back before you start the cluster",
                     dir.display(),
                     backup_dir.display()
                 );

@@ -401,8 +401,8 @@ fn add_fence(args: &Args) -> Result<(), String> {
     println!("the cluster has the device {}", added.id);
     if added.without.is_empty() {
         println!(
-            "every node has a device. Test it with `stonith_admin --reboot NODE` (this really \
-             reboots the node)"
+            "every node has a fence device. Test each with `stonith_admin --reboot NODE` (this \
+             really reboots the node)"
         );
     } else {
         println!("still without one: {}", added.without.join(", "));

@@ -140,7 +140,8 @@ impl Participant {
                 if coordinator != from && phase != Phase::Applied =>
             {
                 let reason = format!(
-                    "node {} is already changing corosync.conf; try again later",
+                    "node {} is already changing corosync.conf; repeat the command when that \
+                     change has finished",
                     coordinator.node
                 );
                 Some(Output::Send(CommitMessage::Vote(Err(reason))))
@@ -284,7 +285,10 @@ impl Coordinator {
 
     fn on_node_left(&self, node: NodeId) -> Option<CoordinatorOutput> {
         let name = self.all.get(&node)?;
-        Some(CoordinatorOutput::Aborted(format!("lost contact with {name} during the change")))
+        Some(CoordinatorOutput::Aborted(format!(
+            "lost contact with {name} during the change; check `systemctl status corosync \
+             quorate-member` there, then repeat the command"
+        )))
     }
 
     fn on_timeout(&self) -> CoordinatorOutput {

@@ -181,7 +181,11 @@ fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
     assert!(reason.starts_with("no reply from m3:"), "{reason}");
     assert_eq!(
         coordinator.feed(CoordinatorInput::NodeLeft(NodeId(3))),
-        Some(CoordinatorOutput::Aborted("lost contact with m3 during the change".into()))
+        Some(CoordinatorOutput::Aborted(
+            "lost contact with m3 during the change; check `systemctl status corosync \
+             quorate-member` there, then repeat the command"
+                .into()
+        ))
     );
 }
 

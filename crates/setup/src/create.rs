@@ -144,9 +144,11 @@ fn files(draft: &Draft) -> Result<Files, String> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];
         let filled = SystemRandom::new().fill(&mut bytes);
-        filled
-            .map(|()| bytes)
-            .map_err(|_| "cannot generate a key: no source of randomness".to_owned())
+        filled.map(|()| bytes).map_err(|_| {
+            "cannot generate a key: the kernel returned no random data. Check that getrandom(2) \
+             is permitted"
+                .to_owned()
+        })
     };
     let remote_key = match std::fs::read(&REMOTE_KEY) {
         Ok(key) if !key.is_empty() => key,
@@ -197,8 +199,12 @@ pub fn new_code() -> Result<String, String> {
         ));
     }
     units::systemctl(&["stop", units::JOIN])?;
-    TcpListener::bind(("0.0.0.0", PORT))
-        .map_err(|error| format!("the join server cannot listen on TCP port {PORT}: {error}"))?;
+    TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {
+        format!(
+            "the join server cannot listen on TCP port {PORT}: {error}. Stop the program that `ss \
+             -tlnp` shows on that port, then run `quorate cluster code`"
+        )
+    })?;
     if !units::is_active(units::MEMBER) {
         units::systemctl(&["enable", "--now", "--quiet", units::MEMBER])?;
     }

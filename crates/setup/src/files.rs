@@ -70,7 +70,11 @@ impl Drop for FileTransaction {
                 (None, false) => Ok(()),
             };
             if let Err(error) = undone {
-                eprintln!("cannot restore {}: {error}", item.target.display());
+                eprintln!(
+                    "cannot roll back the change to {}: {error}. Check the file; any previous \
+                     version is next to it as {STAGED_PREFIX}*.old",
+                    item.target.display()
+                );
             }
         }
     }

@@ -76,7 +76,10 @@ impl Group {
         let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new() };
         let until = Instant::now() + JOIN_TIMEOUT;
         while group.ring.is_empty() || !group.peers.contains(&own) {
-            group.next(Some(until))?.ok_or("timed out joining the corosync process group")?;
+            group.next(Some(until))?.ok_or(
+                "timed out joining the corosync process group; `corosync-quorumtool -s` and \
+                 `journalctl -u corosync` show whether the membership is stable",
+            )?;
         }
         Ok(group)
     }
@@ -181,8 +184,8 @@ impl Group {
         let down = names(&|id| !self.has_node(id));
         if !down.is_empty() {
             return Err(format!(
-                "cannot change corosync.conf on all nodes: {down} is not running. Start it \
-                 (`systemctl start pacemaker`) or remove it (`quorate cluster remove {down}`)"
+                "cannot change corosync.conf on all nodes: {down} is not running. Run `systemctl \
+                 start pacemaker` there, or remove the node with `quorate cluster remove NODE`"
             ));
         }
         let without_service = names(&|id| !self.has_participant(id));

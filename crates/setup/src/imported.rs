@@ -95,8 +95,9 @@ impl Imported {
         let failed = |reason: String| {
             let file = self.folder.join("cluster.crm");
             format!(
-                "the cluster is running, but its resources could not be loaded: {reason}. Fix \
-                 {0}, then run `crm configure load update {0}`",
+                "the cluster is running, but its resources could not be loaded: {reason}. Fix {0} \
+                 and add the other nodes (`quorate cluster code`), then run `crm configure load \
+                 update {0}`",
                 file.display()
             )
         };
@@ -111,7 +112,7 @@ impl Imported {
         }
         let status = child.wait().map_err(|error| failed(error.to_string()))?;
         if !status.success() {
-            return Err(failed("see above".into()));
+            return Err(failed("crm reported the errors above".into()));
         }
         if self.deferred.trim().is_empty() {
             return Ok(None);

@@ -49,8 +49,11 @@ struct Connection {
 impl Connection {
     fn open(host: &str, code: &JoinCode) -> Result<Connection, String> {
         let found = (host.trim_matches(['[', ']']), PORT).to_socket_addrs();
-        let mut reason = format!("{host} cannot be resolved");
-        for address in found.map_err(|error| format!("{host}: {error}"))? {
+        let mut reason =
+            format!("{host} cannot be resolved; specify the node's IP address instead");
+        for address in
+            found.map_err(|error| format!("cannot resolve {host}: {error}; use its IP address"))?
+        {
             match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
                 Ok(socket) => {
                     let describe = |error: std::io::Error| format!("{host}: {error}");
@@ -93,7 +96,10 @@ impl Connection {
                 ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
                     CallError::Closed(host.clone())
                 }
-                _ => CallError::Other(format!("the connection to {host} failed: {error}")),
+                _ => CallError::Other(format!(
+                    "the connection to {host} failed: {error}; see `journalctl -u quorate-join` \
+                     there"
+                )),
             }
         })
     }
@@ -180,7 +186,7 @@ fn request_admission(
         let mut conn = Connection::open(host, code)?;
         let mut reply = match conn.call(&request) {
             Err(CallError::Closed(_)) if start.elapsed() < BUSY_TIMEOUT => {
-                progress(&format!("{host} is busy with other connections; trying again"));
+                progress(&format!("{host} is busy with other connections; retrying in 3 s"));
                 std::thread::sleep(RETRY_INTERVAL);
                 continue;
             }
@@ -213,7 +219,9 @@ fn request_admission(
 fn check(role: Role, files: &Files) -> Result<(), String> {
     match role {
         Role::Node => machine::check(files),
-        Role::Remote if files.remote_key.is_none() => Err("it sent no key for remote nodes".into()),
+        Role::Remote if files.remote_key.is_none() => {
+            Err("it sent no Pacemaker Remote key; check /etc/pacemaker/authkey on its nodes".into())
+        }
         Role::Remote => remote::check(),
     }
 }

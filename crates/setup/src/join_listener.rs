@@ -55,8 +55,12 @@ pub(crate) fn run() -> Result<(), String> {
     let (config, fingerprint) = tls::server()?;
     let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
     let any = any.map(|ip| SocketAddr::new(ip, PORT));
-    let listener = TcpListener::bind(&any[..])
-        .map_err(|error| format!("cannot listen on TCP port {PORT}: {error}"))?;
+    let listener = TcpListener::bind(&any[..]).map_err(|error| {
+        format!(
+            "cannot listen on TCP port {PORT}: {error}. Stop the program that `ss -tlnp` shows on \
+             that port, then run `quorate cluster code`"
+        )
+    })?;
     let mut join_listener = JoinListener {
         server: JoinServer::default(),
         fingerprint,
@@ -140,9 +144,10 @@ impl JoinListener {
 
     fn new_code(&mut self) -> Result<JoinCode, String> {
         let mut random = [0; 8];
-        SystemRandom::new()
-            .fill(&mut random)
-            .map_err(|_| "cannot generate a join code: no source of randomness")?;
+        SystemRandom::new().fill(&mut random).map_err(|_| {
+            "cannot generate a join code: the kernel returned no random data. Check that \
+             getrandom(2) is permitted"
+        })?;
         let secret = Secret::new(random);
         self.feed(Input::NewCode(secret));
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
@@ -166,7 +171,11 @@ impl JoinListener {
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err("the listener thread exited".into());
+                    return Err(
+                        "the join server stopped because its listener thread exited. This is a \
+                         bug; please report it. `quorate cluster code` starts the server again"
+                            .into(),
+                    );
                 }
             }
             let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
@@ -228,8 +237,14 @@ impl JoinListener {
                 }
                 Output::RemoveNode(name, conn) => {
                     let text = match remove::remove_node(&name, false) {
-                        Ok(_) => format!("{name} was removed again; the cluster is unchanged"),
-                        Err(reason) => format!("{name} is still in corosync.conf: {reason}"),
+                        Ok(_) => format!(
+                            "{name} did not finish joining and was removed again; the cluster is \
+                             unchanged"
+                        ),
+                        Err(reason) => format!(
+                            "{name} did not finish joining, but is still in corosync.conf: \
+                             {reason}. Run `quorate cluster remove {name}` on a cluster node"
+                        ),
                     };
                     eprintln!("{text}");
                     if let Some(conn) = conn {

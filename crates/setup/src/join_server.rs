@@ -275,7 +275,8 @@ impl JoinServer {
         if !self.code.as_ref().is_some_and(|(secret, _)| secret.matches(&joiner.secret)) {
             self.invalid_codes += 1;
             outputs.push(Output::Log(format!(
-                "invalid join code from {from} (attempt {})",
+                "invalid join code from {from} (attempt {}); rejected. Joining is disabled after \
+                 {INVALID_CODES_MAX} invalid codes",
                 self.invalid_codes
             )));
             outputs.extend(refuse(
@@ -371,8 +372,10 @@ impl JoinServer {
                 let name = pending.name.clone();
                 let is_node = matches!(pending.kind, NodeKind::Node { .. });
                 self.pending = None;
-                let mut outputs =
-                    vec![Output::Log(format!("lost contact with {name} before it was online"))];
+                let mut outputs = vec![Output::Log(format!(
+                    "lost contact with {name} before it was online; its join is cancelled. Run \
+                     `quorate cluster join` there again"
+                ))];
                 outputs.extend(is_node.then_some(Output::RemoveNode(name, None)));
                 return outputs;
             }

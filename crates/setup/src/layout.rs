@@ -354,7 +354,8 @@ pub fn with_own_addresses(
     chosen: bool,
 ) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), String> {
     let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
-    let node = conf.nodes().into_iter().next().ok_or("the nodelist is empty")?;
+    let node =
+        conf.nodes().into_iter().next().ok_or("the nodelist is empty; add this host to it")?;
     let mut found = Vec::new();
     for (at, (link, word)) in node.addresses.iter().enumerate() {
         let known = word.parse::<IpAddr>().ok().filter(|_| !chosen);

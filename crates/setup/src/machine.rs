@@ -149,8 +149,9 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     let logs = Conf::parse(conf).ok().and_then(|conf| conf.get("logging.logfile").ok());
     for file in logs.into_iter().flatten() {
         if let Some(folder) = Path::new(&file).parent().filter(|folder| folder.is_absolute()) {
-            fs::create_dir_all(folder)
-                .map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
+            fs::create_dir_all(folder).map_err(|error| {
+                format!("cannot create corosync's log folder {}: {error}", folder.display())
+            })?;
         }
     }
     Ok(())
@@ -193,7 +194,8 @@ pub(crate) fn files() -> Result<Files, String> {
 
 fn back_up_cib() -> Result<CibBackup, String> {
     let dir = cib::store::DIRECTORY.path();
-    CibBackup::move_aside(dir).map_err(|error| format!("cannot back up {}: {error}", dir.display()))
+    CibBackup::move_aside(dir)
+        .map_err(|error| format!("cannot back up the CIB folder {}: {error}", dir.display()))
 }
 
 fn stage(files: &Files) -> Result<FileTransaction, String> {
@@ -292,7 +294,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
             return Ok(());
         }
         if is_interrupted() {
-            return Err("interrupted".into());
+            return Err("interrupted before this node was online".into());
         }
         if started.elapsed() > START_TIMEOUT {
             let seconds = START_TIMEOUT.as_secs();
@@ -304,7 +306,10 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
                 Ok(_) => {
                     format!("{own} is not online after {seconds} s; see `journalctl -u pacemaker`")
                 }
-                Err(rc) => format!("cannot connect to the cluster after {seconds} s: {rc}"),
+                Err(rc) => format!(
+                    "cannot connect to the cluster after {seconds} s: {rc}; see `journalctl -u \
+                     corosync -u pacemaker`"
+                ),
             });
         }
         std::thread::sleep(Duration::from_millis(250));

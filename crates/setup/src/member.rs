@@ -41,7 +41,10 @@ impl StagedConf {
     }
 
     fn apply(&mut self) -> Result<(), String> {
-        let change = self.0.take().ok_or("no new corosync.conf was staged")?;
+        let change = self.0.take().ok_or(
+            "cannot apply the new corosync.conf, because it was not staged. This is a bug; please \
+             report it",
+        )?;
         self.0 = Some(change.apply()?);
         Ok(())
     }

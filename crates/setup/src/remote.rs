@@ -22,10 +22,20 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     check()
         .map_err(|error| format!("the cluster nodes need GnuTLS to connect to {name}: {error}"))?;
-    let mut source = CibLocation::local()
-        .open(TOOL, OpenMode::ReadWrite)
-        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
-    let mut read = || source.document().map_err(|rc| format!("cannot read the CIB: {rc}"));
+    let mut source = CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
+        format!(
+            "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on the node \
+             that printed the join code"
+        )
+    })?;
+    let mut read = || {
+        source.document().map_err(|rc| {
+            format!(
+                "cannot read the CIB: {rc}; check `systemctl status pacemaker` on the node that \
+                 printed the join code"
+            )
+        })
+    };
     let before = read()?;
     conflict(&before, name).map_or(Ok(()), Err)?;
     let mut after = before.clone();
@@ -35,8 +45,12 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let started = Instant::now();
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     loop {
-        let current_cib =
-            source.document().map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
+        let current_cib = source.document().map_err(|rc| {
+            format!(
+                "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on the \
+                 node that printed the join code"
+            )
+        })?;
         if is_online(&current_cib, name) {
             return Ok(());
         }
@@ -49,7 +63,10 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
             let reverted = change::commit(&mut source, &after, &before);
             return Err(match reverted {
                 Ok(_) => format!("{reason} The connection resource was removed"),
-                Err(error) => format!("{reason} Cannot remove the resource {name}: {error}"),
+                Err(error) => format!(
+                    "{reason} Cannot remove the resource {name}: {error}. Remove it with `crm \
+                     resource stop {name} && crm configure delete {name}`"
+                ),
             });
         }
         std::thread::sleep(Duration::from_millis(500));

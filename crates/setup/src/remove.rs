@@ -42,7 +42,9 @@ pub fn remove_node(word: &str, force: bool) -> Result<String, String> {
     let after = crate::nodes::from_conf(&new, None)?;
     let leaving =
         crate::nodes::from_conf(&old, None)?.into_iter().find(|(id, _)| !after.contains_key(id));
-    let (id, name) = leaving.ok_or_else(|| format!("{word} is not a node of this cluster"))?;
+    let (id, name) = leaving.ok_or_else(|| {
+        format!("{word} is not a node of this cluster; `crm_node -l` lists the nodes")
+    })?;
     let mut group = Group::join()?;
     if id == group.own.node {
         return Err(format!("{name} is the local node; use `quorate cluster leave` instead"));
@@ -79,7 +81,12 @@ fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, St
             }
             Some(GroupEvent::Message(_, CommitMessage::Left(node))) => has_left |= node == id.0,
             Some(_) => {}
-            None => return Err(format!("timed out waiting for {name} to stop its resources")),
+            None => {
+                return Err(format!(
+                    "timed out waiting for {name} to stop its resources; `crm status` shows which \
+                     are still active. Repeat the command when they have stopped"
+                ));
+            }
         }
     }
     Ok(has_left)
@@ -145,7 +152,11 @@ pub fn leave(force: bool) -> Result<(), String> {
                 return Err(reason);
             }
             Ok(Some(_)) => {}
-            Ok(None) => return Err("timed out waiting for this node to stop its resources".into()),
+            Ok(None) => {
+                return Err("timed out waiting for this node to stop its resources; `crm status` \
+                            on another node shows which are still active"
+                    .into());
+            }
             // Losing the connection is expected: stopping corosync is the last step of leaving.
             Err(_) => return check_has_left(),
         }
@@ -156,7 +167,9 @@ pub fn leave(force: bool) -> Result<(), String> {
 fn check_has_left() -> Result<(), String> {
     if file::PATH.path().exists() {
         return Err(
-            "corosync stopped before this node had left the cluster; start it and try again".into(),
+            "corosync stopped before this node had left the cluster; run `systemctl start \
+             pacemaker`, then repeat `quorate cluster leave`"
+                .into(),
         );
     }
     Ok(())

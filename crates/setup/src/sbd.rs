@@ -52,9 +52,13 @@ pub fn prepare(request: &SbdOptions, confirm: &dyn Fn(&str) -> bool) -> Result<V
         ));
     }
     for device in &request.devices {
-        let meta = std::fs::metadata(device).map_err(|error| format!("{device}: {error}"))?;
+        let meta = std::fs::metadata(device)
+            .map_err(|error| format!("cannot use {device} for sbd: {error}"))?;
         if !meta.file_type().is_block_device() {
-            return Err(format!("{device} is not a block device"));
+            return Err(format!(
+                "{device} is not a block device; sbd needs a shared disk, such as \
+                 /dev/disk/by-id/ID"
+            ));
         }
     }
     let watchdog = watchdog(request.watchdog.as_deref())?;

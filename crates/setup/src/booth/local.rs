@@ -44,9 +44,9 @@ pub fn addresses() -> Vec<IpAddr> {
 /// Generates a key. It is hex-encoded because booth strips leading and trailing whitespace.
 pub fn new_key() -> Result<Vec<u8>, String> {
     let mut bytes = [0; KEY_BYTES];
-    File::open("/dev/urandom")
-        .and_then(|mut source| source.read_exact(&mut bytes))
-        .map_err(|error| format!("cannot read /dev/urandom: {error}"))?;
+    File::open("/dev/urandom").and_then(|mut source| source.read_exact(&mut bytes)).map_err(
+        |error| format!("cannot generate the booth key: cannot read /dev/urandom: {error}"),
+    )?;
     Ok(bytes.iter().flat_map(|byte| format!("{byte:02x}").into_bytes()).collect())
 }
 
@@ -58,7 +58,9 @@ pub fn with_files(
     // An existing file keeps its mode, and booth rejects a key that other users can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
-            return Err(format!("cannot make {KEY} private: {error}"));
+            return Err(format!(
+                "cannot set the mode of {KEY} to 0600, which booth requires: {error}"
+            ));
         }
         _ => {}
     }

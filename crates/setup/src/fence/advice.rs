@@ -112,7 +112,11 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
 fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
     let watchdog =
         host.watchdogs.iter().find(|watchdog| !watchdog.is_software).or(host.watchdogs.first())?;
-    let weak = if watchdog.is_software { "; it fails if the kernel hangs" } else { "" };
+    let weak = if watchdog.is_software {
+        "; a software watchdog does not work if the kernel hangs"
+    } else {
+        ""
+    };
     let votes = if count < 3 { " It needs three nodes or a quorum device." } else { "" };
     Some(Proposal {
         description: format!(

@@ -28,13 +28,17 @@ const PROMPT_MARKER: &str = "-";
 const OFF: i32 = 2;
 
 fn source() -> Result<Source, String> {
-    CibLocation::local()
-        .open(TOOL, OpenMode::ReadWrite)
-        .map_err(|rc| format!("cannot connect to the cluster: {rc}"))
+    CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
+        format!(
+            "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on this host"
+        )
+    })
 }
 
 fn read(source: &mut Source) -> Result<Element, String> {
-    source.document().map_err(|rc| format!("cannot read the CIB: {rc}"))
+    source.document().map_err(|rc| {
+        format!("cannot read the CIB: {rc}; check `systemctl status pacemaker` on this host")
+    })
 }
 
 /// Returns the suggestions for this host as text.
@@ -60,7 +64,10 @@ fn prompt_secret(name: &str) -> Result<String, String> {
         return Ok(typed.reveal().to_owned());
     }
     let mut line = String::new();
-    std::io::stdin().lock().read_line(&mut line).map_err(|error| format!("{name}: {error}"))?;
+    std::io::stdin()
+        .lock()
+        .read_line(&mut line)
+        .map_err(|error| format!("cannot read the value of {name} from standard input: {error}"))?;
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
@@ -104,17 +111,21 @@ pub fn add(
             _ => false,
         };
         let (success, failure) = match &call.target {
-            None => {
-                ("the device answers".to_owned(), "the device failed its monitor action".to_owned())
-            }
+            None => (
+                "the device passed its monitor action".to_owned(),
+                "the device failed its monitor action".to_owned(),
+            ),
             Some(node) => (
-                format!("it knows {node}"),
+                format!("the device reports the status of {node}"),
                 format!("the device cannot report the status of {node}"),
             ),
         };
         if !passed {
             let reason = outcome_of(&ran.ended, &ran.stderr).reason.unwrap_or_default();
-            return Err(format!("{failure}: {reason}; nothing was changed"));
+            return Err(format!(
+                "{failure}: {reason}; nothing was changed. Check the device's address, \
+                 credentials and node names (`crm ra info stonith:{agent}` lists the parameters)"
+            ));
         }
         progress(&success);
     }
