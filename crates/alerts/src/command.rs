@@ -125,7 +125,7 @@ fn read_password(path: &str) -> Result<String, Error> {
     let mut text = String::new();
     std::fs::File::open(path)
         .and_then(|file| file.take(PASSWORD_FILE_MAX).read_to_string(&mut text))
-        .map_err(|error| Error::Failed(format!("cannot read {path}: {error}")))?;
+        .map_err(|error| Error::Failed(format!("cannot read the password file {path}: {error}")))?;
     match text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']) {
         "" => Err(Error::Failed(format!("{path} is empty; write the password into it"))),
         password => Ok(password.to_owned()),
@@ -135,7 +135,13 @@ fn read_password(path: &str) -> Result<String, Error> {
 fn new_key() -> Result<String, Error> {
     let mut bytes = [0; 32];
     let filled = SystemRandom::new().fill(&mut bytes);
-    filled.map_err(|_| Error::Failed("cannot read the kernel's random source".into()))?;
+    filled.map_err(|_| {
+        Error::Failed(
+            "cannot create a signing key: the kernel's random source is unreadable; supply a key \
+             with --password-file"
+                .into(),
+        )
+    })?;
     Ok(hex(&bytes))
 }
 
@@ -159,7 +165,11 @@ fn add(
     let id = settings.entry(key::NAME.into()).or_insert_with(|| medium.word().into()).clone();
     let mut entry = Entry { id, medium, settings };
     let alert = entry.parse().map_err(Error::Usage)?;
-    let program = std::env::current_exe().map_err(|error| Error::Failed(error.to_string()))?;
+    let program = std::env::current_exe().map_err(|error| {
+        Error::Failed(format!(
+            "cannot find the folder of the alert programs: {error}; check that /proc is mounted"
+        ))
+    })?;
     change(location, |cib| {
         let entries = Entry::all(cib);
         let is_taken = |name: &String| {
@@ -170,7 +180,10 @@ fn add(
         if is_taken(&entry.id) {
             let free = numbered.find(|name| !is_taken(name)).filter(|_| !parsed.has(key::NAME));
             entry.id = free.ok_or_else(|| {
-                Error::Failed(format!("the name {} is in use; choose another one", entry.id))
+                Error::Failed(format!(
+                    "the name {} is in use in the CIB; choose another one with --name",
+                    entry.id
+                ))
             })?;
             entry.settings.insert(key::NAME.into(), entry.id.clone());
         }
@@ -241,6 +254,9 @@ fn test(location: &CibLocation, name: Option<&str>) -> Result<(), Error> {
     }
     match failed {
         0 => Ok(()),
-        _ => Err(Error::Failed(format!("{failed} of {} tests failed", entries.len()))),
+        _ => Err(Error::Failed(format!(
+            "{failed} of {} tests failed; see the errors above",
+            entries.len()
+        ))),
     }
 }

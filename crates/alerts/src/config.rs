@@ -138,7 +138,10 @@ impl Entry {
     /// The alert's name. It is stored as a setting, because the executor passes the settings to the
     /// alert program, but not the id.
     pub fn name(&self) -> Result<Name, String> {
-        Name::parse(self.settings.get(key::NAME).ok_or("the attribute `name` is missing")?)
+        Name::parse(self.settings.get(key::NAME).ok_or(
+            "the alert's attribute `name` is missing; run `quorate alert remove`, then add the \
+             alert again",
+        )?)
     }
 
     pub fn parse(&self) -> Result<Alert, String> {

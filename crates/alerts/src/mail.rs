@@ -123,7 +123,12 @@ impl Mail {
         let result = match &self.via {
             Some(server) => {
                 let tls = TlsParameters::builder(server.host.clone());
-                server.send(&mail, tls).map_err(|error| error.to_string())
+                server.send(&mail, tls).map_err(|error| {
+                    format!(
+                        "{error}; check the mail server, and the alert's addresses, --via, --tls \
+                         and --user"
+                    )
+                })
             }
             None => sendmail(Command::new(SENDMAIL), &mail),
         };

@@ -125,8 +125,8 @@ impl Message {
 
 fn held_text(changes: &ProblemChanges) -> String {
     match changes.held {
-        1 => "1 message was held back.".into(),
-        count => format!("{count} messages were held back."),
+        1 => "1 message was held back because of the hourly limit.".into(),
+        count => format!("{count} messages were held back because of the hourly limit."),
     }
 }
 

@@ -148,7 +148,11 @@ pub fn record(name: &Name, result: &Result<String, String>) {
         says: Some(says.clone()),
     };
     if let Err(error) = events::append(Draft::new(data)) {
-        eprintln!("quorate alert: cannot write to the journal: {error}");
+        eprintln!(
+            "quorate alert: cannot write to the journal of events: {error}; `quorate timeline` \
+             will not show this result of alert {name}. Writing needs free disk space, and the \
+             user root or hacluster"
+        );
     }
 }
 
@@ -161,7 +165,10 @@ struct Store<'a> {
 
 impl Store<'_> {
     fn error(error: impl std::fmt::Display) -> String {
-        format!("cannot reach the attribute manager: {error}")
+        format!(
+            "cannot store in pacemaker-attrd which problems were reported: {error}; retrying after \
+             the next node, fencing or resource event"
+        )
     }
 
     /// Each node that stores the ledger, with its copy as JSON.

@@ -38,7 +38,11 @@ pub fn run(args: &[String]) -> i32 {
     match result {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            let why = format!("cannot start the sender in {}: {error}", paths::CRM_RUN);
+            let why = format!(
+                "cannot start the process that sends alert {name}: {error}; check that {} exists \
+                 and that the user hacluster can write to it",
+                paths::CRM_RUN
+            );
             eprintln!("{program}: {why}");
             sender::record(&name, &Err(why));
             CrmExit::Error.code()

@@ -97,8 +97,14 @@ impl Webhook {
         match result {
             Ok(Ok(status)) if status.is_success() => Ok(()),
             Ok(Ok(status)) => Err(format!("{self} replied with status {status}; check the URL")),
-            Ok(Err(error)) => Err(format!("cannot post to {self}: {error}")),
-            Err(_) => Err(format!("{self} did not reply within {} s", timeout.as_secs())),
+            Ok(Err(error)) => Err(format!(
+                "cannot post to {self}: {error}; check the URL, and that this node can reach the \
+                 server and trusts its certificate"
+            )),
+            Err(_) => Err(format!(
+                "{self} did not reply within {} s; check the server and the firewall",
+                timeout.as_secs()
+            )),
         }
     }
 
@@ -192,7 +198,9 @@ mod tests {
         let hook = webhook(&format!("http://{address}/s3cret"));
         assert_eq!(
             hook.deliver_with(&message(), RootCertStore::empty(), Duration::from_secs(1)),
-            Err(format!("http://{address}/… did not reply within 1 s"))
+            Err(format!(
+                "http://{address}/… did not reply within 1 s; check the server and the firewall"
+            ))
         );
     }
 
