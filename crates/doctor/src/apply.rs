@@ -72,7 +72,10 @@ fn collect(
         return Err(unchanged(&format!("not in the ring: {names}"), advice));
     }
     if let Some(names) = names(NodeReport::OtherEngine) {
-        let why = format!("the engine on {names} is Corosync's or that of an earlier release");
+        let why = format!(
+            "the engine on {names} is Corosync's or that of an earlier Quorate release, and \
+             measures no delays"
+        );
         return Err(unchanged(&why, format!("upgrade all nodes first, or {by_hand}")));
     }
     if let Some(names) = names(NodeReport::NoReply) {
@@ -101,7 +104,7 @@ fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Measurements>) -> S
         keys => format!(" remove {keys},"),
     };
     format!(
-        "change it by hand in maintenance-mode: set {value} and `token_coefficient: 0` in \
+        "change the timeout by hand in maintenance-mode: set {value} and `token_coefficient: 0` in \
          corosync.conf on all nodes,{remove} then run `corosync-cfgtool -R`"
     )
 }
@@ -117,7 +120,8 @@ fn change(
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
         (None, Advice::Keep) => return Ok(None),
         (None, Advice::TooFewMeasurements) => {
-            let advice = "repeat this later, or choose a timeout with --token";
+            let advice = "repeat `quorate doctor --apply` when the token has rotated for that \
+                          time, or choose a timeout with --token";
             return Err(unchanged(&judge_timeout(facts, measurements).what, advice));
         }
         (None, Advice::FixDelay) => {
@@ -129,7 +133,10 @@ fn change(
     if u64::from(timeout_ms) > measurements.timeout_ms
         && let Some(limit) = token::blocking_limit(facts, timeout_ms)
     {
-        let why = format!("with {timeout_ms} ms, a new membership would take too long to form");
+        let why = format!(
+            "with {timeout_ms} ms, a new membership would take longer to form than sbd or the \
+             quorum device waits"
+        );
         return Err(unchanged(&why, limit));
     }
     nodes.set_timeout(timeout_ms).map_err(|why| {
@@ -152,7 +159,10 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding
     )];
     let removed = token::overridden_keys(facts).join(", ");
     if !removed.is_empty() {
-        let what = format!("removed from corosync.conf, to follow the timeout: {removed}");
+        let what = format!(
+            "removed from corosync.conf, so that these timers are derived from the token timeout: \
+             {removed}"
+        );
         found.push(Finding::note(CHECK, what));
     }
     found.push(match token::advise(&after, facts.node_count()) {

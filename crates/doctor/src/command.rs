@@ -136,12 +136,17 @@ pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
             Ok(probe) => probe,
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
                 eprintln!(
-                    "quorate doctor: port in use; another doctor is already running on this host"
+                    "quorate doctor: cannot listen: the ring's UDP port and the fallback port are \
+                     in use, probably because another doctor is already running on this host; find \
+                     it with `ss -lupn` and stop it"
                 );
                 return OS_ERROR;
             }
             Err(error) => {
-                eprintln!("quorate doctor: cannot use the ring's port: {error}");
+                eprintln!(
+                    "quorate doctor: cannot use the ring's port: {error}; check mcastport in \
+                     corosync.conf, and that the ring's interface is up"
+                );
                 return OS_ERROR;
             }
         };
@@ -157,7 +162,9 @@ pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
             }
         });
         if let Err(error) = ran {
-            eprintln!("quorate doctor: {error}");
+            eprintln!(
+                "quorate doctor: the network test stopped because of a socket error: {error}"
+            );
             return OS_ERROR;
         }
         facts.peers = probe.peers();

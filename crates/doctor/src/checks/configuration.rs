@@ -13,8 +13,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             found.push(Finding::problem(
                 CHECK,
                 format!("{path} does not exist"),
-                "copy it from another node of the cluster, or write one from \
-                 corosync.conf.example",
+                "copy it from another node of the cluster, create a new cluster with `quorate \
+                 cluster create`, or write one from corosync.conf.example",
             ));
             return found;
         }

@@ -9,7 +9,11 @@ const CHECK: &str = "fencing";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(cluster) = &facts.cluster else {
-        return vec![Finding::note(CHECK, "fencing was not checked: cannot read the CIB")];
+        return vec![Finding::note(
+            CHECK,
+            "fencing was not checked: cannot read the CIB; run this as root on a node where \
+             Pacemaker has been started",
+        )];
     };
     let nodes = cluster.nodes.len().max(facts.listed().len());
     let mut found = Vec::new();

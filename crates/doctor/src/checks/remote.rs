@@ -10,8 +10,9 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(reason) = &cluster.remote_key_error else { return Vec::new() };
     let wanted: Vec<String> = cluster.connections.iter().map(ToString::to_string).collect();
     let text = format!("this node cannot connect to {}: {reason}", wanted.join(", "));
-    let advice = "all cluster nodes and remote nodes need the same key; any file of random bytes \
-                  will do, readable by group haclient";
+    let advice = "copy /etc/pacemaker/authkey from another node: all cluster nodes and remote \
+                  nodes need the same key. If none has one, create a file of random bytes. The \
+                  group haclient must be able to read it";
     vec![Finding::problem(CHECK, text, advice)]
 }
 

@@ -12,7 +12,8 @@ const HOUR_MS: u64 = 3_600_000;
 pub(crate) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(engine) = &facts.engine else { return Vec::new() };
     let Some(measurements) = &engine.measurements else {
-        let what = "the token timeout was not checked: the running engine measures no delays";
+        let what = "the token timeout was not checked: the running engine measures no delays (it \
+                    is Corosync or an earlier release of Quorate)";
         return vec![Finding::note(CHECK, what)];
     };
     let recommended = token::advise(measurements, facts.node_count()).timeout();
@@ -88,8 +89,8 @@ pub(crate) fn measured(measurements: &Measurements, nodes: usize) -> String {
         count => format!(", tokens lost without a node failure: {count}"),
     };
     format!(
-        "the timeout of {} ms is {times} times the longest delay in {} (silence {} ms, pause {} \
-         ms, round trip {}.{} ms{losses})",
+        "the timeout of {} ms is {times} times the longest delay in {} (silence while waiting for \
+         the token {} ms, pause of the corosync process {} ms, round trip {}.{} ms{losses})",
         measurements.timeout_ms,
         // The maximums cover only the last week.
         span(measurements.observed_ms.min(7 * 24 * HOUR_MS)),
@@ -121,13 +122,13 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
     let (what, advice) = if !measurements.is_real_time {
         (
             "corosync runs without real-time priority, so processor load can delay the token",
-            "remove system.sched_rr from corosync.conf, or give its container CAP_SYS_NICE; then \
-             restart corosync",
+            "remove system.sched_rr from corosync.conf, or give corosync's container CAP_SYS_NICE; \
+             then restart corosync",
         )
     } else if !measurements.is_memory_locked {
         (
             "corosync's memory is not locked, so a lack of memory can delay the token",
-            "give its container CAP_IPC_LOCK, then restart corosync",
+            "give corosync (or its container) the capability CAP_IPC_LOCK, then restart corosync",
         )
     } else {
         return None;
@@ -143,8 +144,8 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
 pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Finding> {
     (is_virtual && timeout_ms < TOLERANT_MS).then(|| Finding {
         advice: format!(
-            "if you use either, run `quorate doctor --apply --token {TOLERANT_MS}` or more, or set \
-             maintenance-mode first"
+            "if you use either, set at least {TOLERANT_MS} ms with `quorate doctor --apply --token \
+             {TOLERANT_MS}`, or turn on maintenance-mode before each snapshot or migration"
         ),
         ..Finding::note(
             CHECK,
@@ -172,9 +173,9 @@ mod tests {
         let found = check(&running(Some(measurements(3650, 12))));
         assert_eq!(
             messages(&found),
-            ["note: the timeout of 3650 ms is 304 times the longest delay in 60 min (silence 12 \
-              ms, pause 0 ms, round trip 0.4 ms); with 1000 ms, a failed node is detected after \
-              2.2 s instead of 8.0 s"]
+            ["note: the timeout of 3650 ms is 304 times the longest delay in 60 min (silence \
+              while waiting for the token 12 ms, pause of the corosync process 0 ms, round \
+              trip 0.4 ms); with 1000 ms, a failed node is detected after 2.2 s instead of 8.0 s"]
         );
         assert!(found[0].advice.starts_with("wait until"), "{found:?}");
         let mut slow = running(Some(measurements(1000, 600)));

@@ -51,7 +51,7 @@ pub(crate) fn compatibility(cluster: &Cluster) -> Compatibility {
         Compatibility::Unknown
     } else {
         Compatibility::Compatible(format!(
-            "this node's cluster speaks feature set {set}: Quorate {version} can join it"
+            "this node's cluster uses feature set {set}: Quorate {version} can join it"
         ))
     }
 }
@@ -67,8 +67,8 @@ mod tests {
     #[test]
     fn compatibility_follows_the_feature_set() {
         for (set, is_live, expected) in [
-            ("3.16.1", true, "speaks feature set 3.16.1: "),
-            ("3.20.5", false, "speaks feature set 3.20.5: "),
+            ("3.16.1", true, "uses feature set 3.16.1: "),
+            ("3.20.5", false, "uses feature set 3.20.5: "),
             ("3.20.6", false, "install a newer version"),
             ("3.21.0", true, "install a newer version"),
             ("3.2.0", true, "stop the cluster on all nodes"),
