@@ -149,14 +149,17 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
             ));
         }
     }
-    fs::create_dir_all(folder)
-        .map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
+    fs::create_dir_all(folder).map_err(|error| {
+        format!("cannot create {}: {error}; choose another folder with --output", folder.display())
+    })?;
     for (name, text, mode) in results {
         let path = folder.join(name);
         let mut options = OpenOptions::new();
         let file = options.write(true).create(true).truncate(true).mode(mode).open(&path);
         let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-        written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+        written.map_err(|error| {
+            format!("cannot write {}: {error}; choose another folder with --output", path.display())
+        })?;
     }
     Ok(())
 }
@@ -173,7 +176,10 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
             _ => (None, arg.as_str()),
         };
         if node == Some("") {
-            return Err(ImportError::whole(arg, "the node name before `=` is missing"));
+            return Err(ImportError::whole(
+                arg,
+                "the node name before `=` is missing; expected NODE=FILE or FILE",
+            ));
         }
         let text = read(Path::new(path), path)?;
         let reading = 1 + found.iter().filter(|known| known.path == path).count();

@@ -69,7 +69,7 @@ impl Hosts {
                 Some(name) => {
                     ledger.carried(*directive, format!("{address} is the address of {name}"))
                 }
-                None => ledger.not_needed(*directive, "no node needed an address from this file"),
+                None => ledger.not_needed(*directive, "no node's address was taken from this line"),
             }
         }
     }

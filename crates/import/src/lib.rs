@@ -86,8 +86,8 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
             rules::quorum(&mut draft.cluster, &mut draft.ledger);
         }
         Some(configuration) => {
-            let why = "the resources are in the other files; a CIB belongs to a cluster with \
-                       Pacemaker. Import the CIB separately";
+            let why = "this file defines resources, but the other files already do. Import it \
+                       separately";
             return Err(ImportError::whole(&configuration.path, why));
         }
         None => {
@@ -118,8 +118,8 @@ fn detect_kinds(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
     let mut found = Vec::new();
     for input in inputs {
         let Some(kind) = input::kind(&input.text) else {
-            let why = "neither a configuration of Heartbeat, cman, keepalived, Corosync or \
-                       Pacemaker, nor a hosts file";
+            let why = "unknown format: neither a configuration of Heartbeat, cman, keepalived, \
+                       Corosync or Pacemaker, nor a hosts file";
             let why = if input.text.trim().is_empty() { "the file is empty" } else { why };
             return Err(ImportError::whole(&input.path, why));
         };

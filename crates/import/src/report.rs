@@ -38,8 +38,8 @@ const LISTS: &[(List, &str)] = &[
 ];
 
 /// Reported for a directive that no rule handled.
-const UNKNOWN: &str =
-    "the import does not know it. Find out what it did, and whether the new cluster needs it";
+const UNKNOWN: &str = "the import does not know this directive. Find out what it did, and whether \
+                       the new cluster needs it";
 
 /// A report entry: one or more directives with their outcome, or a general note.
 struct Line<'a> {
@@ -68,8 +68,9 @@ pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
         &mut out,
         "",
         &format!(
-            "A cluster of {system} with {nodes}. Its {count} directives are each in one of the \
-             lists below; what can lose data or stop a service comes first."
+            "Imported a {system} cluster with {nodes}. Each of its {count} directives is in one of \
+             the lists below. In each list, entries that can lose data or stop a service come \
+             first."
         ),
     );
     for (list, title) in LISTS {
@@ -182,8 +183,8 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         ),
         format!(
             "On {all}: stop {stop}, and keep it from starting at boot (`systemctl disable`, \
-             `chkconfig … off`): two systems \
-             would claim the same addresses. From here on the services are down."
+             `chkconfig … off`): otherwise the old and the new cluster would claim the same \
+             addresses. From here on the services are down."
         ),
         format!(
             "On {all}: `systemctl enable --now pacemaker`. On {first}: `crm configure load update \
@@ -213,7 +214,10 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
                 "fence_node NODE, fence_ack_manual NODE",
                 "stonith_admin --reboot NODE, --confirm NODE",
             ),
-            ("ccs_tool update, cman_tool version -r", "nothing: a change is on all nodes at once"),
+            (
+                "ccs_tool update, cman_tool version -r",
+                "no command: a change reaches all nodes at once",
+            ),
         ],
         System::Keepalived => {
             &[("a lower priority and a reload", "crm resource move SERVICE NODE")]
@@ -221,7 +225,7 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         System::Plugin => &[],
     };
     if !words.is_empty() {
-        out.push_str("\nYou typed … now type …\n");
+        out.push_str("\nOld commands (left) and their replacements (right):\n");
         for (old, new) in words {
             let _ = writeln!(out, "  {old:<44} {new}");
         }

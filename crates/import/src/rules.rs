@@ -96,9 +96,10 @@ pub fn check_script(ledger: &mut Ledger, name: &str) {
     ledger.to_do(
         Risk::Service,
         format!(
-            "{name}: it must not start at boot. Test it: `start`, `status` (exit status 0), \
-             `stop`, `status` (3), `stop` (0). A script whose `status` always gives 0 looks active \
-             on every node, and the cluster stops it everywhere"
+            "{name}: disable its start at boot, because the cluster starts it now. Test the script \
+             in this order: `start`, `status` (exit status 0), `stop`, `status` (3), `stop` (0). A \
+             script whose `status` always gives 0 looks active on every node, and the cluster \
+             stops it everywhere"
         ),
     );
 }
@@ -199,7 +200,8 @@ pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool)
                 Risk::Service,
                 format!(
                     "{}: a start or stop that takes longer than 180 s fails now; the old cluster \
-                     waited. If it needs more: `crm configure op_defaults timeout=600s`",
+                     had no such limit. To allow more time: `crm configure op_defaults \
+                     timeout=600s`",
                     one.id
                 ),
             );
@@ -270,8 +272,8 @@ fn fencing(cluster: &mut Cluster, ledger: &mut Ledger) {
     } else {
         format!(
             "the files have no fence device, so fencing is off (stonith-enabled=false), and DATA \
-             CAN BE \
-             LOST: when the network between the nodes is cut, both can write to {}. {advice}",
+             CAN BE LOST: when the network between the nodes is cut, several nodes can write to \
+             {}. {advice}",
             data.join(", ")
         )
     };

@@ -53,12 +53,12 @@ pub(super) fn read(
                     ledger,
                     member,
                     &["name"],
-                    &format!("a location constraint of the services of {name}"),
+                    &format!("a location constraint for each service in the domain {name}"),
                 );
                 let what = if is_ordered {
-                    "the score of that constraint"
+                    "the score of this node's location constraints"
                 } else {
-                    "the domain is not ordered"
+                    "ignored, as before: the domain is not ordered"
                 };
                 attrs.carried(ledger, member, &["priority"], what);
             } else {
@@ -83,7 +83,7 @@ pub(super) fn read(
                 ledger,
                 element,
                 &["restricted"],
-                "whether other nodes have the score -INFINITY",
+                "if the domain is restricted, nodes outside it get the score -INFINITY",
             );
             attrs.record_rest(ledger, element, |ledger, id| {
                 ledger.carried(id, "location constraints of its services")

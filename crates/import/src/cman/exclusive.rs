@@ -27,7 +27,7 @@ pub(super) fn import(draft: &mut Draft, services: &[(&str, bool)]) {
         List::Carried,
         Risk::Low,
         "exclusive services use placement-strategy=utilization: each node's capacity is the number \
-         of other services. For each service that you add, set `utilization services=1` and raise \
-         each node's capacity by 1",
+         of non-exclusive services. For each service that you add, set `utilization services=1` \
+         and raise each node's capacity by 1",
     );
 }

@@ -62,7 +62,10 @@ pub(super) fn import(
                 let wanted = used.get("name").unwrap_or("");
                 let device = devices.iter().find(|device| device.get("name") == Some(wanted));
                 let Some(device) = device else {
-                    let why = format!("there is no fencedevice named `{wanted}`");
+                    let why = format!(
+                        "there is no fencedevice named `{wanted}`; correct the name, or define it \
+                         in <fencedevices>"
+                    );
                     return Err(attrs.error_at(used, why));
                 };
                 let at = uses.iter().position(|(known, _)| *known == wanted).unwrap_or_else(|| {
@@ -86,7 +89,10 @@ pub(super) fn import(
         let agent = device.and_then(|device| device.get("agent")).unwrap_or("");
         if agent.is_empty() {
             let device = device.copied().unwrap_or(root);
-            return Err(attrs.error_at(device, format!("the fencedevice `{name}` names no agent")));
+            return Err(attrs.error_at(
+                device,
+                format!("the fencedevice `{name}` names no agent; add the attribute `agent`"),
+            ));
         }
         add_device(draft, name, agent, of_device, &mut ids);
     }
@@ -270,8 +276,9 @@ fn record_outcome(
                 for device in method.children() {
                     if device.get("domain").is_some_and(|domain| domain.contains(' ')) {
                         attrs.record_one(ledger, device, "domain", |ledger, id| {
-                            let what = "a command in place of the guest's name never worked: its \
-                                        last word is used as the name";
+                            let what = "the value is a command instead of the guest's name, which \
+                                        never worked. Its last word is now used as the name: check \
+                                        it in cluster.crm";
                             ledger.different(id, Risk::Service, what);
                         });
                     }

@@ -260,7 +260,9 @@ pub(super) fn convert(
         }
         "script" => {
             if get("file").is_empty() {
-                return Err(format!("the script `{name}` has no file"));
+                return Err(format!(
+                    "the script `{name}` has no attribute `file`; add it with the script's path"
+                ));
             }
             let (agent, service) = rules::script(get("file"));
             rules::check_script(ledger, service.as_deref().unwrap_or(get("file")));
@@ -289,9 +291,9 @@ pub(super) fn convert(
             ledger.to_do(
                 Risk::Service,
                 format!(
-                    "{name}: rgmanager generated smb.conf from a template. Write one with the \
-                     service's address in \
-                     `interfaces`, the same on all nodes. On Debian the service is called smbd"
+                    "{name}: rgmanager generated smb.conf from a template. Write an smb.conf with \
+                     the service's address in `interfaces`, the same on all nodes. On Debian the \
+                     service is called smbd"
                 ),
             );
             rules::check_script(ledger, "smb");
@@ -352,8 +354,9 @@ fn map_directly(
             ledger.to_do(
                 Risk::Service,
                 format!(
-                    "{name}: rgmanager added `Listen` with the service's addresses to a copy \
-                         of the configuration: add it yourself"
+                    "{name}: rgmanager added `Listen` with the service's addresses to a copy of \
+                     Apache's configuration. Add these `Listen` lines to the configuration on all \
+                     nodes"
                 ),
             );
         }
@@ -388,7 +391,10 @@ fn map_directly(
         }
         "ASEHAagent" => ledger.to_do(
             Risk::Service,
-            format!("{name}: set db_user and db_passwd, which were in {}", get("login_file")),
+            format!(
+                "{name}: set the resource parameters db_user and db_passwd; their values are in {}",
+                get("login_file")
+            ),
         ),
         _ => {}
     }
@@ -413,7 +419,8 @@ fn oracle(branch: &Branch<'_>, ledger: &mut Ledger) -> Vec<(Primitive, String, &
         ledger.to_do(
             Risk::Service,
             format!(
-                "{name}: Enterprise Manager was started with it. Start it by a script of your own"
+                "{name}: rgmanager also started Enterprise Manager, but the new agent does not. \
+                 Start Enterprise Manager with a script of your own"
             ),
         );
     }

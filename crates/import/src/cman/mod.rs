@@ -28,7 +28,7 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
         let their = Attributes::new(other, &parse(other)?, &mut draft.ledger)?;
         if other.text.split_whitespace().ne(input.text.split_whitespace()) {
             let why = format!(
-                "it is not the same as {}: cman needs the same file on all nodes. Import only the \
+                "this file differs from {}: cman needs the same file on all nodes. Import only the \
                  one with the higher config_version",
                 input.path
             );
@@ -71,14 +71,17 @@ fn other_programs(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     let ledger = &mut draft.ledger;
     let text = match part.name() {
         "dlm" | "gfs_controld" | "group" => {
-            "dlm has a file of its own now: put it into /etc/dlm/dlm.conf (man dlm.conf) on all \
-             nodes"
+            "dlm has a file of its own now: put this setting into /etc/dlm/dlm.conf (man dlm.conf) \
+             on all nodes"
         }
         "clvmd" => {
-            "lvmlockd does this now: `use_lvmlockd = 1` in lvm.conf, a clone of \
+            "lvmlockd replaces clvmd: set `use_lvmlockd = 1` in lvm.conf, and add a clone of \
              ocf:heartbeat:lvmlockd"
         }
-        "fence_xvmd" => "it is part of the host, not of the cluster: configure fence_virtd there",
+        "fence_xvmd" => {
+            "fence_xvmd belongs to the host of the virtual machines, not to the cluster: configure \
+             fence_virtd on that host"
+        }
         "uidgid" => {
             let ids = ["uid", "gid"]
                 .iter()

@@ -60,10 +60,15 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
     for element in &all {
         let name = element.get("name").filter(|name| !name.is_empty());
         let Some(name) = name else {
-            return Err(attrs.error_at(element, "a clusternode without a name"));
+            return Err(
+                attrs.error_at(element, "the clusternode has no name; add the attribute `name`")
+            );
         };
         if cluster.has_node(name) {
-            return Err(attrs.error_at(element, format!("duplicate node {name}")));
+            return Err(attrs.error_at(
+                element,
+                format!("duplicate node {name}; remove or rename one of its clusternode elements"),
+            ));
         }
         let address = hosts.address_or_name(name);
         cluster.add_node(name, &address);
@@ -82,7 +87,8 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
             } else {
                 attrs.record_one(ledger, alternative, "name", |ledger, id| {
                     let why = "not all nodes have an altname, and a second link needs an address \
-                               of each. Add the missing ones to corosync.conf as ring1_addr";
+                               for every node. Add each node's second address to corosync.conf as \
+                               ring1_addr";
                     ledger.dropped(id, Risk::Service, why);
                 });
             }
@@ -99,17 +105,28 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
         attrs.carried(ledger, element, &["nodeid"], "nodeid");
         attrs.carried(ledger, element, &["votes"], "quorum_votes");
         attrs.record_rest(ledger, element, |ledger, id| {
-            ledger.by_hand(id, Risk::Low, "dlm has a file of its own now: /etc/dlm/dlm.conf");
+            ledger.by_hand(
+                id,
+                Risk::Low,
+                "dlm has a file of its own now: if this is a dlm setting, put it into \
+                 /etc/dlm/dlm.conf",
+            );
         });
     }
     let mut ids: Vec<u32> = cluster.nodes.iter().map(|node| node.id).collect();
     ids.sort_unstable();
     if ids.windows(2).any(|two| two[0] == two[1]) {
-        return Err(attrs.error_at(root, "two nodes have the same nodeid"));
+        return Err(
+            attrs.error_at(root, "two nodes have the same nodeid; give each clusternode its own")
+        );
     }
     if cluster.nodes.is_empty() {
         cluster.lacks_nodes = true;
-        ledger.to_do(Risk::Service, "the file has no clusternode, so there is no corosync.conf");
+        ledger.to_do(
+            Risk::Service,
+            "the file has no clusternode, so no corosync.conf was written. Add the nodes to \
+             cluster.conf, then repeat the import",
+        );
     }
     Ok(())
 }
@@ -135,7 +152,8 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
             attrs.carried(ledger, totem, &["consensus"], "consensus");
         } else {
             attrs.record_one(ledger, totem, "consensus", |ledger, id| {
-                let what = "consensus must be at least 1.2 × token, which is the default";
+                let what = "the value is below the minimum of 1.2 × token, so the default (1.2 × \
+                            token) is used";
                 ledger.different(id, Risk::Low, what);
             });
         }
@@ -286,7 +304,8 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
             ledger,
             daemon,
             &["post_join_delay"],
-            "a node that starts waits 20 s for others (dc-deadtime), which is longer",
+            "a node that starts waits 20 s for the others (the default dc-deadtime), which covers \
+             this delay",
         ),
     }
     if is_on(daemon, "clean_start") {

@@ -167,13 +167,16 @@ impl<'a> Shared<'a> {
                 let found =
                     self.definitions.iter().find(is_referenced).copied().ok_or_else(|| {
                         let why = format!(
-                            "no `{}` in <resources> is called \"{wanted}\"",
+                            "no `{}` in <resources> is called \"{wanted}\"; correct `ref`, or add \
+                             the definition",
                             element.name()
                         );
                         attrs.error_at(element, why)
                     })?;
                 if enclosing.iter().any(|outer| std::ptr::eq(*outer, found)) {
-                    let why = format!("the definition of \"{wanted}\" contains itself");
+                    let why = format!(
+                        "the definition of \"{wanted}\" contains itself; remove this `ref`"
+                    );
                     return Err(attrs.error_at(element, why));
                 }
                 Some(found)
@@ -248,8 +251,8 @@ fn clones(
         for (group, branch, node) in same {
             done.push(group.clone());
             let what = format!(
-                "{clone}, which runs on {node}, too: services with the same script are one clone \
-                 now"
+                "the instance of {clone} on {node}: services that ran the same script on different \
+                 nodes are one clone now"
             );
             branch.parts().for_each(|part| {
                 attrs.record_rest(ledger, part, |ledger, id| {
@@ -315,8 +318,8 @@ fn service(
     if branch.get("autostart").is_some_and(|text| rules::boolean(text) == Some(false)) {
         meta.push(pair("target-role", "Stopped"));
         attrs.record_one(ledger, branch.element, "autostart", |ledger, id| {
-            let what = "target-role=Stopped: `crm resource start` starts it; from then on it \
-                        starts after a restart of the whole cluster, too";
+            let what = "target-role=Stopped: `crm resource start` starts the service; from then on \
+                        it starts after a restart of the whole cluster, too";
             ledger.different(id, Risk::Service, what);
         });
     }
@@ -500,8 +503,9 @@ fn add_subtree(
                 };
                 if let Some((.., other)) = shared.started.iter().find(same) {
                     let why = format!(
-                        "{} is in the service {other} already, and a resource can be in one group. \
-                         Give it a service of its own that both depend on, then repeat the import",
+                        "{} is in the service {other} already, and a resource can be in only one \
+                         group. Give it a service of its own that both depend on, then repeat the \
+                         import",
                         branch.name()
                     );
                     return Err(attrs.error_at(branch.element, why));
@@ -568,7 +572,7 @@ fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     }
     attrs.record_one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
         let what = "set the timeouts that the agent of rgmanager had in its meta-data: `op start \
-                    timeout=…`, `op stop timeout=…`; without them it is 180 s";
+                    timeout=…`, `op stop timeout=…`; without them the timeout is 180 s";
         ledger.by_hand(id, Risk::Low, what);
     });
 }
@@ -605,8 +609,8 @@ fn convert_monitor_link(
             Risk::Service,
             format!(
                 "{id}: rgmanager moved the service when the network card lost its link. The file \
-                 does not name the card: add a clone of ocf:heartbeat:ethmonitor for it, and \
-                 `location … rule -inf: NAME eq 0` (docs/import.md)"
+                 does not name the card: add a clone of ocf:heartbeat:ethmonitor for that card, \
+                 and `location … rule -inf: NAME eq 0` (docs/import.md)"
             ),
         ),
         _ => {}
@@ -733,7 +737,14 @@ fn depend(
         attrs.carried(ledger, branch.element, &["depend", "depend_mode"], "an order constraint");
     } else {
         attrs.record_one(ledger, branch.element, "depend", |ledger, id| {
-            ledger.dropped(id, Risk::Service, format!("there is no service {other}"));
+            ledger.dropped(
+                id,
+                Risk::Service,
+                format!(
+                    "there is no service {other} to order this one after; if one is needed, use \
+                     `crm configure order`"
+                ),
+            );
         });
     }
 }
@@ -750,7 +761,11 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
                     same disk (docs/fencing.md)";
         ledger.headline(Risk::Data, what);
         attrs.record_rest(ledger, disk, |ledger, id| {
-            ledger.dropped(id, Risk::Data, "see the top of this report")
+            ledger.dropped(
+                id,
+                Risk::Data,
+                "a quorum disk has no counterpart; see the top of this report",
+            )
         });
         for (n, heuristic) in disk.children_named("heuristic").enumerate() {
             let program = heuristic.get("program").unwrap_or("");
@@ -815,25 +830,28 @@ fn record_service_outcome(
                 format!(
                     "{target} moves at the first failure (migration-threshold=1), and may use the \
                      node again after 60 s (failure-timeout). It prefers that node, so it returns \
-                     then, and may fail again, once a minute at the most; rgmanager went back only \
+                     then, and may fail again, at most once a minute; rgmanager went back only \
                      when a node joined"
                 ),
             ),
             "relocate" => ledger.carried(id, "migration-threshold=1 failure-timeout=60s"),
-            "disable" => {
-                ledger.carried(id, "on-fail=stop: it stays stopped until `crm resource cleanup`")
-            }
+            "disable" => ledger.carried(
+                id,
+                "on-fail=stop: a failed service stays stopped until `crm resource cleanup`",
+            ),
             "restart-disable" if element.has("max_restarts") => ledger.different(
                 id,
                 Risk::Service,
-                "a failed start leaves it stopped; stopping after a number of restarts has no \
-                 counterpart",
+                "a failed start leaves the service stopped; stopping after a number of restarts \
+                 has no counterpart",
             ),
             "restart-disable" => {
-                ledger.carried(id, "a failed start leaves it stopped (on-fail=stop)")
+                ledger.carried(id, "a failed start leaves the service stopped (on-fail=stop)")
             }
-            _ => ledger
-                .carried(id, "it is restarted on the same node, and on another node if that fails"),
+            _ => ledger.carried(
+                id,
+                "a failed service is restarted on the same node, and on another node if that fails",
+            ),
         }
     });
     if element.get("max_restarts").is_some_and(|text| text != "0") {
@@ -880,8 +898,8 @@ fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shar
         attrs.carried(ledger, manager, &["disabled"], "stop-all-resources=true");
     }
     attrs.record_one(ledger, manager, "central_processing", |ledger, id| {
-        let why = "S-Lang scripts decided where services run. For `follow_service`: `crm \
-                   configure colocation`";
+        let why = "S-Lang scripts decided where services run, and have no counterpart. Replace \
+                   `follow_service` with `crm configure colocation`";
         ledger.dropped(id, Risk::Service, why);
     });
     attrs.record_rest(ledger, manager, |ledger, id| {

@@ -35,29 +35,35 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), ImportE
                     methods.push((directive, n + 1, (*number).to_owned(), (*method).to_owned()));
                 }
                 [_] => {
-                    let why = "neither `auth NUMBER` nor `NUMBER METHOD SECRET`";
+                    let why = "invalid line: expected `auth NUMBER` or `NUMBER METHOD SECRET`";
                     return Err(ImportError::at(&input.file(), n + 1, why));
                 }
             }
         }
         let Some((line, number)) = chosen else {
-            return Err(ImportError::whole(&input.path, "no `auth NUMBER` line selects a key"));
+            return Err(ImportError::whole(
+                &input.path,
+                "no `auth NUMBER` line selects a key; add one, such as `auth 1`",
+            ));
         };
         if !methods.iter().any(|(_, _, known, _)| *known == number) {
-            let why = format!("auth {number}: no line defines the key {number}");
+            let why = format!(
+                "auth {number}: no line defines the key {number}; correct the number, or add \
+                 `{number} METHOD SECRET`"
+            );
             return Err(ImportError::at(&input.file(), line, why));
         }
         for (directive, line, known, method) in methods {
             if known != number {
-                ledger.no_effect(directive, "another key was chosen");
+                ledger.no_effect(directive, "the `auth` line selects another key");
                 continue;
             }
             match method.to_ascii_lowercase().as_str() {
                 "md5" | "sha1" => ledger.different(
                     directive,
                     Risk::Low,
-                    "packets are encrypted now (aes256, sha256), with a new key: Corosync's has at \
-                     least 128 random bytes",
+                    "packets are encrypted now (aes256, sha256), with a new key, because Corosync \
+                     needs one of at least 128 random bytes",
                 ),
                 "crc" => {
                     ledger

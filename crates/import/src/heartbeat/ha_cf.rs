@@ -45,9 +45,9 @@ pub(super) fn import(
         draft.ledger.to_do(
             Risk::Service,
             format!(
-                "{}: no `node` line names the nodes, so there is no corosync.conf. With `autojoin` \
-                 their names are in /var/lib/heartbeat/hostcache: write them into ha.cf, then \
-                 repeat the import",
+                "{}: no `node` line names the nodes, so no corosync.conf was written. With \
+                 `autojoin` their names are in /var/lib/heartbeat/hostcache: write them into \
+                 ha.cf, then repeat the import",
                 first.path
             ),
         );
@@ -146,7 +146,8 @@ fn compare(
         {
             draft.ledger.carried(line.directive, format!("as in {}", first.path));
         } else {
-            let text = format!("{} differs, and takes precedence", first.path);
+            let text =
+                format!("ignored: {} does not have this line, and takes precedence", first.path);
             draft.ledger.different(line.directive, Risk::Low, text);
         }
     }
@@ -192,16 +193,16 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             let known = match peers.as_slice() {
                 [] => String::new(),
                 peers => format!(
-                    " ({} of them; the file does not name their nodes)",
+                    " (ha.cf lists {} without node names)",
                     match peers {
-                        [one] => format!("{one} is one"),
-                        more => format!("{} are some", more.join(", ")),
+                        [one] => format!("the address {one}"),
+                        more => format!("the addresses {}", more.join(", ")),
                     }
                 ),
             };
             let text = if link == 0 {
                 format!(
-                    "{interface} was the heartbeat's network: in corosync.conf, replace each \
+                    "{interface} was the network for heartbeats: in corosync.conf, replace each \
                      node's name in ring0_addr with its address on {interface}{known}"
                 )
             } else {
@@ -281,14 +282,15 @@ fn directive(
         "serial" | "baud" => ledger.dropped(
             id,
             Risk::Service,
-            "a ring needs a network, not a serial line. With a single network between the nodes, \
-             its loss separates them: connect a second one, and add its addresses as ring1_addr",
+            "a ring needs a network, not a serial line. If the only network between the nodes \
+             fails, the cluster splits: connect a second network, and add its addresses as \
+             ring1_addr",
         ),
         "udpport" => ledger.by_hand(
             id,
             Risk::Low,
-            "the ring has a port of its own, 5405/udp, so that it does not conflict with Heartbeat: open \
-             it in the firewall between the nodes",
+            "the ring uses port 5405/udp instead, so that it does not conflict with Heartbeat: \
+             open 5405/udp in the firewall between the nodes",
         ),
         "keepalive" => {
             ledger.not_needed(id, "the token circulates continuously and replaces heartbeats")
@@ -322,7 +324,7 @@ fn directive(
             config.ping_groups.push((id, line.arg(0).to_owned(), members));
         }
         "deadping" => config.deadping = Some((id, time(file, line)?)),
-        "hbaping" => ledger.no_effect(id, "it never worked without patches"),
+        "hbaping" => ledger.no_effect(id, "hbaping worked only in a patched Heartbeat"),
         "respawn" => respawn(draft, config, line),
         "stonith_host" => stonith::host(draft, line),
         "stonith" => stonith::from_file(draft, line),
@@ -425,14 +427,17 @@ fn respawn(draft: &mut Draft, config: &mut HaCfSettings, line: &Line) {
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
         "" => ledger.no_effect(id, "it names no program"),
-        "ipfail" if config.ipfail.is_some() => ledger.no_effect(id, "ipfail runs already"),
+        "ipfail" if config.ipfail.is_some() => {
+            ledger.no_effect(id, "an earlier line already starts ipfail")
+        }
         "ipfail" => config.ipfail = Some(id),
         "dopd" => ledger.by_hand(
             id,
             Risk::Data,
-            "dopd notified DRBD that its peer is out of date. In the DRBD resource: `fencing \
-             resource-only;`, and the handlers `fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";` \
-             and `unfence-peer \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
+            "dopd notified DRBD that its peer is out of date. To replace dopd, add to the DRBD \
+             resource `fencing resource-only;`, and the handlers `fence-peer \
+             \"/usr/lib/drbd/crm-fence-peer.9.sh\";` and `unfence-peer \
+             \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
         ),
         "ccm" | "cib" | "crmd" | "lrmd" | "stonithd" | "attrd" | "pengine" | "mgmtd" => {
             ledger.not_needed(id, "the resource manager starts its own daemons");

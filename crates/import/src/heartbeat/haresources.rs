@@ -101,8 +101,8 @@ fn compare(
             let same = lines.get(at).filter(|own| words(own) == words(line));
             let Some(own) = same else {
                 let why = format!(
-                    "the resources are not those of {}: Heartbeat needs the same haresources on \
-                     all nodes. Correct one of the files, then repeat the import",
+                    "the resources of this line differ from those in {}: Heartbeat needs the same \
+                     haresources on all nodes. Correct one of the files, then repeat the import",
                     first.path
                 );
                 return Err(ImportError::at(&other.file(), line.number, why));
@@ -130,7 +130,8 @@ fn compare(
         }
         if theirs.len() < lines.len() {
             let why = format!(
-                "lines of {} are missing here; Heartbeat needs the same file on all nodes",
+                "lines of {} are missing here; Heartbeat needs the same file on all nodes. Correct \
+                 one of the files, then repeat the import",
                 first.path
             );
             return Err(ImportError::whole(&other.path, why));

@@ -28,14 +28,14 @@ pub(super) fn import(draft: &mut Draft, config: &HaCfSettings) {
         return;
     };
     if count == 0 {
-        ledger.no_effect(ipfail, "no ping node is named, so it moved nothing");
+        ledger.no_effect(ipfail, "no ping node is named, so ipfail moved nothing");
         all(ledger, &directives, |ledger, id| ledger.no_effect(id, "no ping node is named"));
         return;
     }
     if count > PINGS_MAX {
         let why = format!(
             "with more than {PINGS_MAX} ping nodes their scores add up to INFINITY, so services do \
-             not move when one is lost. Choose {PINGS_MAX}, and repeat the import"
+             not move when one is lost. Keep at most {PINGS_MAX} in ha.cf, and repeat the import"
         );
         ledger.dropped(ipfail, Risk::Service, why.clone());
         all(ledger, &directives, |ledger, id| ledger.dropped(id, Risk::Service, why.clone()));
@@ -69,7 +69,10 @@ pub(super) fn import(draft: &mut Draft, config: &HaCfSettings) {
         }
         ledger.carried(
             *id,
-            format!("a clone of ping; {name} counts as long as one of its hosts answers"),
+            format!(
+                "a clone of ping; the group {name} counts as reachable as long as one of its hosts \
+                 answers"
+            ),
         );
     }
     for (id, hosts) in &config.pings {

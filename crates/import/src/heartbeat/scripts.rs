@@ -118,7 +118,7 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
                 .monitor("30s");
             let why = format!(
                 "{} may be a raidtab, but the agent reads an mdadm.conf. `mdadm --detail --scan` \
-                 writes one",
+                 prints the lines for an mdadm.conf",
                 arg(0)
             );
             Ok(Converted::NeedsReview(primitive, "raid".to_owned(), "raid", why))

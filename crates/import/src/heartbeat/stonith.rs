@@ -69,8 +69,8 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     }
     if known.is_none() || !left.is_empty() {
         let text = format!(
-            "{id}: the import does not know its parameter names. `stonith -t {kind} -n` lists \
-             them: set {} with `crm resource param {id} set NAME VALUE`",
+            "{id}: the import does not know all parameter names of this device. `stonith -t {kind} \
+             -n` lists them: set {} with `crm resource param {id} set NAME VALUE`",
             if left.is_empty() { "them".to_owned() } else { format!("the last {}", left.len()) }
         );
         ledger.to_do(Risk::Data, text);
@@ -91,7 +91,7 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     });
     ledger.carried(
         line.directive,
-        format!("{id} (install cluster-glue, which has the device).{advice}"),
+        format!("{id} (install cluster-glue, which has the plug-in for this device).{advice}"),
     );
 }
 
@@ -102,9 +102,9 @@ pub(super) fn from_file(draft: &mut Draft, line: &Line) {
         line.directive,
         Risk::Data,
         format!(
-            "the device's arguments are in {file}: write `stonith_host * {kind} ARGUMENTS` into \
-             ha.cf with them in \
-             place of this line, then repeat the import. Until then no device fences a node"
+            "the device's arguments are in {file}: replace this line of ha.cf with `stonith_host * \
+             {kind} ARGUMENTS`, using those arguments, then repeat the import. Until then no \
+             device fences a node"
         ),
     );
 }

@@ -41,17 +41,18 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
     let target = |ip: &str| targets.iter().find(|(_, ips)| ips.iter().any(|known| known == ip));
     let first =
         hosts[0].all("virtual_server").find_map(|one| target(one.arg(0))).or(targets.first());
-    let service = first.map_or("the service with its address", |(target, _)| target.as_str());
+    let service = first
+        .map_or("the service that has the virtual server's address", |(target, _)| target.as_str());
     draft.ledger.to_do(
         Risk::Service,
         format!(
-            "set up the load balancer in one of two ways. (1) Keep keepalived, and \
-             nothing else changes: copy {} to /etc/keepalived/keepalived.conf on its node, and run \
-             `keepalived --check` on all nodes from boot. It has no vrrp blocks any more, as the \
-             cluster moves the addresses. (2) Run the agent ocf:heartbeat:ldirectord with the \
-             addresses of {service}, and copy ldirectord.cf to /etc/ha.d/ldirectord.cf on all \
-             nodes. Then only the node with the address has the IPVS table, and connections are \
-             lost when the address moves",
+            "set up the load balancer in one of two ways. (1) Keep keepalived, and nothing else \
+             changes: copy {} to /etc/keepalived/keepalived.conf on its node, and run `keepalived \
+             --check` on all nodes from boot. The copy has no vrrp blocks, as the cluster moves \
+             the addresses. (2) Run the agent ocf:heartbeat:ldirectord with the addresses of \
+             {service}, and copy ldirectord.cf to /etc/ha.d/ldirectord.cf on all nodes. Then only \
+             the node with the address has the IPVS table, and connections are lost when the \
+             address moves",
             names.join(" and ")
         ),
     );
@@ -190,8 +191,8 @@ fn settings(draft: &mut Draft, server: &Statement) -> Vec<String> {
             let path = url.and_then(|url| url.get("path")).map_or("", |one| one.arg(0));
             add("request", if path.is_empty() { String::new() } else { format!("\"{path}\"") });
             if url.is_some_and(|url| url.get("digest").is_some()) {
-                let what = "ldirectord.cf: ldirectord cannot compare a digest; `receive=\"TEXT\"` \
-                            looks for a text in the answer";
+                let what = "ldirectord.cf: ldirectord cannot compare a digest; add \
+                            `receive=\"TEXT\"` to check for a text in the reply instead";
                 draft.ledger.to_do(Risk::Low, what);
             }
         }
@@ -205,7 +206,8 @@ fn settings(draft: &mut Draft, server: &Statement) -> Vec<String> {
             let script = check.get("misc_path").map(Statement::rest).unwrap_or_default();
             add("checkcommand", script);
             let what = "ldirectord.cf: the checkcommand gets four arguments (address and port of \
-                        the virtual and of the real server), and is the same for all real servers";
+                        the virtual and of the real server), and is the same for all real servers. \
+                        Adapt the script to that";
             draft.ledger.to_do(Risk::Low, what);
         }
         _ => add("checktype", "connect".to_owned()),

@@ -144,7 +144,9 @@ fn agent(
         "vrrp_script" => {
             let script = get("script").map(Statement::rest).unwrap_or_default();
             if script.is_empty() {
-                return Err(definition.error_at(format!("the vrrp_script {name} has no script")));
+                return Err(definition.error_at(format!(
+                    "the vrrp_script {name} has no `script` line; add one, or remove the block"
+                )));
             }
             interval = rules::interval(time("interval")?.unwrap_or(1000).max(1000));
             let timeout = time("timeout")?.map(rules::interval).unwrap_or_default();
@@ -190,8 +192,8 @@ fn agent(
     if let Some(known) = cluster.resources.primitives.iter().find(is_same) {
         if known.get("command") != check.get("command") {
             let what = format!(
-                "{name} has another command in the file of another node; all nodes now use the \
-                 first one"
+                "the command of {name} differs between the nodes' files; all nodes now use the \
+                 command that was read first"
             );
             record_subtree(ledger, definition, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())

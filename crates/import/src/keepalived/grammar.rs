@@ -220,7 +220,7 @@ impl Reader<'_> {
             let (wanted, is_other) = id.strip_prefix('^').map_or((id, false), |id| (id, true));
             let Some(own) = &self.id else {
                 let why = format!(
-                    "the line applies to some nodes only: say which one the file is for, as \
+                    "the line applies to some nodes only: name the node on the command line, as \
                      `{wanted}={}`, once for each node",
                     input.path
                 );
@@ -247,7 +247,8 @@ impl Reader<'_> {
                     ImportError::at(
                         &input.file(),
                         line,
-                        "~SEQ needs a name, a first number, a step and a last number",
+                        "invalid ~SEQ: expected ~SEQ(NAME, [FIRST, [STEP,]] LAST), with whole \
+                         numbers and at most 1000 steps",
                     )
                 })?
             };
@@ -341,7 +342,7 @@ impl Reader<'_> {
                     // The brace may be on a line of its own.
                     let list = open.last_mut().map_or(&mut *top, |outer| &mut outer.block);
                     let Some(statement) = list.pop() else {
-                        return Err(at("`{` without a word before it"));
+                        return Err(at("`{` without a keyword before it"));
                     };
                     open.push(statement);
                 }
@@ -376,7 +377,11 @@ impl Reader<'_> {
             let files = (self.include)(&input.path, &words[1])?;
             let directive = draft.ledger.read(&input.file(), line, "", &words.join(" "));
             if files.is_empty() {
-                draft.ledger.no_effect(directive, "the file does not exist on this machine");
+                draft.ledger.no_effect(
+                    directive,
+                    "no file on this machine matches. If the old node has one, copy it here and \
+                     repeat the import",
+                );
                 return Ok(());
             }
             if depth == DEPTH_MAX {

@@ -73,7 +73,7 @@ pub(super) fn read(hosts: &[Host]) -> Result<Vec<Group<'_>>, ImportError> {
 fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, ImportError> {
     let name = tree.arg(0);
     if name.is_empty() {
-        return Err(tree.error_at("a vrrp_instance without a name"));
+        return Err(tree.error_at("the vrrp_instance has no name; expected `vrrp_instance NAME`"));
     }
     let word = |name: &str| tree.get(name).map_or("", |one| one.arg(0));
     let priority = tree.get("priority").map(Statement::number).transpose()?.unwrap_or(PRIORITY);

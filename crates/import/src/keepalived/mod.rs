@@ -51,7 +51,8 @@ pub fn import(
     for (input, name) in inputs.iter().zip(names) {
         if hosts.iter().any(|host: &Host| host.name == name) {
             let why = format!(
-                "a second file for the node {name}: say which node each is for, as `NODE={}`",
+                "a second file for the node {name}: name each file's node on the command line, as \
+                 `NODE={}`",
                 input.path
             );
             return Err(ImportError::whole(&input.path, why));
@@ -72,7 +73,7 @@ pub fn import(
         host.top.iter().for_each(|one| other_statements(&mut draft.ledger, host, one));
     }
     for (directive, id) in excluded {
-        let why = format!("it applies only to {}", id.trim_start_matches('^'));
+        let why = format!("ignored on the nodes that do not match `@{id}`");
         if !draft.ledger.has_outcome(directive) {
             draft.ledger.no_effect(directive, why);
         }
@@ -101,14 +102,15 @@ fn other_statements(ledger: &mut Ledger, host: &Host, top: &Statement) {
                 global(ledger, one);
             }
             record_subtree(ledger, top, |ledger, one| {
-                ledger.carried(one.directive, "see its settings")
+                ledger
+                    .carried(one.directive, "each of its settings has its own entry in this report")
             });
         }
         "static_ipaddress" | "static_routes" | "static_rules" => {
             record_subtree(ledger, top, |ledger, one| {
                 let what = format!(
-                    "it belongs to the machine, not to the cluster: put it into the network \
-                     configuration of {}",
+                    "this setting belongs to the machine, not to the cluster: put it into the \
+                     network configuration of {}",
                     host.name
                 );
                 ledger.by_hand(one.directive, Risk::Service, what);
@@ -149,7 +151,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
                 ledger.by_hand(
                     one.directive,
                     Risk::Service,
-                    "start it at boot by a systemd unit of your own",
+                    "run the script from a systemd unit of your own",
                 );
             });
             return;
@@ -246,7 +248,7 @@ fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
         ledger.note(
             List::NoEffect,
             Risk::Low,
-            "smtp_alert is on, and notification_email names no address",
+            "smtp_alert is on, but notification_email names no address, so no mail was sent",
         );
         return;
     }

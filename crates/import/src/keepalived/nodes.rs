@@ -55,7 +55,9 @@ pub(super) fn import(
             }
             own[one.host].get_or_insert_with(|| address.to_owned());
             if text.contains('/') {
-                let what = format!("ring0_addr: {address}; the netmask after it is invalid there");
+                let what = format!(
+                    "ring0_addr: {address}; the netmask was removed, because ring0_addr takes none"
+                );
                 ledger.different(source.directive, Risk::Low, what);
             } else {
                 ledger.carried(source.directive, format!("ring0_addr: {address}"));
@@ -108,8 +110,9 @@ pub(super) fn import(
         ledger.to_do(
             Risk::Service,
             format!(
-                "the nodes are called {} after the files. Constraints use these names: repeat the \
-                 import with the machines' names (`uname -n`), as `quorate import NODE={} …`",
+                "the node names {} were derived from the files' paths. Constraints use these \
+                 names: repeat the import with the machines' names (`uname -n`), as `quorate \
+                 import NODE={} …`",
                 names.join(", "),
                 hosts[0].path
             ),
@@ -137,8 +140,8 @@ pub(super) fn import(
         ledger.to_do(
             Risk::Service,
             format!(
-                "there is no corosync.conf: {} does not name the other routers. Repeat the import \
-                 with the file of each, as `quorate import NODE=FILE NODE=FILE`",
+                "no corosync.conf was written: {} does not name the other routers. Repeat the \
+                 import with the file of each, as `quorate import NODE=FILE NODE=FILE`",
                 hosts[0].path
             ),
         );
@@ -188,8 +191,8 @@ fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
         ledger.note(
             List::Carried,
             Risk::Service,
-            "the last router keeps the addresses (no-quorum-policy=ignore). If the network splits, \
-             both partitions have them, as before. Safer: `crm configure property \
+            "the last remaining node keeps the addresses (no-quorum-policy=ignore). If the network \
+             splits, both partitions have them, as before. Safer: `crm configure property \
              no-quorum-policy=stop`",
         );
     }

@@ -287,8 +287,8 @@ fn route_resources(
             draft.ledger.by_hand(
                 entry.directive,
                 Risk::Service,
-                "no agent sets such a route: \
-                ocf:quorate:Script can, with `ip route add …` and `ip route del …`",
+                "no agent sets such a route: add an ocf:quorate:Script resource that runs `ip \
+                 route add …` and `ip route del …`",
             );
             continue;
         }
@@ -378,10 +378,9 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
         List::Different,
         Risk::Service,
         format!(
-            "{id}: a script that fails now fails the service, and a stop that fails can have the \
-             node fenced. If its \
-             result does not matter, end the command with `|| true`: `crm resource param {id} set \
-             stop '… || true'`"
+            "{id}: if a notify script fails, the service now counts as failed, and a failed stop \
+             can get the node fenced. If the script's result does not matter, end the command with \
+             `|| true`: `crm resource param {id} set stop '… || true'`"
         ),
     );
     Some(id)
@@ -490,8 +489,9 @@ fn check_weight(draft: &mut Draft, group: &Group<'_>, track: &Track) {
             List::NoEffect,
             Risk::Service,
             format!(
-                "{}: its weight {} never moves anything: the priorities {first} and {second} are \
-                 further apart. To have it move the addresses, the weight must be more than {}",
+                "{}: its weight {} never moves anything: the priorities {first} and {second} \
+                 differ by more than that. To move the addresses, the weight's absolute value must \
+                 be more than {}",
                 track.name,
                 track.weight,
                 first - second
@@ -540,8 +540,8 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         "virtual_routes" => format!("resources of {target}"),
         "virtual_rules" => {
             record_subtree(ledger, statement, |ledger, one| {
-                let why = "no agent sets rules: ocf:quorate:Script can, with `ip rule add …` and \
-                           `ip rule del …`";
+                let why = "no agent sets routing rules: add an ocf:quorate:Script resource that \
+                           runs `ip rule add …` and `ip rule del …`";
                 ledger.by_hand(one.directive, Risk::Service, why);
             });
             return;
@@ -554,12 +554,14 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             ledger.dropped(
                 statement.directive,
                 Risk::Low,
-                "notify_backup is called at every stop, also when the cluster is stopped on a node",
+                "the notify_backup script runs instead: it is called at every stop, also when the \
+                 cluster is stopped on a node",
             );
             return;
         }
         "notify_fault" => {
-            let why = "the service is stopped on a node with a fault, which calls notify_backup";
+            let why = "after a fault, the cluster stops the service on that node and runs the \
+                       notify_backup script instead";
             ledger.dropped(statement.directive, Risk::Low, why);
             return;
         }
@@ -598,8 +600,9 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                 .unwrap_or(0);
             let what = format!(
                 "the addresses have the node's own MAC address now, and gratuitous ARP notifies \
-                 the network of a move. For devices that ignore it: ocf:heartbeat:iface-macvlan \
-                 with mac=00:00:5e:00:01:{id:02x} in front of the addresses"
+                 the network of a move. If devices ignore gratuitous ARP, add an \
+                 ocf:heartbeat:iface-macvlan resource with mac=00:00:5e:00:01:{id:02x} before the \
+                 addresses"
             );
             record_subtree(ledger, statement, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())
@@ -610,7 +613,8 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             ledger.dropped(
                 statement.directive,
                 Risk::Low,
-                "the node answers at its addresses; a firewall can stop that",
+                "the node now accepts packets for the virtual addresses; to prevent that, add a \
+                 firewall rule",
             );
             return;
         }

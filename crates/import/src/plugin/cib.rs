@@ -56,7 +56,10 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
         parsed
     };
     let Some(configuration) = document.child("configuration") else {
-        return Err(ImportError::whole(&input.path, "the CIB has no configuration"));
+        return Err(ImportError::whole(
+            &input.path,
+            "the CIB has no <configuration> element; export a whole CIB with `cibadmin --query`",
+        ));
     };
     for section in configuration.children() {
         for object in section.children() {
@@ -164,7 +167,7 @@ pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, pa
     if section == "crm_config" {
         match name {
             _ if GENERATED_OPTIONS.contains(&name) => {
-                ledger.not_needed(id, "the cluster writes it itself")
+                ledger.not_needed(id, "the cluster sets this option itself")
             }
             "no-quorum-policy" if part.get("value") == Some("ignore") => {
                 let what = "it is kept. With two nodes it is unnecessary but harmless. With more, \
@@ -193,7 +196,8 @@ pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, pa
     };
     match part.name() {
         "master" => ledger.carried(id, "a promotable clone"),
-        "node" => ledger.carried(id, "its attributes; node ids now come from corosync.conf"),
+        "node" => ledger
+            .carried(id, "the node's attributes are kept; node ids now come from corosync.conf"),
         _ if has("heartbeat", "") => {
             ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
         }
@@ -233,7 +237,10 @@ pub(super) fn text(
     let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::DEFAULT).map_err(|_| {
         let found = cib::schema::validate(&document).err().unwrap_or_default();
         let first = found.first().map(ToString::to_string).unwrap_or_default();
-        refuse(format!("the CIB is not valid under any schema version: {first}"))
+        refuse(format!(
+            "the CIB is not valid under any schema version: {first}; correct that, then repeat the \
+             import"
+        ))
     })?;
     let mut document = upgraded.document;
     document.for_each_mut(&mut promotable);
@@ -257,8 +264,8 @@ pub(super) fn text(
         let (risk, danger) = if holds_data {
             (
                 Risk::Data,
-                "DATA CAN BE LOST: when the network between the nodes is cut, both can write to \
-                 the same disk",
+                "DATA CAN BE LOST: when the network between the nodes is cut, several nodes can \
+                 write to the same disk",
             )
         } else {
             (
@@ -406,7 +413,8 @@ fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) 
         }
         Script::None => {
             review_notes.push(format!(
-                "{id}: no agent does what {} did; it was copied unchanged",
+                "{id}: no agent does what {} did; the resource was copied unchanged. Replace it in \
+                 cluster.crm, for example with ocf:quorate:Script",
                 words.join(" ")
             ));
             return;

@@ -68,7 +68,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
                 return Err(ImportError::at(
                     &file,
                     number,
-                    "text after `{`: a section's keys begin on the next line",
+                    "text after `{`: move the section's keys to the next line",
                 ));
             }
             let name = name.trim().trim_end_matches(':').to_owned();
@@ -156,7 +156,8 @@ pub(super) fn import(
             let same = at != main && other_file.all("totem").next().is_some();
             if same {
                 let what = format!(
-                    "{} is used; all nodes of a ring need the same settings",
+                    "the settings of {} are used instead; all nodes of a ring need the same \
+                     settings",
                     files[main].0.path
                 );
                 draft.ledger.carried(key.directive, what);
@@ -174,7 +175,7 @@ fn record_obsolete(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
         "ver" => "systemd starts Pacemaker now, however it was started before",
         "compatibility" => "it was for versions before 1.0",
-        _ => "the services of Corosync 1 no longer exist or start automatically",
+        _ => "each service of Corosync 1 either no longer exists or now starts automatically",
     };
     ledger.not_needed(key.directive, why);
 }
@@ -256,8 +257,9 @@ fn nodes(
                 Risk::Service,
                 format!(
                     "the names of {} are not in the files: without `name:` in the node list each \
-                     node uses the name that `uname -n` prints. Constraints need the same names; \
-                     with the CIB or `NODE=corosync.conf` for each node the import fills them in",
+                     node uses the name that `uname -n` prints. Constraints need the same names. \
+                     To fill them in, repeat the import with the CIB, or with `NODE=corosync.conf` \
+                     for each node",
                     unnamed.join(", ")
                 ),
             );
@@ -278,14 +280,15 @@ fn nodes(
             cluster.lacks_nodes = true;
             ledger.to_do(
                 Risk::Service,
-                "there is no corosync.conf: the nodes of a multicast ring are not in its file. \
-                 Repeat the import with the CIB as an additional file",
+                "no corosync.conf was written: the old one uses multicast and does not list the \
+                 nodes. Repeat the import with the CIB as an additional file",
             );
         } else if cluster.nodes.iter().any(|node| node.addresses.first() == Some(&node.name)) {
             ledger.to_do(
                 Risk::Low,
                 format!(
-                    "put each node's address in {} into corosync.conf in place of its name",
+                    "in corosync.conf, replace each node's name in ring0_addr with its address \
+                     (old networks: {})",
                     networks.join(" and ")
                 ),
             );
@@ -307,14 +310,14 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
         ledger.note(
             List::Carried,
             Risk::Low,
-            "no token is set: version 1 had 1 s, today's default is 3 s, so token: 1000",
+            "no token is set: Corosync 1's default was 1 s, today's is 3 s, so token: 1000",
         );
     }
     if is_old && cluster.is_encrypted {
         ledger.to_do(
             Risk::Service,
-            "the ring's key remains valid: /etc/corosync/authkey (128 bytes), the same on all \
-             nodes",
+            "keep the old key, which remains valid: /etc/corosync/authkey (128 bytes) must be the \
+             same on all nodes",
         );
     }
     let number = |key: &Key| -> Result<u64, ImportError> {
@@ -352,7 +355,8 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
                 ledger.different(
                     id,
                     Risk::Low,
-                    "consensus must be at least 1.2 × token, which is the default",
+                    "the value is below the minimum of 1.2 × token, so the default (1.2 × token) \
+                     is used",
                 );
             }
             name if key_status("totem", name) == KeyStatus::Known => {
@@ -423,7 +427,8 @@ fn logging(draft: &mut Draft, file: &Section) {
                 cluster.logging.push(pair(&key.name, &key.value));
                 ledger.carried(key.directive, "the same key");
             } else {
-                ledger.no_effect(key.directive, "current versions do not have it");
+                ledger
+                    .no_effect(key.directive, "current versions of Corosync do not have this key");
             }
         }
         for subsystem in logging.all("logger_subsys") {

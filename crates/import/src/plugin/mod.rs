@@ -23,7 +23,8 @@ pub fn configuration(
             _ => continue,
         };
         if found.replace(read).is_some() {
-            let why = "a second configuration of resources: import one of them";
+            let why = "an earlier file already is a CIB or text for the crm shell: import only one \
+                       of the two";
             return Err(ImportError::whole(&input.path, why));
         }
     }
