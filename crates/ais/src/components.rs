@@ -167,7 +167,10 @@ impl Components {
                 return Ok(Reply::Number(state as u64));
             }
             ComponentRequest::ReportError(recovery) => {
-                component.fail(recovery, "an error was reported".to_owned());
+                component.fail(
+                    recovery,
+                    "an error was reported with saAmfComponentErrorReport".to_owned(),
+                );
             }
             // The recovery of a reported error still takes place.
             ComponentRequest::ClearError => {}

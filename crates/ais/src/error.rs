@@ -50,7 +50,9 @@ impl fmt::Display for Error {
             Error::Version => "quorate-ais uses another version of the protocol",
             Error::Init => "the callback is not registered",
             Error::Timeout => "the request timed out",
-            Error::TryAgain => "this node has no quorum",
+            Error::TryAgain => {
+                "this node has no quorum, or a membership change interrupted the request"
+            }
             Error::InvalidParam => "invalid argument",
             Error::NoMemory => "out of memory",
             Error::BadHandle => "invalid handle",

@@ -278,7 +278,10 @@ impl Node {
         let state = self.replica.state().filter(|_| self.availability() == Availability::Serving);
         let awaited = state.map(State::awaited).unwrap_or_default();
         for node in awaited.difference(&self.awaited) {
-            let text = format!("Waiting for the fencing of node {node}, which may hold locks");
+            let text = format!(
+                "Waiting for the fencing of node {node}, which may hold locks. If that node is \
+                 powered off and cannot be fenced, run `stonith_admin --confirm NAME`"
+            );
             self.outputs.push_back(Output::Log(Priority::Notice, text));
         }
         self.awaited = awaited;

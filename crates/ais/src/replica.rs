@@ -326,7 +326,11 @@ impl Replica {
 
     fn on_message(&mut self, from: Process, bytes: &[u8]) {
         let Some((round, message)) = message::split_header(bytes) else {
-            let text = format!("Ignoring an invalid message from node {}", from.node);
+            let text = format!(
+                "Ignoring an invalid message from node {}. Check that all nodes run the same \
+                 version of quorate-ais",
+                from.node
+            );
             return self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text));
         };
         if self.round() != Some(round) || !self.group.is_member(from) {
@@ -380,12 +384,17 @@ impl Replica {
     fn on_piece(&mut self, from: Process, data: &[u8], is_last: bool) {
         let was_current = self.store.is_current();
         if !self.store.add_piece(data, is_last) {
-            let text = format!("Node {} has sent an invalid state", from.node);
+            let text = format!(
+                "Exiting because node {} sent an invalid copy of the locks, shared data and \
+                 events. Check that all nodes run the same version of quorate-ais",
+                from.node
+            );
             self.outputs.push_back(ReplicaOutput::Failed(text));
         } else if from == self.process {
             self.outbox.delivered(self.store.received().position(), false);
         } else if is_last && !was_current {
-            let text = format!("Received the state from node {}", from.node);
+            let text =
+                format!("Received the locks, shared data and events from node {}", from.node);
             self.outputs
                 .extend([ReplicaOutput::Log(Priority::Notice, text), ReplicaOutput::NeedsClaims]);
         }
@@ -396,7 +405,9 @@ impl Replica {
         let seconds = RESPONSE_TIMEOUT.as_secs();
         for process in &unresponsive {
             let text = format!(
-                "The daemon on node {} is excluded because it did not respond for {seconds} s",
+                "The daemon on node {} is excluded because it did not respond for {seconds} s. An \
+                 excluded daemon exits, and systemd restarts it. Check whether that node was \
+                 overloaded or suspended",
                 process.node
             );
             self.outputs.push_back(match *process == self.process {
@@ -426,7 +437,11 @@ impl Replica {
             // Warn of lost data: unless it lost quorum before, this daemon's partition may have
             // accepted changes.
             if own.is_used && !own.was_reset {
-                let text = "Replacing this node's state with that of another partition".to_owned();
+                let text =
+                    "Replacing this node's locks, shared data and events with those of another \
+                     partition. Changes made in this partition since the split are lost; repeat \
+                     those that you need"
+                        .to_owned();
                 self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text));
             }
             self.reset();
@@ -460,7 +475,7 @@ impl Replica {
         if changes.is_some() || is_quorate != self.view.is_quorate {
             let nodes: Vec<String> = statuses.keys().map(|at| at.node.to_string()).collect();
             let quorum = if is_quorate { "with" } else { "without" };
-            let text = format!("Members: {}, {quorum} quorum", nodes.join(" "));
+            let text = format!("Nodes that run quorate-ais: {}, {quorum} quorum", nodes.join(" "));
             self.outputs.push_back(ReplicaOutput::Log(Priority::Notice, text));
         }
         let members = changes.map(|changes| Notice::Members { view: view.number, changes });

@@ -161,13 +161,19 @@ impl World {
             let daemon = host.daemon.as_mut().filter(|daemon| daemon.is_up_to_date());
             let Some(daemon) = daemon.filter(|it| !it.clients.iter().any(|it| it.is_waiting()))
             else {
-                return self.checker.report("NotServing", format!("n{} does not answer", at + 1));
+                return self.checker.report(
+                    "NotServing",
+                    format!("the daemon on n{} does not answer 60 s after the last fault", at + 1),
+                );
             };
             versions.insert(daemon.core.replica().version());
             (0..2).for_each(|client| daemon.replace_client(clock, client));
         }
         if versions.len() > 1 {
-            self.checker.report("StatesDiffer", format!("the versions are {versions:?}"));
+            self.checker.report(
+                "StatesDiffer",
+                format!("the daemons end with {} different versions of the state", versions.len()),
+            );
         }
         // All nodes wait for one lock. Each holder is disconnected in turn, so every node must get
         // the lock.
@@ -368,7 +374,8 @@ impl World {
             self.untrack_losable_values();
         }
         if has_failed && !self.hosts[at].is_unresponsive {
-            self.checker.report("DaemonFailed", format!("the daemon on n{} exits", at + 1));
+            self.checker
+                .report("DaemonFailed", format!("the daemon on n{} exited unexpectedly", at + 1));
         }
         if has_failed && self.hosts[at].place.is_some() {
             self.kill_daemon(at);

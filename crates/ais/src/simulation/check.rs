@@ -71,7 +71,10 @@ impl Checker {
             Ok(Observation::Granted { resource, token, .. }) => {
                 self.grants += 1;
                 if self.tokens.insert(resource, token).is_some_and(|last| last >= token) {
-                    let what = format!("n{} gets an old token for lock {resource}", node + 1);
+                    let what = format!(
+                        "the fencing token of lock {resource} did not rise when n{} got the lock",
+                        node + 1
+                    );
                     self.report("TokenFell", what);
                 }
             }
@@ -101,7 +104,13 @@ impl Checker {
         let Some((version, state)) = replica.version().zip(replica.state()) else { return };
         let encoded = wire::encode(state);
         if *self.states.entry(version).or_insert_with(|| encoded.clone()) != encoded {
-            self.report("StatesDiffer", format!("n{} has another state at {version:?}", at + 1));
+            self.report(
+                "StatesDiffer",
+                format!(
+                    "the state of n{} differs from another copy with the same {version:?}",
+                    at + 1
+                ),
+            );
         }
         let mut values = self.acknowledged.iter().filter(|_| daemon.is_up_to_date());
         if let Some((node, value)) = values.find(|(node, value)| stored(daemon, **node) < **value) {
@@ -119,7 +128,10 @@ impl Checker {
                 let other = held[terms.resource as usize].replace((node, terms.mode));
                 if let Some((other, _)) = other.filter(|(_, mode)| terms.mode.conflicts_with(*mode))
                 {
-                    let what = format!("n{other} and n{node} hold lock {}", terms.resource);
+                    let what = format!(
+                        "n{other} and n{node} hold lock {} at the same time",
+                        terms.resource
+                    );
                     self.report("LockedTwice", what);
                 }
             }
