@@ -47,7 +47,10 @@ fn clock() -> Clock {
 }
 
 fn system_error(error: io::Error) -> String {
-    format!("A system call failed: {error}")
+    format!(
+        "Exiting because a system call failed: {error}. Check that the node has enough memory, \
+         threads and file descriptors"
+    )
 }
 
 fn engine_error(error: CsError) -> String {
@@ -222,7 +225,10 @@ impl Daemon {
         }
         let all = self.clients.len();
         (all >= limits::CLIENTS).then(|| {
-            format!("{all} are connected, the limit for one node. `ss -xp` lists their processes")
+            format!(
+                "{all} clients are connected, the limit for one node. `ss -xp` lists their \
+                 processes"
+            )
         })
     }
 
