@@ -27,7 +27,13 @@ followed by the recommended recovery and the reason if it has failed.",
     options: &[
         value("csi", ' ', "NAME", "", "the name of the component service instance"),
         value("attributes", ' ', "LIST", "", "its attributes, as NAME=VALUE separated by spaces"),
-        value("healthchecks", ' ', "LIST", "", "KEY:PERIOD:DURATION, separated by spaces"),
+        value(
+            "healthchecks",
+            ' ',
+            "LIST",
+            "",
+            "health checks, as KEY:PERIOD:DURATION, separated by spaces",
+        ),
         flag("multi-active", ' ', "", "several instances are active at once"),
         value("timeout", ' ', "TIME", "", "how long to wait for the component"),
         HELP,
@@ -105,11 +111,18 @@ fn run(parsed: &Parsed) -> Result<(), Failure> {
     match outcome.recv_timeout(timeout) {
         Err(_) => Err(Failure::new(
             CrmExit::Timeout,
-            format!("{name} did not respond to `{action}` in time"),
+            format!(
+                "{name} did not respond to `{action}` in time. Check the component's log, or \
+                 raise the timeout"
+            ),
         )),
-        Ok(Err(Error::NotExist)) => {
-            Err(Failure::new(CrmExit::Nosuch, format!("{name} is not registered")))
-        }
+        Ok(Err(Error::NotExist)) => Err(Failure::new(
+            CrmExit::Nosuch,
+            format!(
+                "{name} is not registered. Check that it runs on this node and calls \
+                 saAmfComponentRegister"
+            ),
+        )),
         Ok(Err(error)) => Err(error.into()),
         Ok(Ok(Reply::Component(status))) => {
             let state = match status.state {

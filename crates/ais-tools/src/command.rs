@@ -16,7 +16,7 @@ const STATUSES: &[(CrmExit, &str)] = &[
     (CrmExit::Dataerr, "a name or value is invalid or too long"),
     (CrmExit::Cantcreat, "a limit of the service is reached"),
     (CrmExit::Disconnect, "quorate-ais is not running on this node"),
-    (CrmExit::Quorum, "this node has no quorum"),
+    (CrmExit::Quorum, "this node has no quorum, or a membership change interrupted the request"),
 ];
 
 pub struct Command {

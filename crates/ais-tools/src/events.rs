@@ -88,7 +88,10 @@ fn follow(parsed: &Parsed, name: &str) -> Result<(), Failure> {
     while left > 0 {
         let Some(event) = channel.receive(None)? else { continue };
         if event.id == LOST_ID {
-            eprintln!("quorate events: missed events: the reader was too slow, or quorum was lost");
+            eprintln!(
+                "quorate events: missed events because this command read them too slowly or this \
+                 node lost quorum; continuing with new events"
+            );
             continue;
         }
         left -= 1;

@@ -29,17 +29,18 @@ impl From<Error> for Failure {
             Error::Version => (CrmExit::Protocol, "Run `systemctl restart quorate-ais`"),
             Error::Access => (
                 CrmExit::InsufficientPriv,
-                "Members of haclient may use the services. Only root and hacluster may read the \
-                 cluster's events, and no user may publish there",
+                "Run the command as root or as a member of haclient. Only root and hacluster may \
+                 follow the cluster's own events, and no user may publish to that channel",
             ),
             Error::TryAgain => (
                 CrmExit::Quorum,
-                "Use a node in the quorate partition. If this node is in it, a membership change \
-                 has interrupted the request; repeat it",
+                "Repeat the request on a node that has quorum; `corosync-quorumtool -s` shows \
+                 whether this one has",
             ),
             Error::Timeout => (
                 CrmExit::Indeterminate,
-                "The membership changed meanwhile; check whether the change was applied",
+                "The membership changed during the request; check whether the request took effect \
+                 before you repeat it",
             ),
             Error::NoResources | Error::NoSpace => (CrmExit::Cantcreat, LIMITS),
             Error::TooBig | Error::NameTooLong | Error::InvalidParam => (CrmExit::Dataerr, LIMITS),

@@ -83,10 +83,17 @@ fn run(parsed: &Parsed) -> Result<i32, Failure> {
     let (locks, is_shared) = (Locks::connect()?, parsed.has("shared"));
     let held = if is_shared { locks.shared(name, wait) } else { locks.exclusive(name, wait) };
     let held = held.map_err(|error| match error {
-        Error::Busy => Failure::new(CrmExit::Tempfail, format!("the lock `{name}` is not free")),
-        Error::Timeout => {
-            Failure::new(CrmExit::Timeout, format!("the lock `{name}` was not granted in time"))
-        }
+        Error::Busy => Failure::new(
+            CrmExit::Tempfail,
+            format!("the lock `{name}` is not free. Omit --no-wait to wait for it"),
+        ),
+        Error::Timeout => Failure::new(
+            CrmExit::Timeout,
+            format!(
+                "the lock `{name}` was not granted in time. Another client may hold it, or a lost \
+                 node may not be fenced yet. Raise --timeout to wait longer"
+            ),
+        ),
         other => other.into(),
     })?;
     if parsed.has("json") {
@@ -108,7 +115,8 @@ fn run(parsed: &Parsed) -> Result<i32, Failure> {
     })?;
     supervise(child.id(), &held).map_err(system)?.map_err(|error| {
         let why = match error {
-            Error::NotExist => "the cluster released it".to_owned(),
+            Error::NotExist => "the other nodes released it while this node was cut off".to_owned(),
+            Error::TryAgain => "this node has no quorum".to_owned(),
             other => other.to_string(),
         };
         Failure::new(
