@@ -8,7 +8,12 @@ use crate::{api, metrics, page, watcher};
 /// Must be called inside the Tokio runtime. The server authenticates the requests for `tls`;
 /// `metrics` needs no login.
 pub fn start(auth: &Auth) -> Result<Routes, String> {
-    let state = watcher::start().map_err(|error| format!("cannot start a thread: {error}"))?;
+    let state = watcher::start().map_err(|error| {
+        format!(
+            "cannot start a thread: {error}. Check the free memory, and TasksMax of the unit \
+             quorate-web"
+        )
+    })?;
     observe(auth, &state);
     let tls = api::router(&state).merge(page::router(state.clone()));
     let metrics = metrics::router(state.subscribe());

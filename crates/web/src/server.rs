@@ -126,7 +126,10 @@ fn listen(listeners: Vec<TcpListener>, port: Port, scheme: &str) -> Result<(), S
 async fn fetch_keys() -> Result<Keys, String> {
     protocol::call(&Request::Keys).await.map_err(|error| {
         let socket = &paths::WEB_AUTH_SOCKET;
-        format!("no reply at {socket}: {error}. Start the service quorate-web-auth")
+        format!(
+            "cannot get the keys from quorate-web-auth at {socket}: {error}. Run `systemctl \
+             restart quorate-web`, which starts that service"
+        )
     })?
 }
 
@@ -144,7 +147,10 @@ async fn follow_keys(first: Keys, certificates: Arc<Certificates>, auth: Auth) {
             certificates.update(keys)
         });
         if let Err(why) = applied {
-            warning!("Cannot renew the certificate: {why}");
+            warning!(
+                "Cannot renew the certificate; keeping the current one and retrying every 5 s: \
+                 {why}"
+            );
         }
         previous = keys;
     }

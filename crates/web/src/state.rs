@@ -142,7 +142,10 @@ impl AppState {
     ) -> Result<T> {
         let turn = tokio::time::timeout(QUEUE_TIMEOUT, self.0.workers.clone().acquire_owned());
         let Ok(Ok(permit)) = turn.await else {
-            return Err(Error::new(ErrorKind::Busy, "The server is busy: no worker became free."));
+            return Err(Error::new(
+                ErrorKind::Busy,
+                "Other requests kept the server busy for 30 s, so this one was not run.",
+            ));
         };
         let guard = CancelOnDrop(Cancelled::default());
         let (state, cancelled) = (self.clone(), guard.0.clone());

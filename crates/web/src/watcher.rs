@@ -70,7 +70,10 @@ pub fn start() -> io::Result<AppState> {
     thread::Builder::new().name("snapshot".into()).spawn(move || {
         loop {
             drop(catch_unwind(AssertUnwindSafe(|| watch(&own_state, &shared, &simulator))));
-            base::error!("The snapshot thread panicked; it starts again in 5 s");
+            base::error!(
+                "The thread that reads the cluster's state panicked; restarting it in 5 s. This \
+                 is a bug. Report it with the output of `journalctl -u quorate-web`"
+            );
             lock(&shared).waiting_since = Some(Instant::now());
             thread::sleep(Duration::from_secs(5));
         }

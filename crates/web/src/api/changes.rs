@@ -105,9 +105,9 @@ pub(super) async fn plan(
 /// Committing it again changes nothing, and returns the current result.
 #[utoipa::path(post, path = "/plans/{id}/commit", params(("id" = String, Path),
     ("Prefer" = Option<String>, Header, example = "wait=30",
-        description = "wait=SECONDS delays the response until the cluster is at rest")),
-    responses((status = 200, description = "The cluster is at rest", body = Commit),
-        (status = 202, description = "Written; the cluster is still at work", body = Commit)))]
+        description = "wait=SECONDS waits up to this time until no action is left to execute")),
+    responses((status = 200, description = "Committed; no action is left", body = Commit),
+        (status = 202, description = "Committed; actions are still pending", body = Commit)))]
 pub(super) async fn commit(
     State(state): State<AppState>,
     caller: Caller,

@@ -139,7 +139,7 @@ pub(super) async fn resource(
 /// The recorded operations of a resource, newest first.
 #[utoipa::path(get, path = "/resources/{id}/operations", params(Paging,
     ("id" = String, Path, example = "web"),
-    ("failed" = Option<bool>, Query, description = "Only failures, or only successes"),
+    ("failed" = Option<bool>, Query, description = "true: only failures; false: only successes"),
     ("node" = Option<Vec<String>>, Query, description = "On this node")),
     responses((status = 200, description = "A page of operations", body = List<Operation>)))]
 pub(super) async fn operations(

@@ -37,7 +37,7 @@ pub(super) async fn explain(
     ("node_fail" = Option<Vec<String>>, Query, description = "This node fails"),
     ("node_down" = Option<Vec<String>>, Query, description = "This node leaves cleanly"),
     ("standby" = Option<Vec<String>>, Query, description = "This node goes into standby"),
-    ("online" = Option<Vec<String>>, Query, description = "This node joins and leaves standby"),
+    ("online" = Option<Vec<String>>, Query, description = "This node joins, and its standby ends"),
     ("resource_fail" = Option<Vec<String>>, Query, description = "RESOURCE or RESOURCE@NODE fails"),
     ("quorum" = Option<bool>, Query, description = "The partition gains or loses quorum"),
     ("ticket_grant" = Option<Vec<String>>, Query, description = "This ticket is granted"),

@@ -63,8 +63,12 @@ pub fn is_running() -> bool {
 /// The socket cannot be created.
 pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
     let path = &paths::WEB_AUTH_SOCKET;
-    let listener =
-        listen(cluster_uid).map_err(|error| format!("cannot listen on {path}: {error}"))?;
+    let listener = listen(cluster_uid).map_err(|error| {
+        format!(
+            "cannot listen on {path}: {error}. The service needs root, and only one instance can \
+             run"
+        )
+    })?;
     corosync::daemon::notify_ready();
     let logins = Semaphore::new(LOGINS_MAX);
     let service = Arc::new(Service { cluster_uid, logins, issued: Mutex::default() });
@@ -72,7 +76,9 @@ pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
     loop {
         let started = listener.accept().and_then(|(socket, _)| {
             let permit = connections.clone().try_acquire_owned();
-            let permit = permit.map_err(|_| io::Error::other("too many connections"))?;
+            let permit = permit.map_err(|_| {
+                io::Error::other("too many connections at once; closed the new one")
+            })?;
             let service = service.clone();
             std::thread::Builder::new().spawn(move || {
                 if let Err(error) = service.respond(&socket) {
@@ -111,7 +117,9 @@ impl Service {
     fn respond(&self, mut socket: &UnixStream) -> io::Result<()> {
         let uid = rustix::net::sockopt::socket_peercred(socket)?.uid.as_raw();
         if uid != 0 && uid != self.cluster_uid {
-            return Err(io::Error::other(format!("user {uid} may not connect")));
+            return Err(io::Error::other(format!(
+                "user {uid} may not connect; only root and hacluster may"
+            )));
         }
         socket.set_read_timeout(Some(IO_TIMEOUT))?;
         socket.set_write_timeout(Some(IO_TIMEOUT))?;
@@ -121,7 +129,11 @@ impl Service {
             return Ok(());
         }
         // The parser's message could quote a password.
-        let invalid = |_| io::Error::other("invalid request");
+        let invalid = |_| {
+            io::Error::other(
+                "invalid request. After an upgrade, run `systemctl restart quorate-web`",
+            )
+        };
         let reply = match serde_json::from_slice(&request).map_err(invalid)? {
             Request::Login(login) => serde_json::to_vec(&self.login(login)),
             Request::Keys => serde_json::to_vec(&self.keys()),
@@ -141,13 +153,17 @@ impl Service {
         let Some(user) = account::user(&login.user).map(|user| user.name).filter(is_member) else {
             std::thread::sleep(REJECTION_DELAY);
             // The name is not logged: it may be a password typed into the wrong field.
-            return Verdict::Rejected("the user is not in the group haclient".into());
+            return Verdict::Rejected(
+                "the user does not exist or is not in the group haclient".into(),
+            );
         };
         match run_check(&Login { user: user.clone(), ..login }) {
             Ok(Some(EXIT_ACCEPTED)) => Verdict::Accepted(user),
             Ok(Some(EXIT_REJECTED)) => Verdict::Rejected(format!("PAM rejected {user}")),
             Ok(_) => Verdict::Unavailable("PAM failed or timed out".into()),
-            Err(error) => Verdict::Unavailable(format!("cannot start the check ({error})")),
+            Err(error) => {
+                Verdict::Unavailable(format!("cannot start the process that calls PAM ({error})"))
+            }
         }
     }
 
@@ -162,7 +178,8 @@ impl Service {
         let issued = match latest.take().filter(is_current) {
             Some(issued) => issued,
             None => {
-                let failed = |error| format!("cannot issue a certificate: {error}");
+                let failed =
+                    |error| format!("cannot issue a certificate for {}: {error}", names.join(" "));
                 let identity = secret.issue(&names).map_err(failed)?;
                 notice!("Issued a certificate for {}", names.join(" "));
                 Issued { secret, names, at: SystemTime::now(), identity }
@@ -217,7 +234,7 @@ pub fn check_login() -> i32 {
     let Err(error) = pam::check_from(service, &user, &password, &address.to_string()) else {
         return EXIT_ACCEPTED;
     };
-    notice!("Login of {user} from {address} with the PAM service {service}: {error}");
+    notice!("Login of {user} from {address} with the PAM service {service} failed: {error}");
     match error {
         PamError::Refused(_) => EXIT_REJECTED,
         PamError::Unavailable(_) => EXIT_UNAVAILABLE,

@@ -66,13 +66,23 @@ pub fn server(tls: &[Address], metrics: &[Address]) -> Result<(), String> {
     raise_file_limit();
     if geteuid() != uid {
         let changed = setgroups(&[gid]).and_then(|()| setgid(gid)).and_then(|()| setuid(uid));
-        changed.map_err(|error| format!("cannot become the user hacluster: {error}"))?;
+        changed.map_err(|error| {
+            format!(
+                "cannot become the user hacluster: {error}. Start the server with `systemctl \
+                 start quorate-web`, which runs it as that user"
+            )
+        })?;
     }
     server::run(listeners, routes::start)
 }
 
 fn start_service() -> Result<Child, String> {
-    let failed = |why: String| format!("cannot start the privileged service: {why}");
+    let failed = |why: String| {
+        format!(
+            "cannot start `quorate web auth-service`, which checks passwords: {why}. Run that \
+             command as root to see its errors"
+        )
+    };
     let mut command = Command::new("/proc/self/exe");
     command.arg0("quorate").args(["web", SERVICE, AS_CHILD]);
     command.stdin(Stdio::piped()).env_remove("NOTIFY_SOCKET");
@@ -115,8 +125,9 @@ fn bind(address: &Address) -> Result<TcpListener, String> {
     };
     bound.map_err(|error| {
         format!(
-            "cannot listen on {shown}: {error}. Stop the program that uses it, such as Hawk or \
-             ha_cluster_exporter, or choose another address with --listen or --metrics"
+            "cannot listen on {shown}: {error}. Choose another address with --listen or \
+             --metrics. If the port is in use, you can instead stop the program that uses it, \
+             such as Hawk or ha_cluster_exporter"
         )
     })
 }

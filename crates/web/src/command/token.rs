@@ -30,7 +30,7 @@ the header `Authorization: Bearer TOKEN`. Only root can add tokens.",
             "",
             "lifetime in s, min, h, d, w or y (default 90d, at most 366d)",
         ),
-        flag("link", ' ', "", "print an address that opens the page; needs the role read"),
+        flag("link", ' ', "", "print a link that logs a browser in; needs --role read"),
         flag("json", ' ', "", "print the list as JSON"),
         flag("help", 'h', "", "show this help"),
     ],
@@ -54,7 +54,9 @@ pub fn main(args: &[String]) -> i32 {
 
 fn token(parsed: &Parsed) -> Result<(), Failure> {
     let allow = |names: &[&str]| match parsed.items.iter().find(|i| !names.contains(&i.name)) {
-        Some(item) => Err(Failure::Usage(format!("{} does not apply here", item.typed))),
+        Some(item) => {
+            Err(Failure::Usage(format!("{} does not apply to this subcommand", item.typed)))
+        }
         None => Ok(()),
     };
     match parsed.rest.iter().map(String::as_str).collect::<Vec<_>>()[..] {

@@ -17,7 +17,7 @@ pub struct ChangeNumber(pub CibVersion);
 
 /// An integer. Numbers such as `1.7` and `43+1` are text.
 #[derive(Serialize, Deserialize, ToSchema)]
-#[serde(untagged, expecting = "invalid change number")]
+#[serde(untagged, expecting = "invalid change number: expected one such as 43")]
 enum Written {
     Integer(i64),
     Text(String),
@@ -33,7 +33,9 @@ impl FromStr for ChangeNumber {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<ChangeNumber, Self::Err> {
-        admin::undo::version_of(text).map(ChangeNumber).ok_or("invalid change number")
+        admin::undo::version_of(text)
+            .map(ChangeNumber)
+            .ok_or("invalid change number: `quorate changes` lists the numbers")
     }
 }
 

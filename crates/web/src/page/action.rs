@@ -86,7 +86,8 @@ impl Action {
     /// `None` if the form names no action.
     pub fn parse(fields: &Fields) -> Result<Option<Action>> {
         let Some(word) = fields.get("verb") else { return Ok(None) };
-        let verb = Verb::parse(word).ok_or_else(|| Error::invalid("verb", "Unknown action."))?;
+        let verb = Verb::parse(word)
+            .ok_or_else(|| Error::invalid("verb", format!("Unknown action `{word:.100}`.")))?;
         let subject = fields.require("subject")?.to_owned();
         Ok(Some(Action { verb, subject, extra: fields.get("extra").map(str::to_owned) }))
     }

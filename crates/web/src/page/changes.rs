@@ -89,7 +89,10 @@ pub fn one(context: Context<'_>, change: &Change, events: &[Event]) -> View {
             div.buttons { (undo_button(context, change.number)) }
         }
         div.columns {
-            section.sheet { h2 { "Events of the next minute" } (timeline::events(context, events, change.at)) }
+            section.sheet {
+                h2 { "Events in the minute after the change" }
+                (timeline::events(context, events, change.at))
+            }
             section.sheet { h2 { "Configuration changes" } (plan::diff(&change.changes)) }
         }
     };

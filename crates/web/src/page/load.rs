@@ -174,7 +174,8 @@ impl Loader<'_> {
         let (Ok(plan), Ok(Some(commit))) = (plan, commit) else {
             let error = Error::new(ErrorKind::Unknown, "The result of this plan is not available.");
             return Err(error.with_help(
-                "A plan and its result are kept for 10 minutes. See the page Changes.",
+                "A plan and its result are kept for 10 minutes. The page Changes lists the \
+                 committed changes.",
             ));
         };
         let end = commit.took_s.map(|took| commit.at.ms() + (took * 1000.0) as i64 + 1000);

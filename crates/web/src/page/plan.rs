@@ -66,7 +66,7 @@ pub fn view(
                     @if !is_empty {
                         p.soft {
                             @if plan.undoable { "It can be undone." } @else { "It cannot be undone." }
-                            @if !plan.commands.is_empty() { " The same in a shell:" }
+                            @if !plan.commands.is_empty() { " The equivalent commands:" }
                         }
                         pre.commands { (plan.commands.join("\n")) }
                     }

@@ -261,11 +261,14 @@ fn relation<'a>(constraint: &'a Element, id: &str) -> Option<(&'static str, Vec<
     let is_apart = constraint.get("score").is_some_and(|score| score.starts_with('-'));
     // The phrases apply if `id` is in the first attribute, in the second, or in a resource set.
     let (names, phrases) = match constraint.name() {
-        "rsc_order" => (["then", "first"], ["ordered after", "ordered before", "ordered with"]),
-        "rsc_colocation" if is_apart => (["rsc", "with-rsc"], ["apart from"; 3]),
-        "rsc_colocation" => {
-            (["rsc", "with-rsc"], ["placed with", "required on the same node by", "in a set with"])
+        "rsc_order" => {
+            (["then", "first"], ["ordered after", "ordered before", "in an order set with"])
         }
+        "rsc_colocation" if is_apart => (["rsc", "with-rsc"], ["placed apart from"; 3]),
+        "rsc_colocation" => (
+            ["rsc", "with-rsc"],
+            ["placed with", "required on the same node by", "in a colocation set with"],
+        ),
         _ => return None,
     };
     let refs = constraint.descendants().filter(|it| it.name() == "resource_ref");

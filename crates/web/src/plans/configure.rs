@@ -77,7 +77,10 @@ fn restore_addresses(
             let fits = |it: &&Element| secrets.masked_value(it) == masked;
             let same_id = known.iter().position(|it| fits(it) && it.id() == recipient.id());
             let Some(at) = same_id.or_else(|| known.iter().position(fits)) else {
-                return Err(vec![format!("{id}: a recipient is masked; enter the real address")]);
+                return Err(vec![format!(
+                    "alert {id}: a recipient's address is masked and matches no stored one; enter \
+                     the real address"
+                )]);
             };
             recipient.set("value", known.remove(at).get("value").unwrap_or_default());
         }

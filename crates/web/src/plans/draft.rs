@@ -130,7 +130,10 @@ impl Draft<'_> {
                     force: false,
                 };
                 if until.is_none() {
-                    let text = format!("The constraint on {resource} stays until it is cleared.");
+                    let text = format!(
+                        "The constraint on {resource} stays until you remove it, for example with \
+                         `crm resource clear {resource}`."
+                    );
                     self.warnings.push(text);
                 }
                 let is_move = matches!(op, Op::Move { .. });

@@ -22,7 +22,7 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let open = || access::open_as(state, caller).map_err(|error| text(&error));
     let cluster = || Cluster::of_source(open()?, TOOL).map_err(|error| text(&error));
-    base::notice!("{} requests {effect:?}", author(caller));
+    base::notice!("{} requests {}", author(caller), describe(effect));
     match effect {
         Effect::Cleanup { resource, node } => {
             let (resource, node) = (resource.as_deref(), node.as_deref());
@@ -51,6 +51,23 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
     }
 }
 
+/// An effect in words, for the log.
+fn describe(effect: &Effect) -> String {
+    match effect {
+        Effect::Cleanup { resource, node } => format!(
+            "a cleanup of {} on {}",
+            resource.as_deref().unwrap_or("all resources"),
+            node.as_deref().unwrap_or("all nodes")
+        ),
+        Effect::Restart { resource } => format!("a restart of {resource}"),
+        Effect::DeleteTransient { node, name } => {
+            format!("the deletion of the transient attribute {name} of {node}")
+        }
+        Effect::Fence { node, action } => format!("fencing ({}) of {node}", action.word()),
+        Effect::ConfirmOff { node } => format!("that {node} be recorded as powered off"),
+    }
+}
+
 fn fence(
     state: &AppState,
     caller: &Caller,
@@ -58,9 +75,16 @@ fn fence(
     action: &str,
     options: u32,
 ) -> Result<(), String> {
-    let failed = |why: String| format!("Fencing {target} failed: {why}");
+    let failed = |why: String| {
+        format!(
+            "Fencing {target} failed: {why}. `stonith_admin --history {target}` lists the \
+             attempts"
+        )
+    };
     if !state.backend().cib.is_local() {
-        return Err(failed("the CIB is not that of a running cluster".into()));
+        return Err(failed(
+            "quorate web uses a file, a shadow CIB or a remote CIB, not this node's cluster".into(),
+        ));
     }
     let client = match caller.acting_user() {
         Some(user) => format!("{}/{user}", client_name(caller)),

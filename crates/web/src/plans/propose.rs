@@ -100,7 +100,11 @@ pub(super) fn propose(
     let objects = changes::changed_objects(&read, &wanted);
     let (forecast, placement) = simulate::forecast(&read, &wanted, &effects, &objects, &secrets);
     if !forecast.stable {
-        warnings.push("The cluster would not become idle after this change.".to_owned());
+        warnings.push(
+            "The cluster would not become idle after this change: a transition cannot be \
+             completed, or the transitions never end."
+                .to_owned(),
+        );
     }
     let plan = Plan {
         id: new_id()?,

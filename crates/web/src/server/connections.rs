@@ -93,7 +93,11 @@ pub async fn accept(listener: TcpListener, port: Arc<Port>) -> Infallible {
                     tokio::spawn(connection(socket, Peer(address), port.clone(), slot));
                     continue;
                 }
-                format!("too many connections; closed one from {address}")
+                let Slots { total_max, per_address_max, .. } = &port.slots;
+                format!(
+                    "too many connections; closed one from {address}. The limits are {total_max} \
+                     in total and {per_address_max} per client; `ss -tn` lists the connections"
+                )
             }
             Err(error) => {
                 sleep(Duration::from_millis(100)).await;

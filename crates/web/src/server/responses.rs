@@ -36,8 +36,10 @@ pub async fn add_security_headers(mut response: Response) -> Response {
 /// The panic's message is only logged, not sent to the client, because it may quote the
 /// configuration.
 pub fn after_panic(_: Box<dyn Any + Send>) -> Response {
-    let help = "Report this with the output of `journalctl -u quorate-web`.";
-    Error::new(ErrorKind::Internal, "The server failed.").with_help(help).into_response()
+    let help = "This is a bug. Report it with the output of `journalctl -u quorate-web`.";
+    Error::new(ErrorKind::Internal, "The server failed while it handled the request.")
+        .with_help(help)
+        .into_response()
 }
 
 /// The host and port that the client addressed.

@@ -100,12 +100,12 @@ fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<E
         matches!(series, "pe-input" | "pe-warn" | "pe-error") && number.parse::<u32>().is_ok()
     });
     if !is_valid {
-        return Err(Error::invalid("at", "expected a scheduler input, such as pe-input-12"));
+        return Err(Error::invalid("at", "`at` must name a scheduler input, such as pe-input-12."));
     }
     let path = base::paths::SCHEDULER_INPUTS.path().join(format!("{name}.bz2"));
     let text = std::fs::read(&path).and_then(|bytes| admin::source::decode_file(&path, bytes));
     let cib = text.ok().and_then(|text| xml::parse(&text).ok()).ok_or_else(|| {
-        Error::new(ErrorKind::Unknown, format!("This node has no readable {name}."))
+        Error::new(ErrorKind::Unknown, format!("This node has no readable scheduler input {name}."))
             .with_help("Send the request to the node that recorded the decision.")
     })?;
     let now = cib.get("execution-date").and_then(scheduler::text::scan_int);

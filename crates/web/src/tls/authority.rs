@@ -128,7 +128,10 @@ fn read_key(path: &std::path::Path) -> Result<Vec<u8>, String> {
     read.map(|_| key).map_err(|error| {
         let advice = match error.kind() {
             std::io::ErrorKind::PermissionDenied => "Run this command as root",
-            _ => "Create one with corosync-keygen, and copy it to all nodes",
+            _ => {
+                "Copy it from another node. If the cluster has none, create one with \
+                 corosync-keygen, and copy it to all nodes"
+            }
         };
         format!("cannot read the cluster key {}: {error}. {advice}", path.display())
     })
