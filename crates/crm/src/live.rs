@@ -15,7 +15,11 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
         Some(file) if location.shadow.is_none() => {
             format!("cannot read the CIB in {file}: {rc}")
         }
-        _ => format!("cannot read the CIB: could not connect to the cluster: {rc}"),
+        _ => format!(
+            "cannot read the CIB: could not connect to the cluster: {rc}; Pacemaker must be \
+             running (`crm cluster start`), and you must be root or in the group haclient. \
+             With -c, the shadow CIB must exist (`crm cib list`)"
+        ),
     })
 }
 
@@ -127,7 +131,9 @@ fn print_findings(found: &Findings, wording: Wording) -> bool {
 pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     session.rebase(now).map_err(|conflicts| {
         conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));
-        "the pending changes conflict with that CIB; run `commit` or `refresh` first".to_owned()
+        "the pending changes conflict with the CIB that was just read (see above); in `configure`, \
+         first run `commit`, or `refresh` to discard them"
+            .to_owned()
     })
 }
 

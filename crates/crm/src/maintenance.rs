@@ -86,7 +86,9 @@ fn run_action(
         let option = force_option(action)
             .ok_or_else(|| format!("{action} can only run on the local node; omit `ssh`"))?;
         if !live::is_live(location) {
-            return Err("`ssh` requires the live cluster, not a CIB file or shadow CIB".into());
+            return Err("`ssh` requires the live cluster, not a CIB file or shadow CIB; omit \
+                        `ssh` to run the action on this node"
+                .into());
         }
         let line = format!("crm_resource {option} -r {}", nodes::quoted(id));
         let mut ok = true;

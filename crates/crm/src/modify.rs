@@ -127,7 +127,10 @@ pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String
         schema::version_of(name).ok_or_else(|| format!("schema {name} does not exist"))?;
     if let Err(problems) = schema::validate_as(session.cib(), version) {
         let first = problems.first().map_or_else(String::new, ToString::to_string);
-        return Err(format!("the configuration does not validate against {name}: {first}"));
+        return Err(format!(
+            "the schema was not changed, because the configuration does not validate against \
+             {name}: {first}"
+        ));
     }
     session.cib_mut().set("validate-with", name);
     Ok(())
@@ -164,7 +167,7 @@ pub(crate) fn default_timeouts(
         let metadata = agent.and_then(|name| agents.metadata(&name)).ok_or_else(|| {
             format!(
                 "{id}: cannot read the advised timeouts: the agent's metadata is not available \
-                 on this node"
+                 on this node; install the agent, or run the command on a node that has it"
             )
         })?;
         let advised = |name: &str| metadata.action(name).and_then(|found| found.timeout.clone());

@@ -165,7 +165,10 @@ fn delete(shell: &mut Shell, node: &str) -> Outcome {
             return Outcome::Failed;
         }
         Some(Presence::Online | Presence::InRing) if !shell.options.force => {
-            console::error(&format!("node {node} is still active; stop its daemons first"));
+            console::error(&format!(
+                "cannot delete node {node}: it is still active; stop its daemons first \
+                 (`crm cluster stop {node}`)"
+            ));
             return Outcome::Failed;
         }
         Some(_) => {}
@@ -189,7 +192,8 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
         Some(Presence::Online) => ["crm_resource", "--cleanup", "--node", node],
         Some(Presence::InRing) => {
             console::error(&format!(
-                "node {node} runs Corosync but not Pacemaker: stop Corosync there first"
+                "cannot clear the state of node {node}: it runs Corosync but not Pacemaker; stop \
+                 Corosync there first (`crm cluster stop {node}`)"
             ));
             return Outcome::Failed;
         }
@@ -197,7 +201,10 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
     };
     let question = format!("Do you really want to drop state for node {node}");
     if !shell.options.force && !console::confirm(&question, false) {
-        console::error("nothing was done; use -F to skip the confirmation");
+        console::error(&format!(
+            "not confirmed, so nothing was done; use -F to skip the confirmation \
+             (`crm -F node clearstate {node}`)"
+        ));
         return Outcome::Failed;
     }
     Outcome::of(programs::run_tool(&shell.location, &words) == 0)
@@ -207,7 +214,10 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
 fn fence(shell: &mut Shell, node: &str) -> Outcome {
     let question = format!("Fencing {node} moves its resources. Do you really want to do that");
     if !shell.options.force && !console::confirm(&question, false) {
-        console::error("nothing was done; use -F to skip the confirmation");
+        console::error(&format!(
+            "not confirmed, so nothing was done; use -F to skip the confirmation \
+             (`crm -F node fence {node}`)"
+        ));
         return Outcome::Failed;
     }
     Outcome::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)
@@ -223,7 +233,10 @@ fn show(shell: &mut Shell, wanted: Option<&str>) -> Outcome {
             Outcome::Done
         }
         None => {
-            console::error(&format!("node.show: node {} not found", wanted.unwrap_or("")));
+            console::error(&format!(
+                "node.show: node {} not found; `crm node show` lists the nodes",
+                wanted.unwrap_or("")
+            ));
             Outcome::Failed
         }
     }

@@ -43,9 +43,12 @@ impl Nodes {
         let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
         let all = merge_node_lists(cib.as_ref(), conf.as_ref());
         if all.is_empty() {
-            return Err("no node list: the cluster is down, no CIB is stored on this node and \
-                 corosync.conf names no nodes; specify the nodes as arguments"
-                .into());
+            return Err(
+                "cannot list the nodes: found none in the CIB (live or stored on this node) \
+                 or in corosync.conf; start the cluster on this node (`crm cluster start`), or \
+                 name the nodes in the nodelist of corosync.conf"
+                    .into(),
+            );
         }
         Ok(all)
     }

@@ -130,8 +130,9 @@ fn with_value(text: &str, name: &str, value: Option<&str>) -> String {
 }
 
 fn save(change: impl Fn(&str) -> String) -> Result<(), String> {
-    let file = user_file().ok_or("HOME is not set")?;
-    let named = |error: std::io::Error| format!("{}: {error}", file.display());
+    let file = user_file()
+        .ok_or("cannot save preferences: HOME is not set; set HOME or XDG_CONFIG_HOME")?;
+    let named = |error: std::io::Error| format!("cannot update {}: {error}", file.display());
     let text = match std::fs::read_to_string(&file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
         text => text.map_err(named)?,

@@ -53,7 +53,9 @@ pub(crate) fn run_applet(words: &[&str]) -> i32 {
         .get()
         .and_then(|registry| registry.applets.iter().find(|applet| applet.name == name));
     let Some(applet) = known else {
-        crate::console::error(&format!("this executable has no command `{name}`"));
+        crate::console::error(&format!(
+            "cannot run `{name}`: this executable does not include it; please report this bug"
+        ));
         return 1;
     };
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();

@@ -142,7 +142,7 @@ pub fn daemon(name: &str) -> Option<String> {
     let parameters = options.into_iter().map(parameter_of).collect();
     let shortdesc = match name {
         "pacemaker-fenced" | "stonithd" | "stonith-ng" => what.to_owned(),
-        _ => format!("Options of the cluster that the {what} reads"),
+        _ => format!("Cluster options that the {what} reads"),
     };
     Some(info_page(&Metadata { shortdesc, parameters, ..Metadata::default() }, name, &[]))
 }

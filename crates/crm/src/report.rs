@@ -143,7 +143,9 @@ fn remove(path: &Path) -> Result<(), String> {
     } else {
         Ok(())
     };
-    removed.map_err(|error| format!("{} cannot be removed: {error}", path.display()))
+    removed.map_err(|error| {
+        format!("cannot overwrite {}: {error}. Choose another name", path.display())
+    })
 }
 
 #[cfg(test)]

@@ -321,7 +321,8 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
     let stopped = !live::is_live(&shell.location) || wait(&shell.location);
     if !stopped {
         console::error(
-            "resource.restart: the cluster did not settle after the stop; starting again",
+            "resource.restart: the stop may be incomplete, because waiting for the cluster to \
+             become idle failed (see above); requesting the start anyway",
         );
     }
     console::info(&format!("ordering {} to start", ids.join(", ")));

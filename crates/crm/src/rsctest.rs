@@ -30,7 +30,11 @@ pub(crate) fn run(
     for id in &ids {
         let primitive = run_agent::primitive(location, session.original(), id)?;
         if !agents.places().exists(&primitive.agent) {
-            return Err(format!("{id}: {}: no such resource agent on this node", primitive.agent));
+            return Err(format!(
+                "{id}: {}: no such resource agent on this node; install the agent, or run the test \
+                 from a node that has it",
+                primitive.agent
+            ));
         }
         let active = view.sched.find_resource(id).map(|rsc| &view.sched.rscs[rsc].active);
         for node in active.into_iter().flatten() {
@@ -57,8 +61,8 @@ pub(crate) fn run(
             if !output.is_ok() {
                 let action = option.trim_start_matches("--force-");
                 failures.push(format!(
-                    "{action} of {id} on {node} exited with status {}",
-                    output.status
+                    "{action} of {id} on {node} failed: {}",
+                    nodes::describe_failure(&output)
                 ));
             }
             output.is_ok()

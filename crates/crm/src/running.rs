@@ -77,8 +77,14 @@ pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> R
     cluster.refresh().map_err(|error| error.report())?;
     match management(cluster, id) {
         None => Ok(()),
-        Some(_) if is_settled => Err("it is still running".to_owned()),
-        Some(_) => Err("the cluster did not settle".to_owned()),
+        Some(_) if is_settled => Err(format!(
+            "it is still running although its target-role is now Stopped; \
+             `quorate explain {id}` shows why"
+        )),
+        Some(_) => Err(format!(
+            "it is still running and the cluster did not become idle; its target-role stays \
+             Stopped. Delete it once `crm resource status {id}` shows that it is not running"
+        )),
     }
 }
 
@@ -121,7 +127,9 @@ pub(crate) fn unintended_stops(
 pub(crate) fn unmanaged_error(id: &str, what: &str) -> String {
     format!(
         "resource {id} is running and is in maintenance or not managed: it {what}; return it to \
-         cluster control first (`crm resource maintenance {id} off`, `crm resource manage {id}`)"
+         cluster control first (`crm resource maintenance {id} off`, `crm resource manage {id}`). \
+         If its node or the cluster is in maintenance mode, use `crm node ready NODE` or \
+         `crm maintenance off`"
     )
 }
 

@@ -199,7 +199,10 @@ impl ScriptRunner<'_> {
         if let Some(inner) = parsed.first().and_then(Yaml::as_str).map(str::to_owned) {
             parsed = read(&inner)?;
         }
-        let list = parsed.first().and_then(Yaml::as_vec).ok_or("expected a list")?;
+        let list = parsed
+            .first()
+            .and_then(Yaml::as_vec)
+            .ok_or("expected a list, such as [\"show\", \"SCRIPT\"]")?;
         let word = |at: usize| list.get(at).and_then(Yaml::as_str);
         let values = || -> Vec<(String, String)> {
             let values = list.get(2).and_then(Yaml::as_hash);
@@ -266,7 +269,9 @@ impl ScriptRunner<'_> {
                 Ok(replies)
             }
             (Some(other), _) => Err(format!("Unknown command: {other}")),
-            (None, _) => Err("expected a list that begins with a command".into()),
+            (None, _) => {
+                Err("expected a list that begins with a command: list, show, verify or run".into())
+            }
         }
     }
 }

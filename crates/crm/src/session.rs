@@ -61,7 +61,7 @@ pub enum EditError {
         parent: String,
     },
     /// A container lists the same member twice.
-    #[error("{member} is in {container} twice")]
+    #[error("{member} is in {container} twice; list it only once")]
     DuplicateMember { container: String, member: String },
     /// Containers contain each other.
     #[error("{0} cannot contain itself, directly or indirectly")]
@@ -74,7 +74,10 @@ pub enum EditError {
     Masked { id: String, name: String },
     #[error("{id} has several values of {name}, so ****** is ambiguous: enter the real value")]
     AmbiguousMask { id: String, name: String },
-    #[error("the CIB has no configuration section")]
+    #[error(
+        "the CIB has no configuration section; use a complete CIB file, or an ACL role that may \
+         read the configuration"
+    )]
     NoConfiguration,
 }
 
@@ -765,7 +768,7 @@ impl Session {
         self.notes.push(Note::Info(if before == after {
             format!("{after} is the newest schema already")
         } else {
-            format!("from schema {before} to {after}")
+            format!("upgraded from schema {before} to {after}")
         }));
         Ok(())
     }

@@ -385,7 +385,10 @@ impl Shell {
         match rebased {
             Ok(()) => {
                 let copy = now.as_deref().unwrap_or("live");
-                console::info(&format!("uncommitted changes are now pending in {copy}"));
+                console::info(&format!(
+                    "the uncommitted changes are now pending in the CIB `{copy}`; \
+                     `configure commit` writes them there"
+                ));
                 outcome
             }
             Err(why) => {
@@ -410,7 +413,7 @@ impl Shell {
             } else if levels::ROOT.levels.contains(&name) {
                 path = levels::level(name).into_iter().collect();
             } else {
-                console::error(&format!("cd: no level `{name}`"));
+                console::error(&format!("cd: no level `{name}`; `ls` lists the levels"));
                 return Outcome::Failed;
             }
         }

@@ -25,8 +25,14 @@ pub(crate) fn document(
     words: &[String],
 ) -> Result<bool, String> {
     let text = cib.to_pretty();
-    let file = TempFile::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
-        .map_err(|error| format!("cannot write a temporary file for the scheduler: {error}"))?;
+    let file =
+        TempFile::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes()).map_err(|error| {
+            format!(
+                "cannot write a temporary file for the scheduler in {}: {error}; set TMPDIR to a \
+                 writable directory with free space",
+                std::env::temp_dir().display()
+            )
+        })?;
     input(location, &file.path().to_string_lossy(), depth, words)
 }
 

@@ -71,7 +71,7 @@ impl std::fmt::Display for Finding {
             Problem::Attribute => "attribute",
             Problem::Operation => "operation",
             Problem::Value(None, _) => {
-                return write!(f, "{}: {} has no value", self.owner, self.word);
+                return write!(f, "{0}: {1} has no value; write {1}=VALUE", self.owner, self.word);
             }
             Problem::Value(Some(value), expected) => {
                 return write!(
@@ -171,8 +171,8 @@ fn check_value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Fi
     let expected = match setting.kind {
         Kind::Duration | Kind::Timeout => "a number with a unit (ms, s, min, h)".to_owned(),
         Kind::Boolean => "true or false".to_owned(),
-        Kind::Select(values) => values.join(", "),
-        kind => format!("a {}", kind.name().replace('_', " ")),
+        Kind::Select(values) => format!("one of {}", values.join(", ")),
+        kind => format!("a value of type {}", kind.name().replace('_', " ")),
     };
     Some(Finding {
         owner: owner.to_owned(),

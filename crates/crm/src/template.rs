@@ -28,14 +28,17 @@ const CRMSH_TEMPLATES: &str = "/usr/share/crmsh/templates";
 
 /// Where forms are kept.
 fn folder() -> Result<PathBuf, String> {
-    preferences::folder()
-        .map(|folder| folder.join("crmconf"))
-        .ok_or_else(|| "HOME is not set".into())
+    preferences::folder().map(|folder| folder.join("crmconf")).ok_or_else(|| {
+        "cannot locate the forms: HOME is not set; set HOME or XDG_CONFIG_HOME".into()
+    })
 }
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with(['.', '-']) || name.contains('/') {
-        return Err(format!("`{name}` is not a valid form name"));
+        return Err(format!(
+            "`{name}` is not a valid form name: it must not be empty, start with `.` or `-`, or \
+             contain `/`"
+        ));
     }
     Ok(folder()?.join(name))
 }
@@ -87,11 +90,13 @@ pub(crate) fn run(
         }
         (Cmd::Load, [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
         (Cmd::Delete, [name]) => file(name).and_then(|file| {
-            std::fs::remove_file(file).map_err(|error| format!("{name}: {error}"))
+            std::fs::remove_file(file)
+                .map_err(|error| format!("cannot delete form {name}: {error}"))
         }),
         (Cmd::Edit, [] | [_]) => named(&words).and_then(|name| {
             let text = editor::change(&read(&name)?)?;
-            std::fs::write(file(&name)?, text).map_err(|error| format!("{name}: {error}"))
+            std::fs::write(file(&name)?, text)
+                .map_err(|error| format!("cannot save form {name}: {error}"))
         }),
         (Cmd::Show, [] | [_]) => named(&words)
             .and_then(|name| form::filled(&read(&name)?))
@@ -159,7 +164,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
         add_with_dependencies(wanted, &mut parts)?;
     }
     let text = form::new(name, &parts, &values)?;
-    let named = |error: std::io::Error| format!("{}: {error}", file.display());
+    let named = |error: std::io::Error| format!("cannot create {}: {error}", file.display());
     std::fs::create_dir_all(folder()?).map_err(named)?;
     std::fs::write(&file, text).map_err(named)
 }

@@ -49,7 +49,10 @@ pub(crate) fn definitions(
         }
     }
     if !pending.trim().is_empty() {
-        errors.push(format!("{first_line}: unexpected end of input after `\\`"));
+        errors.push(format!(
+            "{first_line}: unexpected end of input after `\\`; remove the backslash or \
+             complete the definition"
+        ));
     }
     if errors.is_empty() { Ok(definitions) } else { Err(errors.join("\n")) }
 }

@@ -9,7 +9,7 @@ pub const HISTORY: Level = Level {
     name: "history",
     help: "Cluster history\n\nExamines past events, using the nodes' logs and scheduler inputs, or a report.\nEntering the level shows the last incident.\n\nPE names a transition: its input (pe-input-45), its number (45), or 0 for the last one, -1 for\nthe one before it.",
     commands: &[
-        command("detail", Action::History(HistoryCmd::Detail), "{0|1}", "Show less important lines, too", &[Words(&["0", "1"])]),
+        command("detail", Action::History(HistoryCmd::Detail), "{0|1}", "With 1, also show routine log lines, such as successful monitors", &[Words(&["0", "1"])]),
         command(
             "diff",
             Action::History(HistoryCmd::Page(HistoryPage::Diff)),
@@ -17,7 +17,7 @@ pub const HISTORY: Level = Level {
             "Compare the CIB at two transitions",
             &[Nothing, Nothing, Words(&["status", "html"])],
         ),
-        command("events", Action::History(HistoryCmd::Events), "", "Show errors of all logs; with detail 1 also warnings", &[]),
+        command("events", Action::History(HistoryCmd::Events), "", "Show errors from all logs; after `detail 1`, also warnings", &[]),
         command("exclude", Action::History(HistoryCmd::Exclude), "[REGEX|clear]", "Hide matching log lines", &[Words(&["clear"])]),
         command(
             "graph",

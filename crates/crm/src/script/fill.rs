@@ -175,8 +175,8 @@ fn check(parameter: &Parameter, value: &str) -> Result<(), String> {
     let (is_valid, kind) = match parameter.kind.as_str() {
         _ if value.is_empty() => return Ok(()),
         "integer" => (value.trim().parse::<i64>().is_ok(), "an integer"),
-        "boolean" => (scheduler::text::parse_bool(value).is_some(), "a boolean"),
-        "resource" => (is_id(value), "an id"),
+        "boolean" => (scheduler::text::parse_bool(value).is_some(), "a boolean (true or false)"),
+        "resource" => (is_id(value), "a valid id (a letter or _, then letters, digits, _, - or .)"),
         _ => return Ok(()),
     };
     let name = &parameter.path;

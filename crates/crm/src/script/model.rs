@@ -138,11 +138,14 @@ fn load_scoped(
     let (source, folder) = find(name).ok_or_else(|| format!("Script not found: {name}"))?;
     let load_error = |why: String| format!("Error when loading script {name}: {why}");
     if depth == 0 {
-        return Err(load_error("it includes itself".into()));
+        return Err(load_error(format!(
+            "it includes itself, or includes are nested {MAX_DEPTH} deep; remove the circular or \
+             deepest `include` from main.yml"
+        )));
     }
     let documents =
         YamlLoader::load_from_str(&source).map_err(|error| load_error(error.to_string()))?;
-    let main = documents.first().ok_or_else(|| load_error("it is empty".into()))?;
+    let main = documents.first().ok_or_else(|| load_error("its main.yml is empty".into()))?;
     let mut script = Script {
         name: name.to_owned(),
         short: text(main, "shortdesc"),
@@ -405,7 +408,11 @@ fn action(yaml: &Yaml, scope: &str) -> Result<Action, String> {
     } else {
         let keys = yaml.as_hash().into_iter().flatten().filter_map(|(key, _)| key.as_str());
         let keys: Vec<&str> = keys.collect();
-        return Err(format!("unknown action type (keys: {})", keys.join(", ")));
+        return Err(format!(
+            "unknown action type (keys: {}); expected one of the keys cib, crm, call, copy, \
+             install, service or include",
+            keys.join(", ")
+        ));
     };
     Ok(Action {
         short: text(yaml, "shortdesc"),

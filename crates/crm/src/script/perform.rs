@@ -33,7 +33,8 @@ pub fn run_all(
             ActionKind::Program(name) => {
                 return Err(format!(
                     "cannot run {name}: it requires crmsh's own library, which Quorate does not \
-                     provide"
+                     provide. No step was run; `crm script verify` lists the steps, to do them \
+                     by hand"
                 ));
             }
             ActionKind::Call(_)
@@ -43,7 +44,8 @@ pub fn run_all(
         };
         if on_nodes && !live::is_live(location) {
             return Err(format!(
-                "{}: this action requires the live cluster, not a CIB file or shadow CIB",
+                "{}: this action requires the live cluster, not a CIB file or shadow CIB; no step \
+                 was run",
                 action.title
             ));
         }
@@ -70,18 +72,28 @@ fn run_action(
                 "crm-script",
                 with_continuations(text).as_bytes(),
             )
-            .map_err(|error| format!("cannot write a temporary file: {error}"))?;
+            .map_err(|error| {
+                format!(
+                    "cannot write a temporary file in {}: {error}; set TMPDIR to a writable \
+                     directory with free space",
+                    std::env::temp_dir().display()
+                )
+            })?;
             let path = file.path().to_string_lossy();
             let line = ["configure", "load", "update", &path].map(str::to_owned);
             if crm(&line) {
                 Ok(String::new())
             } else {
-                Err("the configuration was not changed".into())
+                Err("the configuration was not changed; fix the errors above".into())
             }
         }
         ActionKind::Crm(line) => {
             let words = crate::words::split(line).map_err(|error| error.to_string())?;
-            if crm(&words) { Ok(String::new()) } else { Err(format!("`crm {line}` failed")) }
+            if crm(&words) {
+                Ok(String::new())
+            } else {
+                Err(format!("`crm {line}` failed; see the errors above"))
+            }
         }
         ActionKind::Call(text) => on_nodes(location, action, text, None),
         ActionKind::Install(names) => {
@@ -100,13 +112,17 @@ fn run_action(
             on_nodes(location, action, &lines.collect::<Vec<_>>().join(" && "), None)
         }
         ActionKind::Copy { from, to, template } => {
-            let folder = folder.ok_or("a built-in script has no files to copy")?;
-            let mut content =
-                std::fs::read(folder.join(from)).map_err(|error| format!("{from}: {error}"))?;
+            let folder = folder.ok_or(
+                "a built-in script has no files to copy; use the `copy` action only in a script \
+                 that has its own directory",
+            )?;
+            let mut content = std::fs::read(folder.join(from))
+                .map_err(|error| format!("cannot read {}: {error}", folder.join(from).display()))?;
             if *template {
                 let text = std::str::from_utf8(&content).map_err(|error| {
                     format!(
-                        "{from}: a template file must be UTF-8, and byte {} is not",
+                        "cannot fill in the template {from}: byte {} is not valid UTF-8; convert \
+                         the file to UTF-8",
                         error.valid_up_to() + 1
                     )
                 })?;
@@ -200,7 +216,7 @@ mod tests {
         assert_eq!(std::fs::read_to_string(&to).unwrap(), "port 80\n");
         std::fs::write(dir.join("old.conf"), b"caf\xe9 {{port}}\n").unwrap();
         let copy = ActionKind::Copy { from: "old.conf".into(), to: to.clone(), template: true };
-        assert!(done(copy).unwrap_err().ends_with("byte 4 is not"));
+        assert!(done(copy).unwrap_err().contains("byte 4 is not valid UTF-8"));
         assert_eq!(std::fs::read_to_string(&to).unwrap(), "port 80\n");
         assert!(done(ActionKind::Call("echo said".into())).unwrap().ends_with(": said"));
         let failed = done(ActionKind::Call("echo why >&2; exit 3".into())).unwrap_err();

@@ -7,7 +7,10 @@ pub fn evaluate(condition: &str, find: &dyn Fn(&str) -> Option<String>) -> Resul
     let result = parser.or_expression();
     match result {
         Some(result) if parser.words.is_empty() => Ok(result),
-        _ => Err(format!("invalid condition `{condition}`")),
+        _ => Err(format!(
+            "invalid `when` condition `{condition}` in main.yml: expected names and values \
+             combined with ==, !=, and, or, not and parentheses"
+        )),
     }
 }
 

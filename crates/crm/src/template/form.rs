@@ -48,7 +48,11 @@ pub(super) fn new(
         generate.push_str(&body.replace("%_", &format!("%{prefix}")));
     }
     match used.iter().position(|used| !used) {
-        Some(at) => Err(format!("the templates have no parameter {}", values[at].0)),
+        Some(at) => Err(format!(
+            "the templates have no parameter {}; omit it, then see the parameters with \
+             `edit {name}`",
+            values[at].0
+        )),
         None => Ok(format!("{form}\n# Do not edit below this line.\n\n%generate\n{generate}")),
     }
 }
