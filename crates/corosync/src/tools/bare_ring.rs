@@ -19,12 +19,12 @@ use std::time::{Duration, Instant};
 const USAGE: &str = "\
 usage: quorate bare-ring -i NUMBER [-r RATE] [-d SECONDS] ADDRESS:PORT...
 
-Measures client-to-client latency over a minimal token ring, which shows the kernel's share of it.
+Measures client-to-client latency over a minimal token ring, to show how much the kernel causes.
 Run it on each host with the same addresses. NUMBER is the position of the local address, from 1.
 With a single address, messages are echoed locally.
 
   -r R   messages per second per host (default 500)
-  -d S   seconds (default 2)
+  -d S   seconds to send (default 2)
 ";
 
 /// The same size as the smallest messages of `cpg-load`.
@@ -75,7 +75,12 @@ pub(super) fn run(args: &[String]) -> i32 {
 /// The engine side. An eight-byte datagram is the token with its sequence number; all others are
 /// messages.
 fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
-    let socket = UdpSocket::bind(all[me])?;
+    let socket = UdpSocket::bind(all[me]).map_err(|error| {
+        io::Error::other(format!(
+            "cannot listen at {}: {error}; -i must select an address of this host with a free port",
+            all[me]
+        ))
+    })?;
     socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
     let (client_socket, theirs) = UnixDatagram::pair()?;
     client_socket.set_nonblocking(true)?;
@@ -86,7 +91,10 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
         .args(["bare-ring", "-i", CLIENT, "-r", &rate.to_string()])
         .args(["-d", &length.as_secs().to_string()])
         .stdin(Stdio::from(OwnedFd::from(theirs)))
-        .spawn()?;
+        .spawn()
+        .map_err(|error| {
+            io::Error::other(format!("cannot run chrt (package util-linux): {error}"))
+        })?;
     if all.len() == 1 {
         client_socket.set_nonblocking(false)?;
         client_socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;

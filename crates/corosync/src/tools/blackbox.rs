@@ -25,7 +25,7 @@ options:
 	-F, --function NAME     Only records of this function.
 	-g, --grep TEXT         Only records with this text.
 	-S, --since SECONDS     Only records from the last SECONDS seconds.
-	-n, --last N            Only the last N of them.
+	-n, --last N            Only the last N matching records.
 	-j, --json              Print one JSON object per line.
 	-h, --help              Display this help.
 ";
@@ -124,7 +124,14 @@ pub(super) fn run(args: &[String]) -> i32 {
             }
         };
         if !is_valid {
-            print_error(format_args!("{program}: `{value}` is not a valid value for -{letter}"));
+            let expected = match letter {
+                'p' => "emerg, alert, crit, error, warning, notice, info, debug or trace",
+                'S' => "a number of seconds",
+                _ => "a number of records",
+            };
+            print_error(format_args!(
+                "{program}: `{value}` is not a valid value for -{letter}: expected {expected}"
+            ));
             return 1;
         }
     }
@@ -207,7 +214,7 @@ fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
         return Err(why);
     }
     print_error(why);
-    print_error("Showing the last records that were written:");
+    print_error("Cannot request a new dump from corosync; showing the last saved dump instead:");
     Ok(link)
 }
 

@@ -19,7 +19,7 @@ corosync-cfgtool [[-i <interface ip>] [-b] -s] [-R] [-L] [-k nodeid] [-a nodeid]
 
 A tool for displaying and configuring active parameters within corosync.
 options:
-	-i	Finds only information about the specified interface IP address or link id when used with -s..
+	-i	Accepted and ignored; -s always displays all links.
 	-s	Displays the status of the current links on this node.
 	-n	Displays the status of the connected nodes and their links.
 	-b	Displays the brief status of the current links on this node when used with -s.
@@ -267,7 +267,10 @@ fn print_status(done: Result<String, CsError>) -> i32 {
             0
         }
         Err(error) => {
-            print_error(format_args!("Could not get the status. Error {error}"));
+            print_error(format_args!(
+                "Could not get the link status from corosync. Error {error}. See \
+                 `journalctl -u corosync`"
+            ));
             1
         }
     }

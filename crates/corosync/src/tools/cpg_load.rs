@@ -18,7 +18,7 @@ usage: quorate cpg-load -n MEMBERS [-s SIZE] [-d SECONDS] [-w WINDOW | -r RATE] 
 Generates load on a closed process group. Run at least one process per node. All nodes must be on
 the same machine, because the processes compare monotonic clocks.
 
-  -n N   how many processes take part; the run starts when all of them joined
+  -n N   how many processes take part; the run starts when all have joined (default 1)
   -s B   size of a message in bytes (at least 48, default 64)
   -d S   seconds to send (default 10)
   -w W   at most W messages in flight (default 0: limited only by the engine's flow control)
@@ -149,7 +149,7 @@ struct Load {
 }
 
 fn failed(what: &'static str) -> impl Fn(CsError) -> String {
-    move |error| format!("{what}: {error}")
+    move |error| format!("{what}: {error}; see `journalctl -u corosync`")
 }
 
 /// Reads the monotonic clock, which all processes of the host share.
@@ -211,8 +211,8 @@ impl TimeSlot {
 
 impl Load {
     fn new(options: Options) -> Result<Load, String> {
-        let mut cpg = Cpg::connect().map_err(failed("initialize"))?;
-        let me = cpg.local_get().map_err(failed("local_get"))?.0;
+        let mut cpg = Cpg::connect().map_err(failed("cannot connect to corosync"))?;
+        let me = cpg.local_get().map_err(failed("cannot get the local node id"))?.0;
         let body = (0..options.size - HEAD).map(|i| (i * 131 + 7) as u8).collect();
         Ok(Load {
             options,
@@ -243,15 +243,17 @@ impl Load {
         let group = self.options.group.clone();
         let pause = Duration::from_millis(1);
         corosync_client::retry(10_000, pause, || self.cpg.join(group.as_bytes(), 0))
-            .map_err(failed("join"))?;
-        self.wait_for("full group", 30, |load| load.present >= load.options.members)?;
+            .map_err(failed("cannot join the process group"))?;
+        self.wait_for("all processes to join", 30, |load| load.present >= load.options.members)?;
         // Members of an earlier run may still be leaving, so the group can look complete too early.
         // Repeat READY for members that join later.
         while !self.is_running() {
             if std::mem::take(&mut self.has_joined) {
                 self.send_now(READY)?;
             }
-            self.wait_for("start", 30, |load| load.has_joined || load.is_running())?;
+            self.wait_for("all processes to be ready", 30, |load| {
+                load.has_joined || load.is_running()
+            })?;
         }
         let start = now();
         let end = start + Duration::from_secs(self.options.seconds);
@@ -262,9 +264,9 @@ impl Load {
             self.send_now(DONE)?;
         }
         let timeout = self.options.seconds + 120;
-        self.wait_for("end", timeout, |load| load.done >= load.senders())?;
+        self.wait_for("all senders to finish", timeout, |load| load.done >= load.senders())?;
         self.report();
-        self.cpg.leave().map_err(failed("leave"))?;
+        self.cpg.leave().map_err(failed("cannot leave the process group"))?;
         Ok(if self.faults > 0 { 2 } else { 0 })
     }
 
@@ -309,14 +311,16 @@ impl Load {
             wait = Duration::ZERO;
         }
         if !wait.is_zero() {
-            self.cpg.wait(Some(wait)).map_err(failed("wait"))?;
+            self.cpg.wait(Some(wait)).map_err(failed("cannot wait for messages"))?;
         }
         self.receive()
     }
 
     fn send_now(&mut self, kind: u32) -> Result<(), String> {
         while !self.send(kind)? {
-            self.cpg.wait(Some(Duration::from_millis(1))).map_err(failed("wait"))?;
+            self.cpg
+                .wait(Some(Duration::from_millis(1)))
+                .map_err(failed("cannot wait for messages"))?;
             self.receive()?;
         }
         Ok(())
@@ -340,7 +344,9 @@ impl Load {
         match self.cpg.mcast(&[&head, body]) {
             Ok(()) => Ok(true),
             Err(CsError::TRY_AGAIN) => Ok(false),
-            Err(error) => Err(format!("mcast: {error}")),
+            Err(error) => {
+                Err(format!("cannot send a message: {error}; see `journalctl -u corosync`"))
+            }
         }
     }
 
@@ -355,11 +361,14 @@ impl Load {
             if Instant::now() > end {
                 let (present, ready, done) = (self.present, self.ready.len(), self.done);
                 return Err(format!(
-                    "timed out after {seconds} s waiting for the {what} (members {present}, ready \
-                     {ready}, done {done})"
+                    "timed out after {seconds} s waiting for {what} (joined {present}, ready \
+                     {ready}, finished {done}); check that as many processes run as -n says, with \
+                     the same -g, and that `corosync-quorumtool -l` lists their nodes"
                 ));
             }
-            self.cpg.wait(Some(Duration::from_millis(100))).map_err(failed("wait"))?;
+            self.cpg
+                .wait(Some(Duration::from_millis(100)))
+                .map_err(failed("cannot wait for messages"))?;
             self.receive()?;
         }
         Ok(())
@@ -369,14 +378,21 @@ impl Load {
     fn receive(&mut self) -> Result<(), String> {
         // Each member sends a batch in the time we send ours.
         for _ in 0..BATCH * (self.options.members + 1) {
-            let Some(event) = self.cpg.dispatch().map_err(failed("dispatch"))? else { break };
+            let Some(event) = self.cpg.dispatch().map_err(failed("cannot receive messages"))?
+            else {
+                break;
+            };
             match event {
                 Event::Deliver { node, pid, message, .. } => self.deliver(node.0, pid, &message),
                 Event::Confchg { members, left, joined, .. } => {
                     self.present = members.len();
                     self.has_joined |= !joined.is_empty();
                     if self.is_running() && !left.is_empty() && self.done < self.senders() {
-                        return Err("a member left during the run".to_owned());
+                        return Err(
+                            "a process left the group during the run; see its output, and \
+                             `journalctl -u corosync` on its node"
+                                .to_owned(),
+                        );
                     }
                 }
                 Event::TotemConfchg { .. } => {}

@@ -48,8 +48,9 @@ pub(super) fn run(args: &[String]) -> i32 {
             storm.burst(service);
             if !is_alive(service) {
                 print_error(format_args!(
-                    "ipc-storm: {service} does not answer any more (seed {seed}, after {} \
-                     connections and {} requests)",
+                    "ipc-storm: {service} accepted no connection for 10 s (seed {seed}, after {} \
+                     connections and {} requests). If its daemon was running before, report this \
+                     bug with the seed and the daemon's log",
                     storm.connections, storm.requests
                 ));
                 return 1;

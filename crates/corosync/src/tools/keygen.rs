@@ -99,9 +99,10 @@ fn generate(key_file: &str, random_file: &str, size: usize) -> i32 {
         Ok(key) => write_key(key_file, &key),
         Err(error) => {
             print_error(match error.kind() {
-                io::ErrorKind::UnexpectedEof => {
-                    "corosync-keygen: Could not read from random source: end of file".to_owned()
-                }
+                io::ErrorKind::UnexpectedEof => format!(
+                    "corosync-keygen: Could not read from random source: end of file. \
+                     {random_file} has fewer than {size} bytes; omit -r to use /dev/urandom"
+                ),
                 _ => format!("corosync-keygen: Could not read /dev/random: {}", strerror(&error)),
             });
             1

@@ -115,18 +115,19 @@ impl SourceFilter {
         match refusal {
             Refusal::Unlisted => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it is not in the nodelist. Add it and reload \
-                 (corosync-cfgtool -R), or give the other cluster another mcastport."
+                "Packets from {from} are ignored: the address is not in the nodelist. Add the node \
+                 to corosync.conf and reload (corosync-cfgtool -R). If it belongs to another \
+                 cluster, give that cluster a different mcastport."
             ),
             Refusal::WrongId { claimed, known: Some(known) } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it claims to be node {claimed}, but the local \
-                 nodelist has it as node {known}. Make corosync.conf the same on both."
+                "Packets from {from} are ignored: the sender uses node id {claimed}, but the local \
+                 nodelist gives its address id {known}. Make corosync.conf the same on both nodes."
             ),
             Refusal::WrongId { claimed, known: None } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it uses this node's id {claimed}. Give each node \
-                 its own nodeid."
+                "Packets from {from} are ignored: the sender uses this node's id {claimed}. Give \
+                 each node its own nodeid in corosync.conf."
             ),
         }
     }

@@ -120,7 +120,8 @@ impl Udp {
                 send.set_multicast_hops_v6(self.config.ttl)?;
             }
             (IpAddr::V4(_), IpAddr::V6(_)) => {
-                let text = "mcastaddr and bindnetaddr are of different families";
+                let text = "mcastaddr is an IPv4 address, but this node's address is IPv6; use one \
+                            IP version for mcastaddr and bindnetaddr in corosync.conf";
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
             }
         }

@@ -130,7 +130,9 @@ fn start(options: &Options, log: &Log) -> Result<(), String> {
         return Err("no event type enabled, see corosync-notifyd -h, exiting.".into());
     }
     if !options.is_foreground {
-        go_to_background().map_err(|error| format!("Failed to daemonize: {error}"))?;
+        go_to_background().map_err(|error| {
+            format!("Failed to daemonize: {error}. Use -f to run in the foreground")
+        })?;
     }
     Notifier::connect(options, log)?.run()
 }
@@ -164,9 +166,9 @@ impl<'a> Notifier<'a> {
         let mut map = Cmap::connect().map_err(init_error("cmap"))?;
         let mut stats = Cmap::connect_to(Map::Stats).map_err(init_error("cmap stats"))?;
         let mut quorum = Quorum::connect().map_err(init_error("quorum"))?;
-        let me = Cfg::connect()
-            .and_then(|mut cfg| cfg.local_get())
-            .map_err(|error| format!("Failed to get the local node id. Error {}", error.0))?;
+        let me = Cfg::connect().and_then(|mut cfg| cfg.local_get()).map_err(|error| {
+            format!("Failed to get the local node id. Error {error}. See `journalctl -u corosync`")
+        })?;
         let track_error =
             |error: CsError| format!("Failed to track the cmap key. Error {}", error.0);
         let changes = TRACK_ADD_EVENTS | TRACK_MODIFY_EVENTS;
@@ -181,13 +183,15 @@ impl<'a> Notifier<'a> {
             }
         }
         if quorum.has_provider() {
-            quorum
-                .track_start(TRACK_CURRENT | TRACK_CHANGES)
-                .map_err(|error| format!("Failed to track quorum. Error {}", error.0))?;
+            quorum.track_start(TRACK_CURRENT | TRACK_CHANGES).map_err(|error| {
+                format!("Failed to track quorum. Error {error}. See `journalctl -u corosync`")
+            })?;
         }
         let bus = if options.signals {
             let bus = signals::connect();
-            Some(bus.map_err(|error| format!("Failed to connect to the system bus: {error}"))?)
+            Some(bus.map_err(|error| {
+                format!("Failed to connect to the system bus: {error}. Start dbus, or omit -d")
+            })?)
         } else {
             None
         };
@@ -209,7 +213,9 @@ impl<'a> Notifier<'a> {
     }
 
     fn run(&mut self) -> Result<(), String> {
-        let loop_error = |error: std::io::Error| format!("The event loop failed: {error}");
+        let loop_error = |error: std::io::Error| {
+            format!("The event loop failed: {error}. Exiting; restart corosync-notifyd")
+        };
         let lp = Loop::new().map_err(loop_error)?;
         let signals =
             Signals::new(&[libc::SIGINT, libc::SIGQUIT, libc::SIGTERM]).map_err(loop_error)?;
@@ -321,7 +327,10 @@ impl<'a> Notifier<'a> {
                 match again {
                     Ok(fresh) => *bus = fresh,
                     Err(error) => {
-                        let text = format!("error sending a signal: {error}");
+                        let text = format!(
+                            "error sending a D-Bus signal: {error}. Skipping this event; check \
+                             `systemctl status dbus`"
+                        );
                         self.log.write(Priority::Error, &text);
                     }
                 }
@@ -335,7 +344,11 @@ impl<'a> Notifier<'a> {
             if let Some(trap) = snmp::trap(event, host, me, community, self.request, timestamp)
                 && let Err(error) = socket.send_to(&trap, manager)
             {
-                self.log.write(Priority::Error, &format!("error sending a trap: {error}"));
+                let text = format!(
+                    "error sending an SNMP trap to {manager}: {error}. Skipping this event; check \
+                     the address (-m) and the route to it"
+                );
+                self.log.write(Priority::Error, &text);
             }
         }
     }
@@ -351,11 +364,16 @@ fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
     let found = found.unwrap_or_default();
     // Prefer IPv4, on which managers usually listen.
     let to = found.iter().find(|address| address.is_ipv4()).or(found.first()).copied();
-    let to = to.ok_or_else(|| format!("cannot resolve the SNMP manager `{manager}`"))?;
+    let to = to.ok_or_else(|| {
+        format!(
+            "cannot resolve the SNMP manager `{manager}`; give -m an IP address or a resolvable \
+             host name"
+        )
+    })?;
     let any: SocketAddr =
         if to.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
-    let socket =
-        UdpSocket::bind(any).map_err(|error| format!("cannot open a socket for traps: {error}"))?;
+    let socket = UdpSocket::bind(any)
+        .map_err(|error| format!("cannot open a UDP socket for SNMP traps to {to}: {error}"))?;
     Ok((socket, to))
 }
 

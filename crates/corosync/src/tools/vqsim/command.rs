@@ -78,7 +78,7 @@ fn places(words: &[&str]) -> Result<Vec<Placement>, String> {
         Ok(Placement { partition: number(partition)?, nodes })
     };
     if words.is_empty() {
-        return Err("expected nodes, as in 1,2 or 1:3".into());
+        return Err("expected node ids as [PARTITION:]ID[,ID...], such as 1,2 or 1:3".into());
     }
     words.iter().map(place).collect()
 }
@@ -89,7 +89,7 @@ fn nodes(words: &[&str]) -> Result<Vec<u32>, String> {
 
 fn node(word: &str) -> Result<u32, String> {
     match number(word)? {
-        0 => Err("0 is not a valid node id".into()),
+        0 => Err("0 is not a valid node id: expected 1 or more".into()),
         id => Ok(id),
     }
 }

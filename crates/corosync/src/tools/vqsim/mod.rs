@@ -46,8 +46,8 @@ join       <partition> <partition> ...
 qdevice    on|off <nodeid>[,<nodeid>...] ...
            let the quorum device vote for nodes; needs quorum.device.model
 autofence  on|off
-           after a split, shut nodes without quorum down
-show       show the nodes
+           after a split, shut down the nodes without quorum if another partition has it
+show       show each node's partition, quorum state (q), ring id and members
 exit
 
 timeout, sync and assert are accepted and ignored: every command completes immediately.
@@ -172,7 +172,9 @@ impl Simulation {
             }
             Command::Join(partitions) => self.world.join(&partitions),
             Command::Device(..) if !self.has_device => {
-                return "ERR: the configuration has no quorum.device.model\n".into();
+                return "ERR: qdevice needs quorum.device.model in the configuration file; set it \
+                        and restart corosync-vqsim\n"
+                    .into();
             }
             Command::Device(wanted, nodes) => {
                 for id in nodes {
