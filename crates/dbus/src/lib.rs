@@ -410,7 +410,9 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         Err(error) => return Err(error),
     }
-    let invalid_message = || io::Error::new(io::ErrorKind::InvalidData, "invalid D-Bus message");
+    let invalid_message = || {
+        io::Error::new(io::ErrorKind::InvalidData, "received an invalid or oversized D-Bus message")
+    };
     let length = Message::length(&head).ok_or_else(invalid_message)?;
     let mut bytes = head.to_vec();
     bytes.resize(length, 0);
@@ -454,7 +456,8 @@ impl Bus {
     /// # Errors
     /// Same as [`system`](Self::system).
     pub fn connect(addresses: &str) -> Result<Bus, CallError> {
-        let mut last = io::Error::new(io::ErrorKind::NotFound, "no address that can be used");
+        let mut last =
+            io::Error::new(io::ErrorKind::NotFound, "no usable address in DBUS_SYSTEM_BUS_ADDRESS");
         for address in addresses.split(';') {
             match open(address) {
                 Ok(mut stream) => {
@@ -592,13 +595,21 @@ pub fn authenticate(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
     }
     if !(answer.starts_with(b"OK ") && answer.ends_with(b"\r\n")) {
         let answer = answer.trim_ascii().escape_ascii();
-        return Err(io::Error::other(format!("D-Bus authentication failed: {answer}")));
+        return Err(io::Error::other(format!(
+            "D-Bus authentication failed: {answer}; see `journalctl -u dbus`"
+        )));
     }
     bus.write_all(b"BEGIN\r\n")
 }
 
 fn open(address: &str) -> io::Result<UnixStream> {
-    let unusable = || io::Error::new(io::ErrorKind::Unsupported, address.to_owned());
+    let unusable = || {
+        let text = format!(
+            "unsupported address `{address}` in DBUS_SYSTEM_BUS_ADDRESS: expected unix:path=PATH \
+             or unix:abstract=NAME"
+        );
+        io::Error::new(io::ErrorKind::Unsupported, text)
+    };
     let keys = address.strip_prefix("unix:").ok_or_else(unusable)?;
     for key in keys.split(',') {
         if let Some(path) = key.strip_prefix("path=") {
