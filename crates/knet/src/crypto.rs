@@ -118,7 +118,10 @@ pub enum CryptoError {
     #[error("crypto communication requires hash specified")]
     NoHash,
     /// The key is shorter than 128 bytes or longer than 4096.
-    #[error("invalid private key size of {0} bytes: expected {KEY_MIN} to {KEY_MAX}")]
+    #[error(
+        "invalid private key size of {0} bytes: expected {KEY_MIN} to {KEY_MAX}. Copy the cluster \
+         key from another node, or create one for all nodes with corosync-keygen"
+    )]
     KeySize(usize),
 }
 

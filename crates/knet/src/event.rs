@@ -169,8 +169,9 @@ impl fmt::Display for Event {
             }
             Event::PmtudFailed { host, link } => write!(
                 f,
-                "Aborting PMTUD process: host: {host} link: {link} acknowledges no packet size. \
-                 The link carries no data until it does."
+                "Aborting PMTUD process: host: {host} link: {link} acknowledges no MTU probe of \
+                 any size. The link carries no data until a later probe succeeds. Check its \
+                 network for packet loss or a very small MTU."
             ),
             Event::MtuMisconfigured { host, link, mtu } => write!(
                 f,
@@ -199,9 +200,12 @@ impl fmt::Display for Event {
             ),
             Event::Rejected { from } => write!(f, "Packet rejected from {from}"),
             Event::Malformed { from, reason } => write!(f, "{reason} (from {from})"),
-            Event::Undecompressable { host, model } => {
-                write!(f, "Unable to decompress packet of host {host} (model {model})")
-            }
+            Event::Undecompressable { host, model } => write!(
+                f,
+                "Unable to decompress packet of host {host} (model {model}): corrupt, too large or \
+                 unknown model. Dropping it. If this repeats, set totem.knet_compression_model to \
+                 none in corosync.conf on that host."
+            ),
         }
     }
 }
