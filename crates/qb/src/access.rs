@@ -216,7 +216,7 @@ pub fn advice() -> Option<&'static str> {
     REFUSED_BY.get().map(|callers| match callers {
         AllowedCallers::UidGid => {
             "Only root may use corosync by default. Other users need a `uidgid` entry in \
-             corosync.conf, or haclient as their primary group."
+             corosync.conf or, once Pacemaker has started, haclient as their primary group."
         }
         AllowedCallers::ClusterGroup => {
             "Only root and members of group haclient may use the cluster. Ask an administrator to \

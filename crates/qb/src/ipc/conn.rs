@@ -306,7 +306,9 @@ impl Open {
                     // The kernel rejects a datagram of this size, so retrying is pointless.
                     Err(RingError::TooBig) => base::log!(
                         base::log::Priority::Error, sub: "QB",
-                        "dropped a message of {} bytes, too big for its transport ({})",
+                        "dropped a message of {} bytes to a client, too big for the socket \
+                         transport ({}); remove `qb_ipc_type: socket` from corosync.conf or \
+                         PCMK_ipc_type=socket from Pacemaker's environment, and restart the daemon",
                         message.len(), self.dir.description()
                     ),
                     Err(error) => return Err(error),

@@ -198,10 +198,12 @@ pub struct Entry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The file does not have a valid blackbox header.
-    #[error("not a libqb blackbox file")]
+    #[error(
+        "not a libqb blackbox file, or a damaged one; expected a dump such as corosync's fdata"
+    )]
     Header,
     /// A crash before anything was recorded leaves such files.
-    #[error("the file contains no records")]
+    #[error("the file contains no records because the dump was cut short; use another dump")]
     Empty,
 }
 

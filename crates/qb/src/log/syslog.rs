@@ -163,7 +163,10 @@ impl Backlog {
     /// Returns a line that reports the dropped lines, if any, and resets the count.
     fn take_drop_notice(&mut self) -> Option<String> {
         let (count, head) = self.dropped.take()?;
-        Some(format!("{head}lines missing here: {count}; the log daemon was too far behind"))
+        Some(format!(
+            "{head}dropped {count} log line(s) here because the syslog daemon read too slowly; see \
+             this program's log file, if it has one"
+        ))
     }
 }
 
@@ -279,12 +282,12 @@ mod tests {
         backlog.push("me: ".into(), "me: later".into());
         let end: Vec<&String> = backlog.lines.iter().rev().take(2).collect();
         assert_eq!(end[0], "me: later");
-        assert!(end[1].starts_with("me: lines missing here: 7;"), "{end:?}");
+        assert!(end[1].starts_with("me: dropped 7 log line(s) "), "{end:?}");
         backlog.push("me: ".into(), "me: too much".into());
         while !backlog.lines.is_empty() {
             backlog.pop();
         }
-        assert!(backlog.pop().unwrap().starts_with("me: lines missing here: 1;"));
+        assert!(backlog.pop().unwrap().starts_with("me: dropped 1 log line(s) "));
         assert_eq!(backlog.pop(), None);
     }
 

@@ -497,7 +497,10 @@ impl Server {
             Err(RingError::TooBig) => {
                 base::log!(
                     Priority::Error, sub: "QB",
-                    "a message of {size} bytes is too big for its connection ({})", open.description()
+                    "dropped a message of {size} bytes to process {}, too big for its {} \
+                     connection ({}); for a Pacemaker client, raise PCMK_ipc_buffer in its \
+                     environment",
+                    client.credentials.pid, self.config.name, open.description()
                 );
                 false
             }
@@ -507,8 +510,9 @@ impl Server {
                     base::log!(
                         Priority::Error, sub: "QB",
                         "disconnecting a client that is not reading: {} events ({} bytes) are \
-                         queued ({})",
-                        stats.queued, stats.queued_bytes, open.description()
+                         queued ({}); check whether process {} is stopped or overloaded",
+                        stats.queued, stats.queued_bytes, open.description(),
+                        client.credentials.pid
                     );
                 }
                 self.disconnect(conn);
