@@ -242,9 +242,11 @@ impl fmt::Display for Event {
                 write!(f, "Created or loaded sequence id {ring_id} for this ring.")
             }
             Event::StoringRingSeq(seq) => write!(f, "Storing new sequence id for ring {seq:x}"),
-            Event::BadFrame { from, why } => {
-                write!(f, "Message from node {from} ignored: {why}")
-            }
+            Event::BadFrame { from, why } => write!(
+                f,
+                "Message from node {from} ignored: {why}. If this repeats, check the network for \
+                 corrupted packets, or report a bug with that node's corosync version."
+            ),
             Event::FragmentMismatch { from } => write!(
                 f,
                 "fragmented continuation from node {from} is not equal to assembly last_frag_num"
