@@ -102,8 +102,10 @@ impl Call {
                     .with_reason("Manual execution of the stonith standard is unsupported"),
             ),
             Class::Upstart | Class::Nagios | Class::Heartbeat => Plan::Done(
-                Outcome::new(ocf::NOT_INSTALLED, ExecStatus::NotInstalled)
-                    .with_reason(format!("agents of class {} cannot be run", self.agent.class)),
+                Outcome::new(ocf::NOT_INSTALLED, ExecStatus::NotInstalled).with_reason(format!(
+                    "agents of class {} are not supported; use an ocf, systemd or lsb agent",
+                    self.agent.class
+                )),
             ),
         }
     }

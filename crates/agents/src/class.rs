@@ -86,7 +86,7 @@ pub struct AgentName {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AgentNameError {
-    #[error("`{0}` is not a valid agent class (ocf, lsb, systemd, service, stonith)")]
+    #[error("`{0}` is not a valid agent class; expected ocf, lsb, systemd, service or stonith")]
     Class(String),
     /// A part of the name is missing.
     #[error("expected class:type or ocf:provider:type, found `{0}`")]

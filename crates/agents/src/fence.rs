@@ -229,15 +229,18 @@ pub fn outcome_of(ended: &Ended, stderr: &str) -> Outcome {
             Outcome::new(1, ExecStatus::Timeout).with_reason("Fence agent did not complete in time")
         }
         Ended::Exited(_) if printed.contains("timed out") || printed.contains("timeout") => {
-            Outcome::new(1, ExecStatus::Timeout).with_reason("Fence agent reported a timeout")
+            Outcome::new(1, ExecStatus::Timeout)
+                .with_reason("Fence agent reported a timeout; check that the device is reachable")
         }
         Ended::Exited(_)
             if printed.contains("unrecognised action")
                 || printed.contains("unrecognized action")
                 || printed.contains("unsupported action") =>
         {
-            Outcome::new(1, ExecStatus::NotSupported)
-                .with_reason("Fence agent does not support the action")
+            Outcome::new(1, ExecStatus::NotSupported).with_reason(
+                "Fence agent does not support the action; `stonith_admin --metadata --agent AGENT` \
+                 lists its actions",
+            )
         }
         Ended::Exited(code) => {
             // The exit code itself matters for `status` (2 = off).
@@ -247,9 +250,10 @@ pub fn outcome_of(ended: &Ended, stderr: &str) -> Outcome {
                 None => outcome.with_reason("Fence agent did not complete successfully"),
             }
         }
-        Ended::Signaled(_) => {
-            Outcome::new(1, ExecStatus::Error).with_reason("Fence agent was killed by a signal")
-        }
+        Ended::Signaled(signal) => Outcome::new(1, ExecStatus::Error).with_reason(format!(
+            "Fence agent was killed by a signal ({})",
+            crate::exit_status::signal_name(*signal)
+        )),
         Ended::StartFailed { path, errno } => Outcome::new(5, ExecStatus::NotInstalled)
             .with_reason(format!("{path}: {}", crate::exit_status::error_text(*errno))),
         Ended::NoSecrets(why) => crate::exit_status::no_secrets(why),

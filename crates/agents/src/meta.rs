@@ -64,7 +64,7 @@ pub struct Action {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
-    #[error("not well-formed: {0}")]
+    #[error("not well-formed XML: {0}")]
     Xml(#[from] xml::ParseError),
     /// The root element is not `<resource-agent>`.
     #[error("expected <resource-agent>, found <{0}>")]

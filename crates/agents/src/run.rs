@@ -127,19 +127,19 @@ fn command_until(command: &Command, deadline: Instant) -> Finished {
 /// Why an agent's metadata could not be fetched.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
-    #[error("agent {0} not found")]
+    #[error("agent {0} not found on this host; install it, or see `crm ra list CLASS`")]
     NotFound(AgentName),
     /// It could not be run, or failed.
     #[error("agent {agent} failed to return its metadata: {why}")]
     Failed { agent: AgentName, why: String },
     /// The output exceeded the size limit.
     #[error(
-        "metadata of {0} is too long: the limit is {max}; check the agent",
+        "metadata of {0} is too long: the limit is {max}; report this to the agent's author",
         max = megabytes(AGENT_OUTPUT_MAX)
     )]
     TooLong(AgentName),
     /// The output is not valid metadata.
-    #[error("metadata of {agent} cannot be read: {source}")]
+    #[error("metadata of {agent} cannot be read: {source}; report this to the agent's author")]
     Unreadable {
         agent: AgentName,
         #[source]
@@ -178,18 +178,24 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
             if ran.outcome.rc == ocf::OK && ran.outcome.status == ExecStatus::Done {
                 Ok(ran.stdout)
             } else {
-                let code = format!("exit code {}", ran.outcome.rc);
+                let code = format!(
+                    "exit code {}; run the agent with the argument `meta-data` to see its errors",
+                    ran.outcome.rc
+                );
                 Err(failed(ran.outcome.reason.unwrap_or(code)))
             }
         }
         Class::Lsb => {
             let path = agent_dirs.init_script(&agent.kind);
-            let script = fs::read(path).map_err(|error| failed(error.to_string()))?;
+            let script = fs::read(&path)
+                .map_err(|error| failed(format!("cannot read {}: {error}", path.display())))?;
             Ok(crate::lsb::metadata(&agent.kind, &String::from_utf8_lossy(&script)))
         }
         Class::Systemd => {
             let file = agent_dirs.unit_file(&agent.kind).map(fs::read_to_string);
-            let text = file.transpose().map_err(|error| failed(error.to_string()))?;
+            let text = file
+                .transpose()
+                .map_err(|error| failed(format!("cannot read its unit file: {error}")))?;
             let text = text.unwrap_or_default();
             let description = crate::systemd::description_of(&text).unwrap_or(&agent.kind);
             Ok(crate::systemd::metadata(&agent.kind, description))
@@ -208,12 +214,18 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
                 return Err(FetchError::TooLong(agent));
             }
             if ran.ended != Ended::Exited(0) {
-                let why = ran.stderr.lines().next().unwrap_or("it failed").to_owned();
+                let why = ran
+                    .stderr
+                    .lines()
+                    .next()
+                    .unwrap_or("the agent failed or timed out, and printed no error")
+                    .to_owned();
                 return Err(failed(why));
             }
             if let FenceProgram::Plugin { kind, .. } = &program {
-                return crate::plugin::metadata(kind, &ran.stdout)
-                    .ok_or_else(|| failed("its output is not valid metadata".into()));
+                return crate::plugin::metadata(kind, &ran.stdout).ok_or_else(|| {
+                    failed(format!("`stonith -t {kind} -m` printed invalid metadata"))
+                });
             }
             crate::fence::patched_metadata(&ran.stdout)
                 .map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })

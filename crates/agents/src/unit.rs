@@ -231,20 +231,24 @@ impl Systemd<'_> {
             self.bus = (self.connect)()?;
             self.subscribe()?;
             if !self.has_job(&job, path)? {
-                break "no job result received".to_owned();
+                break "not received".to_owned();
             }
         };
         if result == "timeout" {
-            return Ok((TIMED_OUT, format!("the systemd job for {unit} timed out")));
+            let reason =
+                format!("the systemd job for {unit} timed out; see `journalctl -u {unit}`");
+            return Ok((TIMED_OUT, reason));
         }
         self.bus.set_timeout(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;
+        let reason =
+            format!("{unit} is {state} (job result: {result}); see `journalctl -u {unit}`");
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
             // The stop job ended but the unit has not stopped. This is a failure, as in Pacemaker.
-            (true, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
+            (true, _) => (ocf::UNKNOWN_ERROR, reason),
             (false, PENDING) if result == "done" => done(),
-            (false, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
+            (false, _) => (ocf::UNKNOWN_ERROR, reason),
         })
     }
 

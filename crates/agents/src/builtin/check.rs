@@ -27,7 +27,7 @@ Runs a command at the interval of the monitor operation, and stores the result i
 <content type="string"/>
 </parameter>
 <parameter name="name" unique-group="name">
-<longdesc lang="en">The node attribute. By default it has the name of the resource. It is removed when the resource stops.</longdesc>
+<longdesc lang="en">The node attribute. By default its name is the id of the resource. The attribute is removed when the resource stops.</longdesc>
 <shortdesc lang="en">Node attribute</shortdesc>
 <content type="string"/>
 </parameter>
@@ -84,13 +84,15 @@ struct Settings {
 fn settings() -> Result<Settings, String> {
     let timeout = param("timeout").map(|text| match interval::parse(&text) {
         Ok(time) if !time.is_zero() => Ok(time),
-        _ => Err(format!("timeout must be a time such as 5s, not `{text}`")),
+        _ => Err(format!("the parameter timeout must be a time such as 5s, not `{text}`")),
     });
     let starts_as_failed = match param("init_fail").map(|text| text.to_ascii_lowercase()).as_deref()
     {
         None | Some("false" | "no" | "off" | "n" | "0") => false,
         Some("true" | "yes" | "on" | "y" | "1") => true,
-        Some(text) => return Err(format!("init_fail must be true or false, not `{text}`")),
+        Some(text) => {
+            return Err(format!("the parameter init_fail must be true or false, not `{text}`"));
+        }
     };
     let user = param("user");
     if let Some(user) = &user {

@@ -20,7 +20,7 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <longdesc lang="en">
 Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces an IPv4 address with gratuitous ARP. Uses netlink and needs no other program.
 
-A node that shares its machine with others (QUORATE_ROOT) may have a loopback address, such as 127.0.0.100: every process can use it without it being added, so the agent only records on which node it is active.
+If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, such as 127.0.0.100. Every process can already use such an address, so the agent does not add it and only records on which node it is active.
 </longdesc>
 <shortdesc lang="en">Floating IP address, built in</shortdesc>
 <parameters>
@@ -30,17 +30,17 @@ A node that shares its machine with others (QUORATE_ROOT) may have a loopback ad
 <content type="string"/>
 </parameter>
 <parameter name="nic">
-<longdesc lang="en">The interface to add it to. By default the one that has an address in the same network.</longdesc>
+<longdesc lang="en">The interface to add the address to. By default the one that has an address in the same network.</longdesc>
 <shortdesc lang="en">Interface</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="cidr_netmask">
-<longdesc lang="en">Length of the network prefix. By default that of the network found.</longdesc>
+<longdesc lang="en">Length of the network prefix. By default that of the interface's address in the same network; without such an address, 32 for IPv4 and 128 for IPv6.</longdesc>
 <shortdesc lang="en">Prefix length</shortdesc>
 <content type="integer"/>
 </parameter>
 <parameter name="iflabel">
-<longdesc lang="en">A label for the address; INTERFACE:LABEL is shown by ip address.</longdesc>
+<longdesc lang="en">A label for the address; the command "ip address" shows it as INTERFACE:LABEL.</longdesc>
 <shortdesc lang="en">Label</shortdesc>
 <content type="string"/>
 </parameter>
@@ -91,7 +91,10 @@ pub(super) fn main(args: &[String]) -> i32 {
             io::ErrorKind::NotFound => ocf::INVALID_PARAM,
             _ => ocf::UNKNOWN_ERROR,
         };
-        failed(code, &error.to_string())
+        failed(
+            code,
+            &format!("{} of {} failed: {error}", action.unwrap_or("action"), settings.address),
+        )
     })
 }
 
@@ -109,14 +112,20 @@ fn remove_marker(marker: &Path) -> io::Result<i32> {
 }
 
 fn settings() -> Result<Settings, String> {
-    let ip = param("ip").ok_or("parameter ip is not set")?;
-    let address: IpAddr = ip.parse().map_err(|_| format!("`{ip}` is not a valid IP address"))?;
+    let ip = param("ip").ok_or("the parameter ip is missing")?;
+    let address: IpAddr = ip.parse().map_err(|_| {
+        format!("the parameter ip must be an IP address without a prefix length, not `{ip}`")
+    })?;
     let longest = if address.is_ipv4() { 32 } else { 128 };
     let prefix = match param("cidr_netmask") {
         None => None,
         Some(text) => match text.parse() {
             Ok(prefix) if prefix <= longest => Some(prefix),
-            _ => return Err(format!("cidr_netmask must be 0 to {longest}, not `{text}`")),
+            _ => {
+                return Err(format!(
+                    "the parameter cidr_netmask must be 0 to {longest}, not `{text}`"
+                ));
+            }
         },
     };
     Ok(Settings { address, nic: param("nic"), prefix, label: param("iflabel") })
@@ -166,9 +175,9 @@ fn start(settings: &Settings) -> io::Result<i32> {
     if !addresses.iter().any(|address| address.address == settings.address) {
         let Some((interface, prefix)) = choose_interface(settings, &interfaces, &addresses) else {
             let text = match &settings.nic {
-                Some(nic) => format!("there is no interface {nic}"),
+                Some(nic) => format!("this node has no interface {nic}; fix the parameter nic"),
                 None => {
-                    format!("no interface has an address in the network of {}", settings.address)
+                    "no interface has an address in that network; set the parameter nic".to_owned()
                 }
             };
             return Err(io::Error::new(io::ErrorKind::NotFound, text));
@@ -191,7 +200,10 @@ fn start(settings: &Settings) -> io::Result<i32> {
         for _ in 0..ANNOUNCEMENTS {
             // Not fatal: neighbours just take longer to notice the move.
             if let Err(error) = arp::announce(address.interface, mac, v4) {
-                eprintln!("cannot announce {v4}: {error}");
+                eprintln!(
+                    "cannot announce {v4} by ARP: {error}; the address is active, but other hosts \
+                     may not reach it until their ARP entries expire"
+                );
                 break;
             }
         }

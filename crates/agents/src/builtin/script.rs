@@ -16,25 +16,25 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <longdesc lang="en">
 A resource defined by a start command, a stop command and an optional status command. Use it for programs that have no agent or service, and for one-off tasks at each start and stop.
 </longdesc>
-<shortdesc lang="en">Runs commands to start and stop something</shortdesc>
+<shortdesc lang="en">Resource defined by start and stop commands</shortdesc>
 <parameters>
 <parameter name="start" required="1">
-<longdesc lang="en">The command that starts it, for "sh -c". Any exit status but 0 is a failure.</longdesc>
+<longdesc lang="en">The command that starts the resource, for "sh -c". Any exit status but 0 is a failure.</longdesc>
 <shortdesc lang="en">Command to start</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="stop" required="1">
-<longdesc lang="en">The command that stops it. Any exit status but 0 is a failure, for which the cluster may fence the node; where the result does not matter, end the command with "|| true".</longdesc>
+<longdesc lang="en">The command that stops the resource. Any exit status but 0 is a failure, for which the cluster may fence the node; where the result does not matter, end the command with "|| true".</longdesc>
 <shortdesc lang="en">Command to stop</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="status">
-<longdesc lang="en">The command that checks whether the resource is active; see the parameter "says". Without it, the resource counts as active from a start until the next stop, or until the machine restarts.</longdesc>
+<longdesc lang="en">The command that checks whether the resource is active; see the parameter "says". Without it, the resource counts as active from a start until the next stop, or until the node reboots.</longdesc>
 <shortdesc lang="en">Status command</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="says">
-<longdesc lang="en">How the status command reports its result. exit: by exit status 0 when it is active, any other when it is not. text: by the word "OK" or "running" in its output, in any letter case, like Heartbeat scripts.</longdesc>
+<longdesc lang="en">How the status command reports its result. exit: the resource is active if the exit status is 0. text: the resource is active if the output contains "OK" or "running", in any letter case, as with Heartbeat scripts.</longdesc>
 <shortdesc lang="en">Status result format</shortdesc>
 <content type="select" default="exit"><option value="exit"/><option value="text"/></content>
 </parameter>
@@ -77,7 +77,9 @@ fn settings() -> Result<Settings, String> {
     let status_mode = match param("says").as_deref() {
         None | Some("exit") => StatusMode::Exit,
         Some("text") => StatusMode::Text,
-        Some(other) => return Err(format!("says must be exit or text, not `{other}`")),
+        Some(other) => {
+            return Err(format!("the parameter says must be exit or text, not `{other}`"));
+        }
     };
     Ok(Settings {
         start: param("start").ok_or("the parameter start is missing")?,
@@ -158,11 +160,12 @@ fn stop(settings: &Settings, marker: &Path) -> i32 {
 fn run_checked(command: &str, settings: &Settings) -> i32 {
     match shell::run(command, settings.user.as_deref(), None, Stdio::inherit) {
         Ok(Completion::Ended(0)) => ocf::OK,
-        Ok(Completion::Ended(code)) => {
-            failed(ocf::UNKNOWN_ERROR, &format!("`{command}` ended with status {code}"))
-        }
+        Ok(Completion::Ended(code)) => failed(
+            ocf::UNKNOWN_ERROR,
+            &format!("command failed with exit status {code}: `{command}`"),
+        ),
         Ok(Completion::TimedOut) => {
-            failed(ocf::UNKNOWN_ERROR, &format!("`{command}` took too long"))
+            failed(ocf::UNKNOWN_ERROR, &format!("command timed out: `{command}`"))
         }
         Err(why) => failed(ocf::UNKNOWN_ERROR, &why),
     }

@@ -21,7 +21,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub(super) fn find_user(name: &str) -> Result<User, String> {
     match User::from_name(name) {
         Ok(Some(user)) => Ok(user),
-        Ok(None) => Err(format!("there is no user `{name}`")),
+        Ok(None) => Err(format!(
+            "user `{name}` does not exist on this node; create it, or fix the parameter user"
+        )),
         Err(error) => Err(format!("cannot look up the user `{name}`: {error}")),
     }
 }
@@ -35,8 +37,9 @@ fn shell(command: &str, user: Option<&str>) -> Result<Command, String> {
         let user = find_user(user)?;
         // Switching users requires root, so skip it if we already run as that user.
         if user.uid != nix::unistd::getuid() {
-            crate::start::as_user(&mut shell, &user)
-                .map_err(|error| format!("cannot run as {}: {error}", user.name))?;
+            crate::start::as_user(&mut shell, &user).map_err(|error| {
+                format!("cannot run the command as user {}: {error}", user.name)
+            })?;
         }
     }
     Ok(shell)
@@ -53,7 +56,8 @@ pub(super) fn run(
     shell.stdout(output()).stderr(output());
     let mut child = shell.spawn().map_err(|error| format!("cannot run `{command}`: {error}"))?;
     let Some(timeout) = timeout else {
-        let ended = child.wait().map_err(|error| error.to_string())?;
+        let ended =
+            child.wait().map_err(|error| format!("cannot wait for `{command}`: {error}"))?;
         return Ok(Completion::Ended(status(ended)));
     };
     let begun = Instant::now();
@@ -65,7 +69,7 @@ pub(super) fn run(
                 kill_group(&mut child);
                 return Ok(Completion::TimedOut);
             }
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(format!("cannot wait for `{command}`: {error}")),
         }
     }
 }

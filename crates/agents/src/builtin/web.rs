@@ -74,11 +74,16 @@ pub(super) fn main(args: &[String]) -> i32 {
     let port = match param("port").map(|text| text.parse::<u16>()) {
         None => PORT,
         Some(Ok(port)) if port != 0 => port,
-        Some(_) => return failed(ocf::NOT_CONFIGURED, "port must be a number from 1 to 65535"),
+        Some(_) => {
+            return failed(
+                ocf::NOT_CONFIGURED,
+                "the parameter port must be a number from 1 to 65535",
+            );
+        }
     };
     let ip = match param("ip").map(|text| text.parse::<IpAddr>()).transpose() {
         Ok(ip) => ip,
-        Err(_) => return failed(ocf::NOT_CONFIGURED, "ip must be an IP address"),
+        Err(_) => return failed(ocf::NOT_CONFIGURED, "the parameter ip must be an IP address"),
     };
     let pidfile = paths::RUN.path().join(format!("quorate-Web-{}.pid", instance()));
     match action {
@@ -87,7 +92,9 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some("validate-all") => ocf::OK,
         Some("serve") => match serve(ip, port, &pidfile) {
             Ok(()) => ocf::OK,
-            Err(error) => failed(ocf::UNKNOWN_ERROR, &format!("port {port}: {error}")),
+            Err(error) => {
+                failed(ocf::UNKNOWN_ERROR, &format!("cannot serve on port {port}: {error}"))
+            }
         },
         _ => monitor(ip, port, &pidfile),
     }
@@ -117,7 +124,10 @@ fn monitor(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> i32 {
                 io::ErrorKind::ConnectionRefused | io::ErrorKind::TimedOut
             ) =>
         {
-            failed(ocf::UNKNOWN_ERROR, &format!("the server does not answer: {error}"))
+            failed(
+                ocf::UNKNOWN_ERROR,
+                &format!("cannot connect to the web server at {local}: {error}"),
+            )
         }
         // Without a loopback interface, only the process can be checked.
         _ => ocf::OK,
@@ -139,7 +149,12 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     crate::start::in_own_session(&mut server);
     let mut child = match server.spawn() {
         Ok(child) => child,
-        Err(error) => return failed(ocf::UNKNOWN_ERROR, &format!("cannot start: {error}")),
+        Err(error) => {
+            return failed(
+                ocf::UNKNOWN_ERROR,
+                &format!("cannot start the web server process: {error}"),
+            );
+        }
     };
     // The server writes its pid file once it is listening.
     let begun = Instant::now();
@@ -148,12 +163,21 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
             return ocf::OK;
         }
         if let Ok(Some(_)) = child.try_wait() {
-            return failed(ocf::UNKNOWN_ERROR, &format!("cannot listen on port {port}"));
+            let reason = format!(
+                "cannot listen on port {port}; check that the port is free (`ss -ltnp`) and that \
+                 the parameter ip is an address of this node"
+            );
+            return failed(ocf::UNKNOWN_ERROR, &reason);
         }
         thread::sleep(POLL_INTERVAL);
     }
     let _ = child.kill();
-    failed(ocf::UNKNOWN_ERROR, "the server did not start to listen")
+    let reason = format!(
+        "the web server did not listen on port {port} within {} s and was killed; check the \
+         node's load",
+        SERVER_TIMEOUT.as_secs()
+    );
+    failed(ocf::UNKNOWN_ERROR, &reason)
 }
 
 fn stop(pidfile: &Path) -> i32 {
@@ -167,7 +191,11 @@ fn stop(pidfile: &Path) -> i32 {
         }
     }
     if running(pidfile).is_some() {
-        return failed(ocf::UNKNOWN_ERROR, "the server does not stop");
+        let reason = format!(
+            "the web server still runs after SIGKILL; inspect the process whose id is in {}",
+            pidfile.display()
+        );
+        return failed(ocf::UNKNOWN_ERROR, &reason);
     }
     let _ = fs::remove_file(pidfile);
     ocf::OK
