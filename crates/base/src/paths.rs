@@ -286,7 +286,7 @@ fn validate_root(root: &OsStr) -> Result<(), String> {
         Some("") => return Ok(()),
         Some(root) if !root.starts_with('/') => "is not an absolute path".to_owned(),
         Some(root) if root.len() > ROOT_MAX => {
-            format!("has {} bytes, but socket paths limit it to {ROOT_MAX}", root.len())
+            format!("has {} bytes, too long for socket paths (limit: {ROOT_MAX})", root.len())
         }
         Some(root) if !Path::new(root).is_dir() => "is not a folder".to_owned(),
         Some(_) => return Ok(()),
