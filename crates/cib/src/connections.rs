@@ -7,7 +7,7 @@ use std::fmt;
 use xml::Element;
 
 /// The reason that messages give for a node that runs Quorate 0.1, which supports no connections.
-pub const REASON: &str = "this release of Quorate cannot hold connections to Pacemaker Remote";
+pub const REASON: &str = "the node's release of Quorate cannot connect to Pacemaker Remote";
 
 /// The transient attribute in which a controller advertises which connections it supports. If it is
 /// absent, the node supports all.

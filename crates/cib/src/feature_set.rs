@@ -21,7 +21,7 @@ pub struct FeatureSet {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("not a feature set: expected up to three numbers with dots between them")]
+#[error("invalid feature set: expected up to three numbers separated by dots, such as 3.16.1")]
 pub struct InvalidFeatureSet;
 
 impl FeatureSet {

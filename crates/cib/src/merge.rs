@@ -435,8 +435,10 @@ fn merge_tag(
         theirs: get(now),
     };
     let mut merged = now.clone();
-    let kind = pick(read.map(Element::name), Some(wanted.name()), Some(now.name()))
-        .ok_or_else(|| value_conflict("the kind", &|element| Some(element.name().to_owned())))?;
+    let kind =
+        pick(read.map(Element::name), Some(wanted.name()), Some(now.name())).ok_or_else(|| {
+            value_conflict("the XML element name", &|element| Some(element.name().to_owned()))
+        })?;
     merged.rename(kind.unwrap_or_default());
     let names: BTreeSet<&str> = wanted.attrs().chain(now.attrs()).map(|(name, _)| name).collect();
     for name in names {

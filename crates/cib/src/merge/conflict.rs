@@ -107,7 +107,7 @@ impl fmt::Display for Conflict {
                 }
             ),
             Conflict::Invalid(problem) => {
-                write!(f, "the combined changes are not valid: {problem}")
+                write!(f, "your edit is invalid together with newer changes in the CIB: {problem}")
             }
         }
     }

@@ -21,12 +21,12 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "date_expression" => date_expression(element, version, fail),
         "primitive" | "template" => agent(element, version, fail),
         "operations" if element.has("id-ref") && !element.is_leaf() => {
-            fail("with `id-ref` it must be empty".into());
+            fail("must be empty, because it has `id-ref`".into());
         }
         "cib" => {
             let mut names = element.children().map(Element::name);
             if names.next() != Some("configuration") && element.child("configuration").is_some() {
-                fail("`configuration` must be its first element".into());
+                fail("`configuration` must be the first child element".into());
             }
         }
         "op" if element.has("start-delay") && element.has("interval-origin") => {
@@ -47,7 +47,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
                 .filter(|child| matches!(child.name(), "docker" | "rkt" | "podman"))
                 .count();
             if containers != 1 {
-                fail(format!("needs exactly one of docker, rkt, podman, has {containers}"));
+                fail(format!("needs exactly one `docker`, `rkt` or `podman`, has {containers}"));
             }
         }
         "docker" | "podman" | "rkt" => exclusive(element, &["masters", "promoted-max"], fail),
@@ -76,7 +76,8 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
                 + usize::from(by_attribute);
             if is_incomplete || targets_given != 1 {
                 fail(
-                    "needs `target`, `target-pattern`, or `target-attribute` with `target-value`"
+                    "needs exactly one of `target`, `target-pattern`, or `target-attribute` with \
+                     `target-value`"
                         .into(),
                 );
             }
@@ -90,7 +91,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "read" | "write" | "deny" => {
             let by_name = element.has("tag") || element.has("ref");
             if by_name == element.has("xpath") {
-                fail("needs `tag`, `ref` or both, or else `xpath`".into());
+                fail("needs either `xpath` alone, or at least one of `tag` and `ref`".into());
             }
         }
         "acl_user" => {
@@ -145,7 +146,7 @@ fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<
 fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fail<'_>) {
     if element.has("id-ref") {
         if element.has("id") || element.has("score") || !element.is_leaf() {
-            fail("with `id-ref` it may have neither other attributes nor content".into());
+            fail("must have no other attributes and no content, because it has `id-ref`".into());
         }
     } else {
         need(element, &["id"], fail);
@@ -157,7 +158,8 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
         if forbidden.names.contains(&name) {
             let since = if version < 400 { "3.0" } else { "4.0" };
             fail(format!(
-                "`{name}` (nvpair `{}`) was removed in pacemaker-{since}",
+                "`{name}` (nvpair `{}`) was removed in schema pacemaker-{since}; delete or \
+                 replace the nvpair",
                 pair.id().unwrap_or("")
             ));
         }
@@ -271,7 +273,11 @@ fn nvpair(element: &Element, version: Version, fail: Fail<'_>) {
         let extra =
             element.has("id") || element.has("value") || version >= 400 && element.has("name");
         if extra {
-            fail("`id-ref` excludes `id` and `value`, and since pacemaker-4.0 also `name`".into());
+            fail(
+                "`id-ref` cannot be combined with `id` or `value`, nor with `name` since schema \
+                 pacemaker-4.0"
+                    .into(),
+            );
         }
         return;
     }
@@ -284,7 +290,7 @@ fn nvpair(element: &Element, version: Version, fail: Fail<'_>) {
 fn rule(element: &Element, version: Version, fail: Fail<'_>) {
     if element.has("id-ref") {
         if element.attrs().len() > 1 || !element.is_leaf() {
-            fail("with `id-ref` it may have neither other attributes nor content".into());
+            fail("must have no other attributes and no content, because it has `id-ref`".into());
         }
         return;
     }
@@ -295,7 +301,7 @@ fn rule(element: &Element, version: Version, fail: Fail<'_>) {
         exclusive(element, &["score", "score-attribute"], fail);
     }
     if element.is_leaf() {
-        fail("needs at least one condition".into());
+        fail("needs at least one condition, such as an `expression`".into());
     }
 }
 
@@ -313,8 +319,9 @@ fn date_expression(element: &Element, version: Version, fail: Fail<'_>) {
     };
     if !ok {
         fail(
-            "needs `in_range` with `start` and `end` (or a `duration`), `gt` with `start`, `lt` \
-             with `end`, or `date_spec` with a `date_spec`"
+            "does not match its `operation`: `in_range` takes `start` and either `end` or a \
+             `duration`; `gt` takes only `start`, `lt` only `end`, and `date_spec` only a \
+             `date_spec` element"
                 .into(),
         );
     }
@@ -323,7 +330,7 @@ fn date_expression(element: &Element, version: Version, fail: Fail<'_>) {
 fn agent(element: &Element, version: Version, fail: Fail<'_>) {
     if element.name() == "primitive" && element.has("template") && version >= 102 {
         if ["class", "type", "provider"].iter().any(|name| element.has(name)) {
-            fail("`template` excludes `class`, `provider` and `type`".into());
+            fail("`template` cannot be combined with `class`, `provider` or `type`".into());
         }
         return;
     }
@@ -337,7 +344,7 @@ fn agent(element: &Element, version: Version, fail: Fail<'_>) {
     if is_ocf && !element.has("provider") {
         fail("class `ocf` needs a `provider`".into());
     } else if !is_ocf && element.has("provider") && element.has("class") {
-        fail("only class `ocf` has a `provider`".into());
+        fail("attribute `provider` is allowed only with class `ocf`".into());
     }
 }
 
@@ -347,10 +354,10 @@ fn location(element: &Element, version: Version, fail: Fail<'_>) {
         + usize::from(element.has("rsc-pattern"))
         + usize::from(has_sets);
     if targets != 1 {
-        fail("needs exactly one of `rsc`, `rsc-pattern` and `resource_set`s".into());
+        fail("needs exactly one of `rsc`, `rsc-pattern`, or `resource_set` elements".into());
     }
     if has_sets && element.has("role") {
-        fail("`role` must be set on the `resource_set`s".into());
+        fail("`role` is not allowed with resource sets; set it on each `resource_set`".into());
     }
     let rules = element.children_named("rule").count();
     let plain = element.has("score") || element.has("node");
@@ -366,7 +373,7 @@ fn location(element: &Element, version: Version, fail: Fail<'_>) {
 fn resource_set(element: &Element, version: Version, fail: Fail<'_>) {
     if element.has("id-ref") {
         if element.attrs().len() > 1 || !element.is_leaf() {
-            fail("with `id-ref` it may have neither other attributes nor content".into());
+            fail("must have no other attributes and no content, because it has `id-ref`".into());
         }
         return;
     }

@@ -200,7 +200,8 @@ pub fn validate(cib: &Element) -> Result<(), Vec<Problem>> {
     }
     let Some(version) = version_of(name) else {
         let what = if name.is_empty() {
-            "attribute `validate-with` is missing; the newest schema is pacemaker-4.0".to_owned()
+            "attribute `validate-with` is missing; set it to a schema, such as pacemaker-3.9"
+                .to_owned()
         } else {
             format!("unknown schema `{name}`; expected pacemaker-1.0 to pacemaker-4.0, or none")
         };
@@ -218,7 +219,7 @@ pub fn validate_as(cib: &Element, version: Version) -> Result<(), Vec<Problem>> 
     if cib.name() == "cib" {
         check.element(cib, None);
     } else {
-        check.fail(cib, "the document element must be `cib`".to_owned());
+        check.fail(cib, "the root element must be `cib`".to_owned());
     }
     check.references();
     if check.problems.is_empty() { Ok(()) } else { Err(check.problems) }
@@ -262,7 +263,7 @@ impl<'a> Check<'a> {
             return;
         }
         let Some(rule) = rule(element.name()) else {
-            return self.fail(element, "is not known".to_owned());
+            return self.fail(element, "unknown element; correct its name or remove it".to_owned());
         };
         self.attributes(element, rule);
         self.children(element, rule);

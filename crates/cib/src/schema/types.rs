@@ -50,7 +50,7 @@ pub(super) fn check(ty: Type, value: &str) -> Result<(), String> {
         }
         Type::PortRange => expect(
             !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit() || b == b'-'),
-            "digits and `-`",
+            "a port range, such as 8000-8010",
         ),
         Type::OneOf(values) => one_of(values, trimmed),
     }

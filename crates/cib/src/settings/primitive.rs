@@ -232,7 +232,7 @@ pub static CLONE: &[Setting] = &[
         Kind::NonnegativeInteger,
         Some("1"),
         "How many instances one node may run",
-        "How many instances one node may run. More than one needs globally-unique.",
+        "How many instances one node may run. A value above 1 needs globally-unique=true.",
     ),
     setting("clone-min", Kind::NonnegativeInteger, None, "How many instances must run before resources ordered after the clone may start", SAME),
     setting("globally-unique", Kind::Boolean, Some("false"), "Whether each instance performs a distinct function", SAME),
@@ -263,9 +263,9 @@ pub static OPERATION: &[Setting] = &[
         ]),
         None,
         "What to do when the action fails",
-        "What to do when the action fails. The default is \"fence\" for stop actions if fencing is \
-         enabled and else \"block\", \"restart-container\" for members of containers, and \
-         \"restart\" for all others.",
+        "What to do when the action fails. For stop actions, the default is \"fence\" if fencing \
+         is enabled, and otherwise \"block\". For other actions, it is \"restart-container\" if \
+         the resource runs in a container, and otherwise \"restart\".",
     ),
     setting("role", Kind::Select(&["Stopped", "Started", "Unpromoted", "Promoted"]), None, "The resource role in which a recurring action runs", SAME),
     setting("enabled", Kind::Boolean, Some("true"), "Whether a recurring action runs", SAME),
