@@ -122,13 +122,14 @@ impl Store {
             ),
             Err(error) => format!(
                 "{path}: cannot rewrite the file to escape {count} illegal control characters, so \
-                 other programs cannot read all of it: {error}"
+                 other programs cannot read all of it: {error}. Check the free space and \
+                 permissions of its directory"
             ),
         });
     }
 
     fn replace_broken(&self, error: &StoreError, notes: &mut Vec<String>) -> (Parsed, Source) {
-        notes.push(format!("{}: {error}", self.path().display()));
+        notes.push(format!("{}: {error}; trying the backups", self.path().display()));
         self.preserve_corrupt_file(notes);
         self.fall_back(notes)
     }
@@ -151,14 +152,18 @@ impl Store {
         {
             Ok(()) => {
                 notes.push(format!(
-                    "{}: the last write had been interrupted before its signature was in place; \
-                     finished it",
+                    "{}: the last write was interrupted before the signature (.sig file) was in \
+                     place; completed that write, so no action is needed",
                     self.path().display()
                 ));
                 true
             }
             Err(error) => {
-                notes.push(format!("cannot rename {}: {error}", leftover.display()));
+                notes.push(format!(
+                    "cannot rename {} to complete an interrupted write: {error}. Check the free \
+                     space and permissions of its directory",
+                    leftover.display()
+                ));
                 false
             }
         }
@@ -173,9 +178,16 @@ impl Store {
             [(self.path(), unused_path.clone()), (self.signature(), signature_of(&unused_path))]
         {
             match self.disk.rename(&from, &to) {
-                Ok(()) => notes.push(format!("kept {} as {}", from.display(), to.display())),
+                Ok(()) => {
+                    notes.push(format!("kept the unusable {} as {}", from.display(), to.display()))
+                }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => notes.push(format!("cannot rename {}: {error}", from.display())),
+                Err(error) => notes.push(format!(
+                    "cannot rename the unusable {} to {}: {error}. Move the file away by hand, so \
+                     that the configuration can be saved",
+                    from.display(),
+                    to.display()
+                )),
             }
         }
     }
@@ -185,7 +197,7 @@ impl Store {
         let entries = match self.disk.list(&self.dir) {
             Ok(entries) => entries,
             Err(error) => {
-                notes.push(format!("{}: {error}", self.dir.display()));
+                notes.push(format!("cannot list the backups in {}: {error}", self.dir.display()));
                 Vec::new()
             }
         };
@@ -197,7 +209,9 @@ impl Store {
             }
             match verified(self.disk.as_ref(), &path) {
                 Ok(read) => return (read, Source::Backup(path)),
-                Err(error) => notes.push(format!("{}: {error}", path.display())),
+                Err(error) => {
+                    notes.push(format!("{}: {error}; skipping this backup", path.display()))
+                }
             }
         }
         (Parsed { root: empty(0), escaped_count: 0 }, Source::Nothing)
@@ -278,7 +292,10 @@ impl Store {
         if !xml::parse(&reread).is_ok_and(|reread| digest::v1(&reread, escaping) == sum) {
             ignore_missing(self.disk.remove(&tmp))?;
             ignore_missing(self.disk.remove(&tmp_sum))?;
-            return Err(io::Error::other("the file read back differs from what was written"));
+            return Err(io::Error::other(
+                "the file read back differs from what was written; check the kernel log for disk \
+                 errors, and report a bug if there are none",
+            ));
         }
         self.disk.rename(&tmp, &path)?;
         self.disk.rename(&tmp_sum, &signature)?;
