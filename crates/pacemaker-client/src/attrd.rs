@@ -113,9 +113,10 @@ impl Attrd {
         match envelope::ack_status(&answer) {
             // 112 is `CRM_EX_INDETERMINATE`: the request was accepted.
             Some(0 | 112) | None => Ok(()),
-            Some(status) => {
-                Err(ClientError::Protocol(format!("request refused with status {status}")))
-            }
+            Some(status) => Err(ClientError::Protocol(format!(
+                "the attribute manager rejected the request with status {status}; see \
+                 pacemaker-attrd's messages in the log"
+            ))),
         }
     }
 

@@ -35,7 +35,10 @@ pub enum ClientError {
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The server is not a cluster daemon.
-    #[error("the server of `{service}` runs as user {uid}, which is not trusted")]
+    #[error(
+        "the IPC server `{service}` is not trusted: it runs as user {uid}, not as root or \
+         hacluster. Find its process with `ss -xlp` and stop it"
+    )]
     Untrusted {
         /// The service connected to.
         service: String,
@@ -46,10 +49,10 @@ pub enum ClientError {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// A message is not valid XML.
-    #[error("unreadable message: {0}")]
+    #[error("the daemon sent invalid XML: {0}")]
     Xml(#[from] xml::ParseError),
-    /// A message violates the protocol.
-    #[error("unexpected answer: {0}")]
+    /// A message violates the protocol, or a request was rejected. Holds the complete message.
+    #[error("{0}")]
     Protocol(String),
     /// The daemon answered with an error.
     #[error("{0}")]

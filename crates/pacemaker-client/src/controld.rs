@@ -167,8 +167,11 @@ impl Controld {
     pub fn ping(&mut self, node: Option<&str>, timeout: Duration) -> Result<Ping, ClientError> {
         let sys_to = if node.is_some() { "crmd" } else { "dc" };
         let reply = self.call("ping", sys_to, node, None, timeout)?;
-        let data = envelope::data(&reply)
-            .ok_or_else(|| ClientError::Protocol("ping reply without data".into()))?;
+        let data = envelope::data(&reply).ok_or_else(|| {
+            ClientError::Protocol(
+                "the controller's ping reply has no data; please report this bug".into(),
+            )
+        })?;
         let get = |name: &str| data.get(name).unwrap_or("").to_owned();
         Ok(Ping {
             node: reply.get("src").unwrap_or("").to_owned(),
@@ -197,8 +200,11 @@ impl Controld {
         }
         self.client.send(&request, 0)?;
         let reply = self.reply(request.get("reference").unwrap_or(""), timeout)?;
-        let data = envelope::data(&reply)
-            .ok_or_else(|| ClientError::Protocol("node-info reply without data".into()))?;
+        let data = envelope::data(&reply).ok_or_else(|| {
+            ClientError::Protocol(
+                "the controller's node-info reply has no data; please report this bug".into(),
+            )
+        })?;
         let own = |name: &str| data.get(name).map(str::to_owned);
         let is_set = |name: &str| matches!(data.get(name), Some("true" | "1"));
         Ok(NodeInfo {

@@ -120,7 +120,9 @@ impl Execd {
             (Some("register"), Some(token)) => token.to_owned(),
             _ => {
                 return Err(ClientError::Protocol(
-                    "the daemon did not confirm the registration".into(),
+                    "the executor did not accept this client; see pacemaker-execd's \
+                     messages in the log"
+                        .into(),
                 ));
             }
         };
@@ -277,7 +279,9 @@ fn rc_of(reply: &Element) -> Result<i32, ClientError> {
     match rc {
         Some(rc) if rc >= 0 => Ok(rc),
         Some(rc) => Err(ClientError::Rc(ResultCode::from_wire(rc))),
-        None => Err(ClientError::Protocol("reply without result".into())),
+        None => Err(ClientError::Protocol(
+            "the executor's reply has no result code; please report this bug".into(),
+        )),
     }
 }
 

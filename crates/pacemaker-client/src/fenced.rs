@@ -119,7 +119,9 @@ impl Fenced {
             (Some("register"), Some(token)) if !token.is_empty() => token.to_owned(),
             _ => {
                 return Err(ClientError::Protocol(
-                    "the daemon did not confirm the registration".into(),
+                    "the fencer did not accept this client; see pacemaker-fenced's \
+                     messages in the log"
+                        .into(),
                 ));
             }
         };

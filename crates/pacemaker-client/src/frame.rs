@@ -112,22 +112,22 @@ pub enum FrameError {
         wanted: usize,
     },
     /// The protocol version is too new.
-    #[error("protocol version {0} is not supported")]
+    #[error("IPC protocol version {0} is not supported; upgrade Quorate")]
     Version(u8),
     /// The announced length of the text is zero or beyond [`MAX_TEXT`].
-    #[error("announced text length {0} is not acceptable")]
+    #[error("an IPC message has the invalid length {0}")]
     Length(usize),
     /// The compressed body is corrupt, or its length differs from the header's.
-    #[error("compressed body is corrupt")]
+    #[error("a compressed IPC message is corrupt")]
     Compressed,
     /// The text is not NUL-terminated or not valid UTF-8.
-    #[error("body is not NUL-terminated UTF-8 text")]
+    #[error("an IPC message is not NUL-terminated UTF-8 text")]
     Text,
     /// A part does not follow the one before it.
-    #[error("part {0} of a message came out of order")]
+    #[error("part {0} of an IPC message arrived out of order")]
     Order(u16),
     /// The message does not fit into the connection's buffer, not even compressed.
-    #[error("message of {len} bytes does not fit into a buffer of {max}")]
+    #[error("message of {len} bytes does not fit into a buffer of {max} bytes")]
     TooBig {
         /// Bytes after compression.
         len: usize,

@@ -61,7 +61,10 @@ impl Pacemakerd {
             Some(112) => {}
             Some(0) | None => return Ok(ack),
             Some(status) => {
-                return Err(ClientError::Protocol(format!("request refused with status {status}")));
+                return Err(ClientError::Protocol(format!(
+                    "pacemakerd rejected the request `{task}` with status {status}; see its \
+                     messages in the log"
+                )));
             }
         }
         loop {
@@ -80,8 +83,11 @@ impl Pacemakerd {
     /// No answer in time.
     pub fn ping(&mut self, timeout: Duration) -> Result<Ping, ClientError> {
         let reply = self.call("ping", timeout)?;
-        let data = envelope::data(&reply)
-            .ok_or_else(|| ClientError::Protocol("ping reply without data".into()))?;
+        let data = envelope::data(&reply).ok_or_else(|| {
+            ClientError::Protocol(
+                "pacemakerd's ping reply has no data; please report this bug".into(),
+            )
+        })?;
         Ok(Ping {
             state: data.get("pacemakerd_state").unwrap_or("").to_owned(),
             last_good: data.get("crm-timestamp").and_then(|text| text.parse().ok()),

@@ -82,7 +82,11 @@ impl Live {
     fn register(mut client: Client, name: &str) -> Result<Live, ClientError> {
         let reply = client.call(&calls::registration(name), Duration::from_secs(60))?;
         let calls = Calls::registered(&reply).ok_or_else(|| {
-            ClientError::Protocol("the daemon did not confirm the registration".into())
+            ClientError::Protocol(
+                "the CIB manager did not accept this client; see pacemaker-based's \
+                 messages in the log"
+                    .into(),
+            )
         })?;
         Ok(Live { link: Link::Local(Box::new(client)), calls, copy: None, whole: BTreeMap::new() })
     }

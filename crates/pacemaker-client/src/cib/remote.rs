@@ -190,7 +190,11 @@ impl Remote {
                     self.wait(flags, deadline)?;
                 }
                 Err(error) => {
-                    base::error!("TLS handshake failed: {error}");
+                    base::error!(
+                        "TLS handshake failed: {error} (CIB_port must be the cluster's \
+                         remote-tls-port, and CIB_ca_file, CIB_cert_file and CIB_key_file must \
+                         match the server's certificates or key)"
+                    );
                     return Err(ClientError::Rc(cib::ResultCode::EPERM));
                 }
             }
@@ -205,7 +209,11 @@ impl Remote {
             .with("password", password)
             .with("hidden", "password");
         let refused = || {
-            ClientError::Protocol("the login is refused; check CIB_user and CIB_passwd".to_owned())
+            ClientError::Protocol(
+                "the login was rejected (the password must be correct, and the user must be in \
+                 the group haclient)"
+                    .to_owned(),
+            )
         };
         self.send(&login, deadline)?;
         let answer = match self.receive(deadline) {

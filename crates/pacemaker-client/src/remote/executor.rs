@@ -71,16 +71,22 @@ pub enum Failure {
         requirement: &'static str,
     },
     /// The host name cannot be resolved.
-    #[error("cannot resolve the host name: {0}")]
+    #[error(
+        "cannot resolve the host name: {0}; add the name to DNS or /etc/hosts, or correct \
+         `server` (`remote-addr` for a guest node)"
+    )]
     Lookup(io::Error),
     /// The host is unreachable. Retrying may help.
     #[error(transparent)]
     Connect(io::Error),
     /// The remote node rejected the registration with this result code.
-    #[error("the remote node refuses this controller (result {0})")]
+    #[error(
+        "the remote node rejected this controller (result {0}; check that both hosts run \
+         compatible versions)"
+    )]
     Refused(i32),
     /// An established connection was lost.
-    #[error("the connection is lost: {0}")]
+    #[error("lost the connection: {0}")]
     Lost(LinkError),
 }
 

@@ -21,13 +21,15 @@ const VERSION: u32 = 1;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteFrameError {
     /// The frame does not start with the magic number.
-    #[error("this is not Pacemaker's remote protocol")]
+    #[error(
+        "the peer does not use Pacemaker's remote protocol (check the port and the TLS setting)"
+    )]
     Magic,
     /// The lengths in the header contradict each other.
     #[error("a message header has inconsistent lengths")]
     Header,
     /// The message exceeds this connection's size limit.
-    #[error("a message of {len} bytes is larger than {limit}")]
+    #[error("a message of {len} bytes exceeds the limit of {limit} bytes")]
     TooBig {
         /// What the header announces.
         len: usize,
@@ -35,7 +37,7 @@ pub enum RemoteFrameError {
         limit: usize,
     },
     /// The compressed body is corrupt, or the peer is not yet allowed to use compression.
-    #[error("a compressed message is corrupt")]
+    #[error("a compressed message is corrupt, or was sent before the login")]
     Packed,
     /// The body is not NUL-terminated UTF-8.
     #[error("a message is not NUL-terminated UTF-8 text")]

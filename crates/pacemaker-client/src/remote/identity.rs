@@ -52,7 +52,9 @@ impl Identity {
                 "both hosts need PCMK_ca_file, PCMK_cert_file and PCMK_key_file, with certificates that \
                  the other host's CA signed"
             }
-            Identity::Key(_) => "the same key has to be on both hosts",
+            Identity::Key(_) => {
+                "the same key has to be on both hosts, by default in /etc/pacemaker/authkey"
+            }
         }
     }
 }

@@ -26,7 +26,10 @@ impl fmt::Debug for Key {
 
 /// No usable key was found. The message lists each file and its error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("no key for Pacemaker Remote: {0}. Copy {FILE} from a node of the cluster")]
+#[error(
+    "no key for Pacemaker Remote: {0}. Copy {FILE} from a node of the cluster, and make it \
+     readable by the user hacluster"
+)]
 pub struct KeyError(String);
 
 impl Key {

@@ -47,7 +47,7 @@ impl Library {
         // The transmute below requires `F` to be pointer-sized.
         if size_of::<F>() != size_of::<*mut c_void>() {
             return Err(LoadError(format!(
-                "{}: not a function pointer type",
+                "{}: not a function pointer type; please report this bug",
                 name.to_string_lossy()
             )));
         }
@@ -55,7 +55,7 @@ impl Library {
         let address = unsafe { libc::dlsym(self.handle.as_ptr(), name.as_ptr()) };
         if address.is_null() {
             return Err(LoadError(format!(
-                "{} has no function {}",
+                "{} has no function {}; install a newer version of the library",
                 self.name.to_string_lossy(),
                 name.to_string_lossy()
             )));

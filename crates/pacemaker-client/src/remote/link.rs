@@ -19,7 +19,7 @@ const QUEUE_MAX: usize = 4 * crate::frame::MAX_TEXT;
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
     /// The other end closed it.
-    #[error("the connection was closed")]
+    #[error("the peer closed the connection")]
     Closed,
     /// A socket or TLS error.
     #[error(transparent)]
@@ -28,10 +28,10 @@ pub enum LinkError {
     #[error(transparent)]
     Frame(#[from] RemoteFrameError),
     /// The peer sent invalid XML.
-    #[error("unreadable message: {0}")]
+    #[error("the peer sent invalid XML: {0}")]
     Xml(#[from] xml::ParseError),
     /// The peer has stopped reading.
-    #[error("the peer has stopped reading")]
+    #[error("the peer has stopped reading, and the send queue is full")]
     Stuck,
 }
 

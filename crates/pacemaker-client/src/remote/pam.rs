@@ -162,7 +162,8 @@ fn run(
             PamError::Refused("the user name or password contains a NUL byte".to_owned())
         })
     };
-    let f = load().map_err(|error| PamError::Unavailable(error.to_string()))?;
+    let f = load()
+        .map_err(|error| PamError::Unavailable(format!("{error} (Debian package libpam0g)")))?;
     let service = text(service)?;
     let host = host.map(text).transpose()?;
     let answers = Answers { user: text(user)?, password: text(password)? };
@@ -172,7 +173,10 @@ fn run(
     // that live until pam_end; `converse` only reads the answers.
     let started = unsafe { (f.start)(service.as_ptr(), answers.user.as_ptr(), &conv, &mut handle) };
     if started != PAM_SUCCESS || handle.is_null() {
-        return Err(PamError::Unavailable(format!("pam_start failed with code {started}")));
+        return Err(PamError::Unavailable(format!(
+            "pam_start failed with code {started}; check /etc/pam.d/{}",
+            service.to_string_lossy()
+        )));
     }
     let mut result = PAM_SUCCESS;
     if let Some(host) = &host {

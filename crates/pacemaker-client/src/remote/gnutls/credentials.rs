@@ -49,7 +49,11 @@ impl Files {
                 let missing =
                     names.filter(|(_, path)| path.is_none()).map(|(name, _)| variable(name));
                 let missing: Vec<String> = missing.collect();
-                base::warning!("Certificates are not used: {} not set", missing.join(" and "));
+                base::warning!(
+                    "Certificates are not used: {} not set. To use them, set all of \
+                     {prefix}_ca_file, {prefix}_cert_file and {prefix}_key_file",
+                    missing.join(" and ")
+                );
                 None
             }
         }
@@ -136,7 +140,10 @@ impl Credentials {
         let trusted = unsafe { (new.f.cert_trust)(new.handle, ca.as_ptr(), X509_PEM) };
         with_path(&files.ca, check(new.f, trusted))?;
         if trusted == 0 {
-            return Err(io::Error::other(format!("{}: no certificate in it", files.ca)));
+            return Err(io::Error::other(format!(
+                "{}: expected a CA certificate in PEM format, found none",
+                files.ca
+            )));
         }
         if let Some(path) = &files.crl {
             let crl = text(path)?;
@@ -148,7 +155,7 @@ impl Credentials {
         }
         // SAFETY: as above.
         let keyed = unsafe { (new.f.cert_key)(new.handle, cert.as_ptr(), key.as_ptr(), X509_PEM) };
-        with_path(&files.cert, check(new.f, keyed))?;
+        with_path(&format!("{} with the key {}", files.cert, files.key), check(new.f, keyed))?;
         Ok(Rc::new(new))
     }
 
