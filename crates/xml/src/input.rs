@@ -15,7 +15,7 @@ pub enum InputError {
     #[error("input is too large: more than {}", megabytes(TEXT_MAX))]
     TooLong,
     /// The input starts with NUL bytes.
-    #[error("not a text file: it starts with zero bytes")]
+    #[error("not a text file: it starts with zero (NUL) bytes")]
     Binary,
     /// The XML declaration names an unknown encoding.
     #[error(

@@ -100,7 +100,8 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         })?;
     }
     if let Some(unclosed) = builder.open.last() {
-        let what = format!("the document ends inside `<{}>`", unclosed.name());
+        let what =
+            format!("the document ends inside `<{}>`; its end tag is missing", unclosed.name());
         return Err(error_at(text, text.len(), what));
     }
     let escaped_count = builder.resolver.escaped_count;
@@ -234,7 +235,9 @@ impl Builder<'_> {
                 }
                 Ok(())
             }
-            Event::DocType(_) => Err("document type declarations are not accepted".into()),
+            Event::DocType(_) => {
+                Err("document type declarations are not accepted; remove the <!DOCTYPE>".into())
+            }
             Event::Decl(_) | Event::PI(_) | Event::Eof => Ok(()),
         }
     }
@@ -251,7 +254,7 @@ impl Builder<'_> {
             return Err("a second root element".into());
         }
         if self.open.len() >= DEPTH_MAX {
-            return Err(format!("elements nest deeper than {DEPTH_MAX}").into());
+            return Err(format!("elements are nested more than {DEPTH_MAX} levels deep").into());
         }
         if !begins_name(name) || *name_for_xml(name) != *name {
             return Err(format!("`{name}` is not a valid element name").into());
@@ -351,7 +354,9 @@ impl Resolver {
             } else if found != b'&' {
                 value.push(' ');
             } else {
-                let end = rest.find(';').ok_or("an `&` without `;` in an attribute value")?;
+                let end = rest
+                    .find(';')
+                    .ok_or("an `&` without `;` in an attribute value; write `&` as `&amp;`")?;
                 value.push_str(&self.resolve(&rest[..end])?);
                 rest = &rest[end + 1..];
             }
@@ -374,7 +379,7 @@ impl Resolver {
                     self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());
                 }
-                None => return Err(format!("unknown entity `&{name};`")),
+                None => return Err(format!("unknown entity `&{name};`; write `&` as `&amp;`")),
             },
         };
         Ok(EcoString::from(named))

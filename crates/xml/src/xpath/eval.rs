@@ -48,7 +48,11 @@ impl<'a> Eval<'a> {
                 self.left = left;
                 Ok(())
             }
-            None => Err(XPathError::at(0, "the expression is too expensive for this document")),
+            None => Err(XPathError::at(
+                0,
+                "the expression takes too many steps on this document; use fewer `//` or nested \
+                 predicates",
+            )),
         }
     }
 
@@ -92,7 +96,10 @@ impl<'a> Eval<'a> {
     pub(super) fn nodes(&mut self, expr: &Expr, context: Context) -> Result<Vec<Id>> {
         match self.expr(expr, context)? {
             Item::Nodes(nodes) => Ok(nodes),
-            _ => Err(XPathError::at(0, "expected a node-set")),
+            _ => Err(XPathError::at(
+                0,
+                "expected a node-set (a path) next to `|` and before `/` or `[`",
+            )),
         }
     }
 

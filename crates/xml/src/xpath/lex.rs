@@ -91,7 +91,12 @@ pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
             (b'0'..=b'9', _) | (b'.', Some(b'0'..=b'9')) => number(text, at)?,
             (b'.', Some(b'.')) => (Token::DotDot, 2),
             (b'.', _) => (Token::Dot, 1),
-            (b'$', _) => return Err(XPathError::at(at, "variables are not supported")),
+            (b'$', _) => {
+                return Err(XPathError::at(
+                    at,
+                    "variables are not supported; write the value instead",
+                ));
+            }
             _ => name(text, at, after_operand)?,
         };
         tokens.push((token, start));
@@ -103,7 +108,8 @@ pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
 fn literal(text: &str, at: usize) -> Result<(Token, usize), XPathError> {
     let quote = char::from(text.as_bytes()[at]);
     let body = &text[at + 1..];
-    let end = body.find(quote).ok_or_else(|| XPathError::at(at, "unfinished literal"))?;
+    let end =
+        body.find(quote).ok_or_else(|| XPathError::at(at, "the string has no closing quote"))?;
     Ok((Token::Literal(body[..end].to_owned()), end + 2))
 }
 
@@ -116,7 +122,7 @@ fn number(text: &str, at: usize) -> Result<(Token, usize), XPathError> {
             !(c.is_ascii_digit() || c == '.' && dots == 1)
         })
         .unwrap_or(rest.len());
-    let value = rest[..end].parse().map_err(|_| XPathError::at(at, "bad number"))?;
+    let value = rest[..end].parse().map_err(|_| XPathError::at(at, "invalid number"))?;
     Ok((Token::Number(value), end))
 }
 

@@ -198,7 +198,8 @@ impl Parser {
     fn or_expr(&mut self) -> Result<Expr, XPathError> {
         self.depth += 1;
         if self.depth > NESTING_MAX {
-            return self.error("expressions nest too deep");
+            return self
+                .error(format!("the expression is nested more than {NESTING_MAX} levels deep"));
         }
         let mut left = self.and_expr()?;
         while self.eat(&Token::Or) {
@@ -401,7 +402,10 @@ impl Parser {
             self.expect(&Token::Close, "`)`")?;
         }
         if args.len() < min || args.len() > max {
-            return self.error(format!("{name}() does not take {} arguments", args.len()));
+            return self.error(format!(
+                "wrong number of arguments for {name}(): found {}, minimum {min}, maximum {max}",
+                args.len()
+            ));
         }
         Ok(Expr::Call(function, args))
     }
@@ -454,7 +458,10 @@ impl Parser {
                     "text" => Test::Text,
                     "comment" => Test::Comment,
                     "processing-instruction" => Test::ProcessingInstruction,
-                    _ => return self.error(format!("`{name}` is not a valid node type")),
+                    _ => {
+                        let valid = "node, text, comment or processing-instruction";
+                        return self.error(format!("invalid node type `{name}`; expected {valid}"));
+                    }
                 };
                 self.at += 2;
                 if test == Test::ProcessingInstruction
