@@ -118,9 +118,9 @@ const CHOICES: &[(&str, &str, &[&str], &str)] = &[
         "totem",
         "secauth",
         &["on", "off"],
-        "Invalid secauth value. Should be on or off. Corosync treats any other word as off, so a \
-         running ring with this file is not encrypted: write off until all nodes can change \
-         together",
+        "Invalid secauth value. Should be on or off. Upstream Corosync treats any other word as \
+         off. Set `secauth: off` to match nodes that already run with this file, or set \
+         `secauth: on` on all nodes together",
     ),
     ("system", "qb_ipc_type", &["native", "shm", "socket"], "Invalid system.qb_ipc_type"),
     ("system", "sched_rr", &["yes", "no"], "Invalid system.sched_rr value"),

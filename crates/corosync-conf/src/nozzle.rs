@@ -43,7 +43,10 @@ pub fn read(map: &Map, me: NodeId) -> Result<Option<NozzleConfig>, String> {
         || name.starts_with('.')
         || !name.bytes().all(|byte| byte.is_ascii_graphic() && !b"/:%".contains(&byte))
     {
-        return Err(format!("'{name}' is not a valid nozzle device name"));
+        return Err(format!(
+            "'{name}' is not a valid nozzle device name: expected 1 to {NAME_MAX} ASCII \
+             characters without spaces, '/', ':', '%' or a leading '.'"
+        ));
     }
     let (ip, prefix) = own_ip(&ip, &prefix, me)?;
     Ok(Some(NozzleConfig { name, mac, ip, prefix }))
@@ -129,7 +132,12 @@ mod tests {
         let range =
             |max, got| format!("nozzle IP address prefix must be >= 8 and <= {max} (got {got})");
         let mac = |text| format!("macaddr for nozzle device is not in the correct format '{text}'");
-        let name = |text| format!("'{text}' is not a valid nozzle device name");
+        let name = |text| {
+            format!(
+                "'{text}' is not a valid nozzle device name: expected 1 to 15 ASCII characters \
+                 without spaces, '/', ':', '%' or a leading '.'"
+            )
+        };
         let cases = [
             (["n", "-", "24", "-"], "No IP address supplied for Nozzle device".into()),
             (["n", "10.0.0.0", "-", "-"], "No prefix supplied for Nozzle IP address".into()),

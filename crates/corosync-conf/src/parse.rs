@@ -180,8 +180,9 @@ impl<'a> Parser<'a> {
                 self.warn(
                     format!("ring {ring}"),
                     format!(
-                        "the interface with ringnumber {ring} is not used: redundant rings are \
-                         links of transport knet now, and need a nodelist"
+                        "ignoring the interface with ringnumber {ring}: a redundant ring needs a \
+                         nodelist. Set `transport: knet`, replace `ringnumber` with `linknumber`, \
+                         and add a nodelist with ring0_addr and ring{ring}_addr for each node"
                     ),
                 );
                 interface.link = ring;
@@ -317,7 +318,8 @@ impl<'a> Parser<'a> {
     }
 
     fn warn_about_key(&mut self, path: &str, key: &str, full: &str) {
-        let suggestion = keys::suggestion(path, key).map(|name| format!(": is `{name}` meant?"));
+        let suggestion =
+            keys::suggestion(path, key).map(|name| format!(": did you mean `{name}`?"));
         match keys::key_status(path, key) {
             // Other programs may add keys to this section, so only warn about likely typos.
             KeyStatus::Known => {
@@ -328,14 +330,19 @@ impl<'a> Parser<'a> {
             KeyStatus::Legacy if path == "service" => {}
             // Whether it has an effect depends on the rings; `totem::read` reports that.
             KeyStatus::Legacy if full == "totem.rrp_mode" => {
-                self.warn(full.to_owned(), format!("key `{full}` belongs to an older corosync"));
+                let text = format!(
+                    "key `{full}` belongs to an older corosync; use `link_mode` with transport \
+                     knet instead"
+                );
+                self.warn(full.to_owned(), text);
             }
             KeyStatus::Legacy => self.warn(
                 full.to_owned(),
-                format!("key `{full}` belongs to an older corosync and has no effect"),
+                format!("key `{full}` belongs to an older corosync and has no effect; remove it"),
             ),
             KeyStatus::Unknown => {
-                let suggestion = suggestion.unwrap_or_default();
+                let suggestion =
+                    suggestion.unwrap_or_else(|| "; corosync.conf(5) lists the keys".into());
                 let text = format!("key `{full}` is not known and has no effect{suggestion}");
                 self.warn(full.to_owned(), text);
             }

@@ -119,10 +119,13 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
     assert_eq!(
         parsed.warnings,
         [
-            "corosync.conf:2: key `totem.vsftype` belongs to an older corosync and has no effect",
-            "corosync.conf:3: key `totem.thread` is not known and has no effect",
+            "corosync.conf:2: key `totem.vsftype` belongs to an older corosync and has no effect; \
+             remove it",
+            "corosync.conf:3: key `totem.thread` is not known and has no effect; \
+             corosync.conf(5) lists the keys",
             "corosync.conf:6: section `service` is obsolete and ignored: start pacemakerd separately",
-            "corosync.conf:11: key `amf.mode` belongs to an older corosync and has no effect",
+            "corosync.conf:11: key `amf.mode` belongs to an older corosync and has no effect; \
+             remove it",
         ]
     );
 }

@@ -265,9 +265,9 @@ fn convert_legacy_rings(
         return false;
     }
     warnings.push(format!(
-        "redundant rings (rrp_mode: {mode}) are links of transport knet now, and were converted. \
-         Write `transport: knet` and `link_mode: {mode}` instead, with a nodeid and a name for each \
-         node."
+        "rrp_mode is obsolete; running the redundant rings as links of transport knet instead. In \
+         corosync.conf, set `transport: knet`, replace `rrp_mode` with `link_mode: {mode}`, and \
+         give each node a nodeid and a name."
     ));
     map.put("totem.transport", "knet".into());
     if map.get("totem.link_mode").is_none() {
@@ -285,9 +285,9 @@ fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings
         .collect();
     if asked.is_empty() && is_old {
         warnings.push(
-            "corosync 1 and 2 encrypted by default; now nothing is encrypted. With \
-             transport knet and a nodelist, set `secauth: on`. On a trusted network, set \
-             `secauth: off` to silence this warning."
+            "corosync 1 and 2 encrypted by default, but this version does not: cluster traffic is \
+             not encrypted. To encrypt it, use transport knet with a nodelist and set \
+             `secauth: on`. On a trusted network, set `secauth: off` to silence this warning."
                 .into(),
         );
     }
@@ -298,8 +298,9 @@ fn warn_about_encryption(map: &Map, transport: Transport, is_old: bool, warnings
         && let Some(key) = asked.iter().find(|key| wants(key))
     {
         warnings.push(format!(
-            "totem.{key} asks for encryption, which transport {} does not have: use transport knet, \
-             or set `secauth: off` on a trusted network",
+            "totem.{key} asks for encryption, which transport {} does not have: use transport \
+             knet or, on a trusted network, set `secauth: off` and remove crypto_cipher and \
+             crypto_hash",
             transport.as_str()
         ));
     }
@@ -317,7 +318,7 @@ fn warn_about_family(map: &Map, ip_version: IpVersion, listed: &[u32], warnings:
         let word = if ip_version == IpVersion::V4 { "ipv4" } else { "ipv6" };
         warnings.push(format!(
             "{text} cannot be used with totem.ip_version {word} (transport udp defaults to \
-             ipv4): set totem.ip_version"
+             ipv4): set totem.ip_version to the family of this address"
         ));
     }
 }
@@ -394,7 +395,7 @@ fn from_nodelist(
         links = links.max(count_links(map, pos)?);
         let addr = entry.addr.as_deref().ok_or_else(|| {
             let name = entry.name.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
-            format!("node {} of the nodelist{name} has no ring0_addr", nodes.len() + 1)
+            format!("entry {} of the nodelist{name} has no ring0_addr; add one", nodes.len() + 1)
         })?;
         let kind = if pos == local_pos { "bindnet" } else { "node" };
         let ip = ip_version
@@ -532,7 +533,8 @@ fn without_nodelist(
         .ok_or_else(|| format!("failed to parse bindnet address '{wanted}'"))?;
     let local = identity::bind_address(bindnet, &host.addresses()).cloned().ok_or_else(|| {
         parse_error(format_args!(
-            "No local interface is in the network of bindnetaddr {wanted} for interface 0"
+            "No local interface is in the network of bindnetaddr {wanted} for interface 0: set \
+             bindnetaddr to an address or network of this host (`ip address` lists them)"
         ))
     })?;
     let id_of = |ip: IpAddr| {

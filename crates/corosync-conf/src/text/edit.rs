@@ -13,7 +13,7 @@ pub enum EditError {
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// The section of a value to be set is missing.
-    #[error("there is no section `{0}` to put it in; `crm corosync edit` can add one")]
+    #[error("section `{0}` does not exist; add it with `crm corosync edit`")]
     NoSection(String),
     /// The path matches more than one location.
     #[error(
@@ -22,10 +22,13 @@ pub enum EditError {
     )]
     Several { path: String, places: usize, lines: String },
     /// A value that cannot be written on one line.
-    #[error("`{0}` is not a valid value: corosync would parse it differently")]
+    #[error(
+        "`{0}` is not a valid value: expected one non-empty line without `{{`, a comment or \
+         surrounding spaces; a node's name or address may contain no spaces"
+    )]
     Value(String),
     /// A node with this address or name already exists, on this line.
-    #[error("a node with `{0}` is on line {1} already")]
+    #[error("a node with `{0}` is on line {1} already; each node needs its own name and address")]
     Known(String, usize),
     #[error("no node has the address or name `{0}`; known nodes: {1}")]
     NoNode(String, String),
