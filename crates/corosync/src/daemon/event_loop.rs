@@ -108,7 +108,9 @@ impl Daemon {
             is_memory_locked,
         } = parts;
         let fatal = |what: &str, error: std::io::Error| {
-            (format!("{what}: {}", strerror(&error)), status::FATAL)
+            let advice = "If the host is out of memory or file descriptors, free some and start \
+                          corosync again; otherwise report this bug";
+            (format!("{what}: {}. {advice}", strerror(&error)), status::FATAL)
         };
         let lp = Loop::new().map_err(|error| fatal("Can't create the event loop", error))?;
         let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGQUIT, libc::SIGUSR2])
@@ -117,12 +119,21 @@ impl Daemon {
             .map_err(|error| fatal("Can't watch signals", error))?;
         let ring_config = config.timing.ring_config(config.net_mtu);
         let srp = Srp::new(ring_config, config.node_id, stored_ring_seq, files::seed());
-        let transport =
-            open_when_free(&config).map_err(|error| fatal("Can't open the transport", error))?;
+        let transport = open_when_free(&config).map_err(|error| {
+            let text = format!(
+                "Can't open the transport {}: {}. Run `quorate doctor` to check the ring's \
+                 addresses and ports",
+                config.transport.as_str(),
+                strerror(&error)
+            );
+            (text, status::FATAL)
+        })?;
         if transport.link() == Link::Down {
             base::error!(
                 sub: "TOTEM",
-                "The local address {} is not assigned to an interface that is up.", config.bind
+                "The local address {} is not assigned to an interface that is up. Bring the \
+                 interface up, or correct this node's address in corosync.conf.",
+                config.bind
             );
             return Err((
                 "One of your ip addresses are now bound to localhost. Corosync would not work \
@@ -185,7 +196,11 @@ impl Daemon {
             let deadline = self.next_deadline();
             self.wait_for_ring_only(deadline);
             if let Err(error) = self.lp.wait(deadline, &mut events) {
-                base::error!(sub: "MAIN", "The event loop failed: {}", strerror(&error));
+                base::error!(
+                    sub: "MAIN",
+                    "The event loop failed: {}; exiting. Please report this bug",
+                    strerror(&error)
+                );
                 return status::FATAL;
             }
             let woken = now();
@@ -335,7 +350,12 @@ impl Daemon {
     pub(super) fn watch(&self, fds: &[std::os::fd::RawFd]) {
         for fd in fds {
             if let Err(error) = self.lp.add(process::borrow_fd(*fd), RING, Interest::READ) {
-                base::error!(sub: "TOTEM", "Can't watch a socket: {}", strerror(&error));
+                base::error!(
+                    sub: "TOTEM",
+                    "Can't watch a socket of the ring: {}. Its packets will not be received; \
+                     restart corosync on this node",
+                    strerror(&error)
+                );
             }
         }
     }
@@ -353,7 +373,11 @@ impl Daemon {
                 self.srp.interface_changed(now);
             }
             Err(error) => {
-                base::warning!(sub: "TOTEM", "Can't open the interface: {}", strerror(&error));
+                base::warning!(
+                    sub: "TOTEM",
+                    "Can't open the ring's sockets on {}: {}; retrying in {} ms",
+                    self.config.bind, strerror(&error), self.config.timing.downcheck
+                );
             }
         }
     }
@@ -411,11 +435,19 @@ impl Daemon {
     }
 
     pub(super) fn log_state(&self) {
+        let state = match self.srp.state() {
+            totem::State::Operational => "OPERATIONAL",
+            totem::State::Gather => "GATHER",
+            totem::State::Commit => "COMMIT",
+            totem::State::Recovery => "RECOVERY",
+        };
+        let ids: Vec<String> = self.srp.members().iter().map(ToString::to_string).collect();
+        let quorum = if self.engine.is_quorate() { "quorate" } else { "not quorate" };
         base::notice!(
             sub: "MAIN",
-            "state {:?}, ring {}, members {:?}, quorate {}, {} frames free",
-            self.srp.state(), self.srp.ring_id(), self.srp.members(), self.engine.is_quorate(),
-            self.srp.queue_available()
+            "Totem state {state}, ring {}, member ids {}, {quorum}, {} frames free in the send \
+             queue",
+            self.srp.ring_id(), ids.join(" "), self.srp.queue_available()
         );
     }
 
@@ -472,7 +504,8 @@ fn open_when_free(config: &TotemConfig) -> std::io::Result<Transport> {
                 base::warning!(
                     sub: "TOTEM",
                     "The ring's UDP port is in use by another program (`ss -ulpn` shows which); \
-                     trying again"
+                     retrying in {} ms",
+                    (BIND_WAIT * attempt).as_millis()
                 );
                 std::thread::sleep(BIND_WAIT * attempt);
             }

@@ -125,7 +125,12 @@ impl Daemon {
         core.set_manual_mtu(now, new.mtu);
         core.set_compression(new.compression);
         if let Err(error) = knet.set_links(&links(&new, self.config.dscp)) {
-            base::error!(sub: "TOTEM", "Can't open a link: {}", strerror(&error));
+            base::error!(
+                sub: "TOTEM",
+                "Can't open a knet link: {}; continuing without it. If its port is in use \
+                 (`ss -ulpn` shows by which program), free the port and run `corosync-cfgtool -R`",
+                strerror(&error)
+            );
         }
         let opened = knet.take_opened();
         let keys_after = link_stats(knet);

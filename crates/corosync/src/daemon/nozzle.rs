@@ -159,7 +159,12 @@ impl Nozzle {
             Ok(None) => return,
             Ok(Some(end)) => Some(end),
             Err(error) => {
-                base::error!(sub: "TOTEM", "Can't wait for a nozzle script: {}", strerror(&error));
+                base::error!(
+                    sub: "TOTEM",
+                    "Can't get the exit status of the nozzle {} script: {}; treating the script \
+                     as failed",
+                    script.hook.0, strerror(&error)
+                );
                 None
             }
         };
@@ -188,7 +193,11 @@ impl Nozzle {
                 Err(error) => {
                     // The device was deleted externally; the next reload recreates it.
                     let (name, error) = (tap.name(), strerror(&error));
-                    base::error!(sub: "TOTEM", "The nozzle device {name} is gone: {error}");
+                    base::error!(
+                        sub: "TOTEM",
+                        "The nozzle device {name} is gone: {error}. Run `corosync-cfgtool -R` to \
+                         recreate it"
+                    );
                     self.tap = None;
                     return;
                 }

@@ -203,7 +203,11 @@ impl Daemon {
     /// Writes the flight recorder to the state directory.
     fn dump_recorder(&self) {
         let Some(recorder) = self.logger.recorder() else {
-            base::warning!(sub: "MAIN", "Can't write flight data: logging.blackbox is off");
+            base::warning!(
+                sub: "MAIN",
+                "Can't write flight data: logging.blackbox is off. To start recording, set it to \
+                 on in corosync.conf and run `corosync-cfgtool -R`"
+            );
             return;
         };
         let path = blackbox::file_name(&self.state_dir);
@@ -212,7 +216,9 @@ impl Daemon {
         if let Err(error) = done {
             base::error!(
                 sub: "MAIN",
-                "Can't write flight data to {}: {}", path.display(), strerror(&error)
+                "Can't write flight data to {}: {}. Make sure that the directory is writable and \
+                 has free space, then run `corosync-blackbox`",
+                path.display(), strerror(&error)
             );
         }
     }
@@ -220,7 +226,12 @@ impl Daemon {
     fn open_socket(&mut self, service: ServiceId) {
         let Some(name) = info(service).and_then(|info| info.ipc) else { return };
         if let Err(error) = self.ipc.open(&self.lp, service, name) {
-            base::error!(sub: "QB", "Can't open the socket of {name}: {}", strerror(&error));
+            base::error!(
+                sub: "QB",
+                "Can't open the IPC socket of the {name} service: {}; exiting. If the address is \
+                 in use, stop the process that has it (`ss -xlp` shows which)",
+                strerror(&error)
+            );
             self.exit = Some(status::FATAL);
         }
     }
@@ -240,7 +251,11 @@ impl Daemon {
             totem::Admission::Full => false,
             totem::Admission::TooBig => {
                 let size = payload.len();
-                base::error!(sub: "TOTEM", "a message of {size} bytes is too big for the ring");
+                base::error!(
+                    sub: "TOTEM",
+                    "Dropping a message of {size} bytes: it is too big for the ring's send queue. \
+                     Please report this bug"
+                );
                 true
             }
         }
@@ -328,7 +343,8 @@ impl Daemon {
             // With knet, any link may be added or removed, including the first.
             let has_moved = current.knet.is_none() && read.bind != current.bind;
             if read.node_id != current.node_id || has_moved {
-                let text = "The local node's id and address cannot be changed at run-time";
+                let text = "The local node's id and address cannot be changed at run-time; \
+                            restore them in corosync.conf, or restart corosync on this node";
                 return Err(invalid(text.into()));
             }
             super::knet::check_change(current, &read)

@@ -115,7 +115,11 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     })?;
     if !options.foreground {
         process::go_to_background().map_err(|error| {
-            base::error!(sub: "MAIN", "Cannot go to the background: {}", strerror(&error));
+            base::error!(
+                sub: "MAIN",
+                "Cannot go to the background: {}. Use -f to run in the foreground",
+                strerror(&error)
+            );
             log_exit(status::FORK, line!())
         })?;
     }

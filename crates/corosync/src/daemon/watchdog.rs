@@ -51,7 +51,12 @@ impl Watchdog {
         let done = unsafe { libc::ioctl(device.as_raw_fd(), WDIOC_KEEPALIVE, &raw mut unused) };
         if done < 0 {
             let error = std::io::Error::last_os_error();
-            base::error!(sub: "WD", "Could not tickle the watchdog: {}", strerror(&error));
+            base::error!(
+                sub: "WD",
+                "Could not tickle the watchdog: {}. Retrying, but the watchdog may reset this \
+                 host. Make sure that resources.watchdog_device names a working watchdog",
+                strerror(&error)
+            );
         }
     }
 
@@ -94,7 +99,13 @@ impl Watchdog {
         let done = unsafe { libc::ioctl(device.as_raw_fd(), WDIOC_SETTIMEOUT, &raw mut seconds) };
         if done < 0 {
             let error = std::io::Error::last_os_error();
-            base::error!(sub: "WD", "Could not set the watchdog timeout: {}", strerror(&error));
+            base::error!(
+                sub: "WD",
+                "Could not set the watchdog timeout to {timeout} s: {}. The device keeps its \
+                 current timeout; set resources.watchdog_timeout to a value that the device \
+                 supports",
+                strerror(&error)
+            );
             // Query the timeout that the device uses instead.
             seconds = 0;
             // SAFETY: as above; this one only writes the int.
@@ -115,7 +126,12 @@ impl Watchdog {
         let Some(mut device) = self.device.take() else { return };
         base::info!(sub: "WD", "magically closing the watchdog.");
         if let Err(error) = device.write_all(b"V") {
-            base::error!(sub: "WD", "Could not close the watchdog: {}", strerror(&error));
+            base::error!(
+                sub: "WD",
+                "Could not close the watchdog: {}. The watchdog may still be armed and reset this \
+                 host, unless you start corosync again before the timeout expires",
+                strerror(&error)
+            );
         }
     }
 }
@@ -135,7 +151,12 @@ fn reboot_or_power_off(how: libc::c_int) {
     // SAFETY: the call takes no pointers. It returns only on failure.
     if unsafe { libc::reboot(how) } < 0 {
         let error = std::io::Error::last_os_error();
-        base::error!(sub: "WD", "Could not reboot or power off the host: {}", strerror(&error));
+        base::error!(
+            sub: "WD",
+            "Could not reboot or power off the host after a watched resource failed: {}. Fence or \
+             reboot this node manually, and make sure that corosync has CAP_SYS_BOOT",
+            strerror(&error)
+        );
     }
 }
 

@@ -527,7 +527,9 @@ fn may_change(
     }
     let may = !requires_root(key, value) || env.is_root(conn);
     if !may {
-        ctx.log(Priority::Warning, SUBSYS, || format!("{key} can be changed by root only"));
+        ctx.log(Priority::Warning, SUBSYS, || {
+            format!("{key} can be changed by root only; rejecting a change by another user")
+        });
     }
     may
 }

@@ -75,7 +75,8 @@ fn privileged_keys_need_root() {
         "resources.watchdog_device",
     ] {
         assert_eq!(error(&cluster.ask(1, user, set(key, 11, b"/etc/x"))), 11, "{key}");
-        assert!(cluster.lines(1).contains(&format!("{key} can be changed by root only")), "{key}");
+        let line = format!("{key} can be changed by root only; rejecting a change by another user");
+        assert!(cluster.lines(1).contains(&line), "{key}");
         assert_eq!(error(&cluster.ask(1, 9, set(key, 11, b"/var/log/x"))), 1, "{key}");
         for (id, size) in [(1, 280), (3, 288)] {
             let mut request = Message::request(id, size);

@@ -18,9 +18,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     );
     runner
         .step("a misspelt key is reported with its line and a suggestion", 1, &line)
-        .has(&[
-            "/tmp/misspelt:10: key `nodelist.node.ring0_adr` is not known: is `ring0_addr` meant?",
-        ])
+        .has(&["/tmp/misspelt:10: key `nodelist.node.ring0_adr` is not known: \
+             did you mean `ring0_addr`?"])
         .fails()
         .check();
     let line =

@@ -41,7 +41,10 @@ impl Cpg {
         };
         if done.is_none() {
             ctx.log(Priority::Warning, SUBSYS, || {
-                format!("malformed message {function} from node {from} ignored")
+                format!(
+                    "Ignoring a malformed message of type {function} from node {from}. Please \
+                     report this bug, with the output of `corosync -v` on both nodes"
+                )
             });
         }
     }
