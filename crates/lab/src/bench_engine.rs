@@ -231,7 +231,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     for plan in &plans {
         eprintln!("latency: {}, {}", plan.wire.text(), nodes(plan.nodes));
         if let Err(error) = bench.latency(plan, sides, rounds) {
-            eprintln!("  given up: {error}");
+            eprintln!("  failed, continuing with the next measurement: {error}");
         }
     }
     let rounds = if only_latency { 0 } else { rounds };
@@ -241,16 +241,16 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
                 eprintln!("round {round}: {}, {}, {side:?}", plan.wire.text(), nodes(plan.nodes));
                 bench.side = *side;
                 if let Err(error) = bench.ring(plan) {
-                    eprintln!("  given up: {error}");
+                    eprintln!("  failed, continuing with the next measurement: {error}");
                 }
             }
         }
         for &count in &scaling {
             for side in sides {
-                eprintln!("round {round}: growth, {}, {side:?}", nodes(count));
+                eprintln!("round {round}: scaling, {}, {side:?}", nodes(count));
                 bench.side = *side;
                 if let Err(error) = bench.scaling(count) {
-                    eprintln!("  given up: {error}");
+                    eprintln!("  failed, continuing with the next measurement: {error}");
                 }
             }
         }
@@ -321,7 +321,10 @@ impl Bench<'_> {
             })
         };
         let waited = wait_until(Duration::from_secs(seconds), sees_all);
-        waited.map(|_| ()).ok_or_else(|| io::Error::other(format!("no ring of {count}")))
+        waited.map(|_| ()).ok_or_else(|| {
+            let size = nodes(count);
+            io::Error::other(format!("no quorate ring of {size} formed within {seconds} s"))
+        })
     }
 
     /// Measures a ring's startup time, memory and throughput. With three nodes, it also measures an
@@ -494,9 +497,9 @@ impl Bench<'_> {
             output?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
         let value = |name| output.as_deref().and_then(|text| number(text, name));
         let (Some(p50), Some(p99)) = (value("p50"), value("p99")) else {
-            return Err(io::Error::other("the bare ring printed no result"));
+            return Err(io::Error::other("`quorate bare-ring` printed no latency"));
         };
-        eprintln!("  bare sockets: {}, 500/s each: {p50}, {p99}", nodes(count));
+        eprintln!("  bare sockets: {}, 500/s each: median {p50} µs, p99 {p99} µs", nodes(count));
         let label = nodes(count);
         let at = self.baseline.iter().position(|(known, _)| *known == label).unwrap_or_else(|| {
             self.baseline.push((label, Default::default()));

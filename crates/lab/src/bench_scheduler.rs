@@ -18,8 +18,11 @@ use scheduler::synthetic::{State, big};
 const DEBIAN: &str = "/usr/sbin/crm_simulate";
 /// Time limit per run; `--patience SECONDS` overrides it.
 const TIMEOUT: Duration = Duration::from_secs(60);
-const USAGE: &str =
-    "Usage: quorate bench scheduler [--patience SECONDS] [RESOURCESxNODES...], as 1000x16";
+const USAGE: &str = "\
+Usage: quorate bench scheduler [--patience SECONDS] [RESOURCESxNODES...]
+
+  RESOURCESxNODES      the size of a generated cluster, such as 1000x16
+  --patience SECONDS   the time limit for one run of crm_simulate (default 60)";
 const STATES: [(State, &str); 3] = [
     (State::Start, "first start"),
     (State::Running, "nothing to do"),
@@ -177,16 +180,21 @@ fn in_a_child(
     command.args([&resources.to_string(), &nodes.to_string(), state]).arg(file);
     let output = command.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
     let seconds = String::from_utf8_lossy(&output.stdout).trim().parse();
-    seconds.map_err(|error| io::Error::other(format!("the child: {}: {error}", output.status)))
+    seconds.map_err(|error| {
+        io::Error::other(format!(
+            "the process that generates and schedules the {resources}x{nodes} cluster printed no \
+             valid time ({}): {error}",
+            output.status
+        ))
+    })
 }
 
 /// In the child process: writes a generated CIB to `file` and times the library call.
 fn child(resources: &str, nodes: &str, state: &str, file: &Path) -> io::Result<f64> {
     let number = |text: &str| text.parse::<usize>().map_err(io::Error::other);
-    let (state, _) = STATES
-        .into_iter()
-        .find(|(_, name)| *name == state)
-        .ok_or_else(|| io::Error::other(format!("no state `{state}`")))?;
+    let (state, _) = STATES.into_iter().find(|(_, name)| *name == state).ok_or_else(|| {
+        io::Error::other(format!("unknown state `{state}`; please report this bug"))
+    })?;
     let text = big(number(nodes)?, number(resources)?, state);
     std::fs::write(file, &text)?;
     library_call(&text)
@@ -254,7 +262,8 @@ pub(crate) mod kernel {
 
     /// Waits for the child and returns whether it succeeded and its cost.
     pub(crate) fn wait(child: &Child) -> io::Result<(bool, Cost)> {
-        wait4(child, 0)?.ok_or_else(|| io::Error::other("the kernel did not wait for a child"))
+        wait4(child, 0)?
+            .ok_or_else(|| io::Error::other("wait4 returned no process; please report this bug"))
     }
 
     fn wait4(child: &Child, options: i32) -> io::Result<Option<(bool, Cost)>> {

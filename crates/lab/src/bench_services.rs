@@ -88,8 +88,9 @@ fn measure_on(lab: &Lab, n: usize, side: &str) -> io::Result<String> {
         last = output.map_or_else(|error| error.to_string(), |output| output.text);
         is_ok
     });
-    done.map(|_| last.clone())
-        .ok_or_else(|| io::Error::other(format!("{side} on {}: {last}", name(n))))
+    done.map(|_| last.clone()).ok_or_else(|| {
+        io::Error::other(format!("cannot measure {side} on {} within 60 s: {last}", name(n)))
+    })
 }
 
 /// `lab-services ours|etcd`: measures on this host and prints one line of JSON.

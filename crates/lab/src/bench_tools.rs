@@ -79,7 +79,9 @@ fn table(rounds: usize) -> io::Result<()> {
             }
         }
         let Some(ours) = ours else {
-            return Err(io::Error::other(format!("`{tool} --version` of ours failed")));
+            return Err(io::Error::other(format!(
+                "Quorate's `{tool} --version` failed in every round; please report this bug"
+            )));
         };
         let (their_ms, ratio, their_mb) = match theirs {
             Some(theirs) => (

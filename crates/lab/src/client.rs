@@ -31,11 +31,12 @@ pub fn get(address: Ipv4Addr, port: u16) -> io::Result<String> {
     write!(stream, "GET / HTTP/1.0\r\nHost: {address}\r\nConnection: close\r\n\r\n")?;
     let mut answer = String::new();
     stream.take(64 * 1024).read_to_string(&mut answer)?;
-    let (head, body) =
-        answer.split_once("\r\n\r\n").ok_or_else(|| io::Error::other("the answer has no body"))?;
+    let (head, body) = answer
+        .split_once("\r\n\r\n")
+        .ok_or_else(|| io::Error::other("the HTTP response has no body"))?;
     if head.split_whitespace().nth(1) != Some("200") {
         let status = head.lines().next().unwrap_or("");
-        return Err(io::Error::other(format!("the answer is `{status}`")));
+        return Err(io::Error::other(format!("the HTTP response is `{status}`, not 200")));
     }
     Ok(body.to_owned())
 }

@@ -90,7 +90,7 @@ pub(crate) fn demo(args: &[String]) -> i32 {
     let (is_plain, rest) = without_plain(&args[1..]);
     let keep = rest.iter().any(|arg| arg == "--keep");
     if let Some(other) = rest.iter().find(|arg| *arg != "--keep") {
-        eprintln!("quorate demo: expected nothing, --keep or --plain, found `{other}`");
+        eprintln!("quorate demo: invalid argument `{other}`; the options are --keep and --plain");
         return 64;
     }
     run_lab("demo", &[], keep, is_plain)
@@ -102,10 +102,11 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         println!("Usage: quorate acceptance [--plain] [--jobs N] [SCENARIO...]\n");
         println!(
             "Runs scenarios on three hosts of this machine: all of them, or those named, up to N at a\n\
-             time (default 1; always 1 on plain hosts). Those marked"
+             time (default 1; always 1 on plain hosts)."
         );
         println!(
-            "with * need hosts with namespaces: plain hosts skip them, and skip parts of those marked +.\n"
+            "Plain hosts skip the scenarios marked *, which need namespaces, and parts of those \
+             marked +.\n"
         );
         for (name, about) in acceptance::scenarios() {
             let mark = match acceptance::needs(name) {
@@ -154,11 +155,11 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            `crm resource move` take on an idle cluster
        quorate bench web [RESOURCESxNODES] response time and memory of `quorate web`, and what 100
                                            open pages cost the daemons; the default size is 1000x16
-       quorate bench engine [full | WIRE:NODES...] [ROUNDS] [ordinary] [latency]
-                                           the engine alone, in depth: all transports, sizes and
-                                           numbers of nodes, or only the rings named, such as
+       quorate bench engine [full | TRANSPORT:NODES...] [ROUNDS] [ordinary] [latency]
+                                           the engine alone; `full`: all transports, message sizes
+                                           and numbers of nodes; or only the rings named, such as
                                            udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
-                                           programs without real-time priority; `latency`:
+                                           run the clients without real-time priority; `latency`:
                                            measure only latency
        quorate bench services [ETCD] [ROUNDS]
                                            locks and the key-value store, compared with the etcd
@@ -228,8 +229,8 @@ fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
         Err(error) => report_error(what, &error),
         Ok(Some(why)) => {
             println!(
-                "Namespaces are refused here ({why}): hosts are folders, loopback addresses and \
-                 ordinary processes."
+                "Cannot create namespaces ({why}). Using plain hosts: folders, loopback addresses \
+                 and ordinary processes."
             );
             run(what, args, keep, "lab-guardian")
         }
@@ -243,8 +244,8 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
             eprintln!(
-                "quorate {what}: cannot create namespaces ({why}): run it as root on a machine or \
-                 in a privileged container, or allow user namespaces (sysctl \
+                "quorate {what}: cannot create namespaces ({why}). Run this command as root, \
+                 outside a container or in a privileged one, or allow user namespaces (sysctl \
                  kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0)"
             );
             1
@@ -260,7 +261,8 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     // The host names would collide with those of the running lab.
     if keep && !find_processes("lab-director").is_empty() {
         eprintln!(
-            "quorate {what}: a lab is up already (`quorate lab hosts`); end it first: quorate lab stop"
+            "quorate {what}: a lab is already running (`quorate lab hosts` lists its hosts); stop \
+             it first with `quorate lab stop`"
         );
         return 1;
     }
@@ -300,7 +302,7 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
         for line in BufReader::new(stdout).lines().map_while(Result::ok) {
             if line == KEPT {
                 println!("The cluster stays up. Enter a host:  quorate lab enter pacemaker01");
-                println!("Request the page from the client:    quorate lab enter client");
+                println!("Enter the client (not a node):       quorate lab enter client");
                 println!("Stop the cluster:                    quorate lab stop");
                 let exe = fs::read_link("/proc/self/exe").unwrap_or_default();
                 println!("(Run these as the same user; the executable is {})", exe.display());
@@ -406,7 +408,9 @@ fn silence() -> io::Result<()> {
 fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     let n = args.first().and_then(|word| word.parse().ok()).unwrap_or(3);
     let conf = match args.get(1) {
-        Some(file) => fs::read_to_string(file)?,
+        Some(file) => fs::read_to_string(file).map_err(|error| {
+            io::Error::new(error.kind(), format!("cannot read the corosync.conf `{file}`: {error}"))
+        })?,
         None => demo::engine_conf(n),
     };
     let mut lab = crate::lab::Lab::new(n, tree, &conf)?;
@@ -482,7 +486,10 @@ pub(crate) fn exec(args: &[String]) -> i32 {
     };
     match sandbox::enter(pid, command) {
         Ok(status) => status.code().unwrap_or(255),
-        Err(error) => report_error("lab-exec", &error),
+        Err(error) => {
+            let program = command.first().map_or("", String::as_str);
+            report_error(&format!("lab-exec: cannot run `{program}` on the lab host"), &error)
+        }
     }
 }
 
@@ -515,7 +522,10 @@ pub(crate) fn lab(args: &[String]) -> i32 {
                 _ => running_hosts().into_iter().find(|(_, name)| name == host).map(|(pid, _)| pid),
             };
             let Some(pid) = found else {
-                eprintln!("quorate lab: no host `{host}` here; `quorate lab hosts` lists them");
+                eprintln!(
+                    "quorate lab: no host `{host}` is running; `quorate lab hosts` lists the \
+                     running hosts, and `quorate lab up` starts a lab"
+                );
                 return 1;
             };
             let mut command: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
@@ -531,7 +541,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
                     Ok(rustix::process::pidfd_send_signal(&process, Signal::KILL)?)
                 });
                 if let Err(error) = killed {
-                    return report_error("lab stop", &error);
+                    return report_error(&format!("lab stop: cannot kill process {pid}"), &error);
                 }
             }
             // The kernel kills the remaining processes asynchronously.
@@ -541,7 +551,9 @@ pub(crate) fn lab(args: &[String]) -> i32 {
             };
             if wait_until(STOP_TIMEOUT, are_gone).is_none() {
                 eprintln!(
-                    "quorate lab: some hosts are still running; `quorate lab hosts` lists them"
+                    "quorate lab: some hosts are still running after {} s; `quorate lab hosts` \
+                     lists them with their process IDs",
+                    STOP_TIMEOUT.as_secs()
                 );
                 return 1;
             }

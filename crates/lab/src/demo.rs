@@ -78,7 +78,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
             )?
             .text
         );
-        return Err(failed("the cluster did not form within a minute"));
+        return Err(failed(
+            "the cluster did not form within a minute; see the status and logs above",
+        ));
     }
     println!(
         "The cluster is up {:.1} s after the daemons were started.\n",
@@ -105,14 +107,16 @@ pub fn run(tree: &Path) -> io::Result<()> {
         let output = lab.sh(1, line)?;
         print!("{}", output.text);
         if !output.is_ok() {
-            return Err(failed("that command failed"));
+            return Err(failed(&format!("`{line}` failed with exit status {}", output.status)));
         }
     }
     let client = Client::start(service, port);
     let begun = Instant::now();
     if wait_until(Duration::from_secs(30), || client.first_good_after(begun).is_some()).is_none() {
         println!("{}", lab.sh(1, "crm_mon -1 -rf")?.text);
-        return Err(failed("the page did not answer within 30 seconds"));
+        return Err(failed(
+            "the web server did not respond within 30 seconds; see the status above",
+        ));
     }
     println!("pacemaker01# crm_mon -1");
     println!("{}", lab.sh(1, "crm_mon -1")?.text);
@@ -125,7 +129,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
                 output.text.contains(&format!("is running on: {}", lab.host(*n).name()))
             })
         })
-        .ok_or_else(|| failed("no host is running WebSite"))?;
+        .ok_or_else(|| {
+            failed("the page is served, but `crm_resource -W` finds WebSite on no host")
+        })?;
     let survivor = if served_by == 1 { 2 } else { 1 };
     println!("The page comes from {}. Its power is cut now.\n", lab.host(served_by).name());
     let moment = timeline::now();
@@ -133,7 +139,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
     lab.power_off(served_by)?;
     if wait_until(Duration::from_secs(60), || has_recovered(&client, cut)).is_none() {
         println!("{}", lab.sh(survivor, "crm_mon -1 -rf")?.text);
-        return Err(failed("the page did not come back within a minute"));
+        return Err(failed(
+            "the web server did not respond within a minute of the power cut; see the status above",
+        ));
     }
     let outage = client.outage_after(cut).unwrap_or_default();
     let answer = client.samples().into_iter().rev().find(|sample| sample.page.is_some());
@@ -171,7 +179,10 @@ pub fn run(tree: &Path) -> io::Result<()> {
     });
     let Some(back) = back else {
         println!("{}", lab.sh(survivor, "crm_mon -1")?.text);
-        return Err(failed("the host did not come back within a minute"));
+        return Err(failed(&format!(
+            "{} did not rejoin the cluster within a minute; see the status above",
+            lab.host(served_by).name()
+        )));
     };
     println!(
         "It is a member again after {:.1} s; nothing moved back (resource-stickiness):\n",

@@ -144,7 +144,8 @@ impl Lab {
     }
 
     fn switch(&mut self) -> io::Result<&mut Netlink> {
-        let missing = "plain hosts have no switch: this needs namespaces";
+        let missing =
+            "plain hosts cannot simulate a network; this step needs hosts with namespaces";
         self.switch.as_mut().ok_or_else(|| io::Error::other(missing))
     }
 
@@ -208,13 +209,16 @@ impl Lab {
             .stderr(Stdio::inherit())
             .output()?;
         let text = String::from_utf8_lossy(&output.stdout);
-        let pid: u32 = text
-            .trim()
-            .parse()
-            .map_err(|_| io::Error::other(format!("{} did not start", plan.name)))?;
+        let pid: u32 = text.trim().parse().map_err(|_| {
+            io::Error::other(format!(
+                "cannot start the host {} (lab-host: {})",
+                plan.name, output.status
+            ))
+        })?;
         let ready = plan.disk.join("ready");
-        wait_until(Duration::from_secs(10), || ready.exists())
-            .ok_or_else(|| io::Error::other(format!("{} did not come up", plan.name)))?;
+        wait_until(Duration::from_secs(10), || ready.exists()).ok_or_else(|| {
+            io::Error::other(format!("the host {} did not boot within 10 s", plan.name))
+        })?;
         fs::remove_file(&ready)?;
         self.hosts[n - 1].init = Some(pid);
         let port = format!("p{n}");
@@ -271,7 +275,9 @@ impl Lab {
     /// Connects a running host to a second switch, with the address 192.168.101.(9 + `n`), until it
     /// is powered off.
     pub fn second_cable(&mut self, n: usize) -> io::Result<()> {
-        let pid = self.host(n).init.ok_or_else(|| io::Error::other("the host is off"))?;
+        let pid = self.host(n).init.ok_or_else(|| {
+            io::Error::other(format!("cannot add a second link: {} is powered off", name(n)))
+        })?;
         if self.switch()?.index("br2").is_err() {
             self.switch()?.add_bridge("br2")?;
         }
@@ -362,8 +368,9 @@ impl Lab {
     /// Builds a command that runs `words` on host `n`.
     pub fn command(&self, n: usize, words: &[&str]) -> io::Result<Command> {
         let host = self.host(n);
-        let pid =
-            host.init.ok_or_else(|| io::Error::other(format!("{} is powered off", host.name())))?;
+        let pid = host.init.ok_or_else(|| {
+            io::Error::other(format!("cannot run a command: {} is powered off", host.name()))
+        })?;
         let mut command = sandbox::reexec("lab-exec");
         command.arg(pid.to_string()).args(words.iter().map(|word| self.translate(n, word)));
         command
@@ -416,9 +423,12 @@ pub(crate) fn mount_scratch(name: &str, is_free: impl Fn(&Path) -> bool) -> io::
     use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     let mut places = ["/mnt", "/media", "/srv", "/opt", "/tmp"].into_iter().map(Path::new);
-    let place = places
-        .find(|place| sandbox::is_dir(place) && is_free(place))
-        .ok_or_else(|| io::Error::other("no directory to mount a scratch disk on"))?;
+    let place = places.find(|place| sandbox::is_dir(place) && is_free(place)).ok_or_else(|| {
+        io::Error::other(
+            "cannot mount a tmpfs for the lab: /mnt, /media, /srv, /opt and /tmp are missing or \
+             in use by the lab; create one that is missing",
+        )
+    })?;
     mount(name, place, "tmpfs", MountFlags::empty(), Some(c"mode=0755"))?;
     Ok(place.to_owned())
 }

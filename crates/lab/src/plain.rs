@@ -60,9 +60,16 @@ pub(crate) fn init() -> io::Result<bool> {
     let (network, claim) = NETWORKS
         .into_iter()
         .find_map(|network| Some((network, claim(network)?)))
-        .ok_or_else(|| io::Error::other("no network of 127.0.0.0/16 is free"))?;
+        .ok_or_else(|| {
+            io::Error::other(
+                "no loopback network is free for plain hosts: port 5405 cannot be bound in any \
+                 of 127.0.0.0/24 to 127.0.99.0/24; `ss -tulpn` shows which process uses it",
+            )
+        })?;
     let current = PlainLab { folder: folder.into(), network, _claim: claim };
-    CURRENT.set(current).map_err(|_| io::Error::other("this process already has a lab"))?;
+    CURRENT
+        .set(current)
+        .map_err(|_| io::Error::other("this process already has a lab; please report this bug"))?;
     Ok(true)
 }
 

@@ -57,7 +57,9 @@ fn serve() -> io::Result<i32> {
     } else if first.starts_with(b"quorate\0lab-init\0") {
         (Vec::new(), TcpListener::bind(("0.0.0.0", PORT))?)
     } else {
-        return Err(io::Error::other("this command runs only on a lab host"));
+        return Err(io::Error::other(
+            "this command runs only on a lab host; see `quorate lab --help`",
+        ));
     };
     loop {
         let (stream, from) = listener.accept()?;
@@ -85,13 +87,13 @@ fn session(stream: &TcpStream, key: &[u8]) -> io::Result<()> {
     from.read_exact(&mut offered)?;
     // Compares all bytes, so that the time does not reveal how many match.
     if offered.iter().zip(key).fold(0, |difference, (a, b)| difference | (a ^ b)) != 0 {
-        return Err(io::Error::other("the client sent a wrong key"));
+        return Err(io::Error::other("rejected a client that sent a wrong key"));
     }
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length);
     if length > LINE_MAX {
-        return Err(io::Error::other("the command line is too long"));
+        return Err(io::Error::other("rejected a command line of more than 1 MiB"));
     }
     let mut line = vec![0; length as usize];
     from.read_exact(&mut line)?;
@@ -114,7 +116,9 @@ fn session(stream: &TcpStream, key: &[u8]) -> io::Result<()> {
     let out = child.stdout.take().map(|pipe| relay(pipe, 1, Arc::clone(&to)));
     let err = child.stderr.take().map(|pipe| relay(pipe, 2, Arc::clone(&to)));
     for thread in [out, err].into_iter().flatten() {
-        thread.join().map_err(|_| io::Error::other("a relay ended early"))??;
+        thread
+            .join()
+            .map_err(|_| io::Error::other("an output thread panicked; please report this bug"))??;
     }
     let status = code(child.wait()?);
     send(&to, 0, &status.to_be_bytes())?;
@@ -214,7 +218,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
         let [kind, length @ ..] = head;
         let length = u32::from_be_bytes(length) as usize;
         if length > BLOCK {
-            return Err(io::Error::other("a block is too large"));
+            return Err(io::Error::other("invalid reply: an output block exceeds 64 KiB"));
         }
         let mut block = vec![0; length];
         stream.read_exact(&mut block)?;
@@ -222,7 +226,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
             (0, Ok(status)) => return Ok(i32::from_be_bytes(status)),
             (1, _) => io::stdout().lock().write_all(&block)?,
             (2, _) => io::stderr().lock().write_all(&block)?,
-            _ => return Err(io::Error::other("unknown block type")),
+            _ => return Err(io::Error::other(format!("invalid reply: unknown block type {kind}"))),
         }
         io::stdout().lock().flush()?;
     }
@@ -257,12 +261,14 @@ fn copy(files: &[&str], host: &str, dir: &str) -> io::Result<i32> {
     for file in files {
         let path = std::path::absolute(file)?;
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
-            return Err(io::Error::other(format!("{file} cannot be copied")));
+            return Err(io::Error::other(format!("cannot copy {file}: the path has no file name")));
         };
         tar.arg("-C").arg(parent).arg(name);
     }
     let mut child = tar.spawn()?;
-    let Some(archive) = child.stdout.take() else { return Err(io::Error::other("no archive")) };
+    let Some(archive) = child.stdout.take() else {
+        return Err(io::Error::other("no pipe from tar; please report this bug"));
+    };
     let remote_status = call(host, &format!("tar -x -p -f - -C '{dir}'"), archive)?;
     Ok(if remote_status == 0 { code(child.wait()?) } else { remote_status })
 }

@@ -113,7 +113,7 @@ fn system_root(disk: &Path) -> PathBuf {
 pub fn become_host(plan: &Plan) -> io::Result<()> {
     let context = |what: &str| {
         let what = what.to_owned();
-        move |error: io::Error| io::Error::other(format!("{what}: {error}"))
+        move |error: io::Error| io::Error::other(format!("cannot mount {what}: {error}"))
     };
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     let root = plan.disk.join("root");
@@ -121,7 +121,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     fs::create_dir_all(&root)?;
     mount("lab-root", &root, "tmpfs", MountFlags::empty(), Some(c"mode=0755"))
         .map_err(io::Error::from)
-        .map_err(context("mounting a root"))?;
+        .map_err(context("the root file system"))?;
     for dir in ["usr", "etc", "var", "run", "dev", "proc", "sys", "tmp", "root", "mnt", "opt"] {
         fs::create_dir(root.join(dir))?;
     }

@@ -68,7 +68,9 @@ fn isolate() -> io::Result<()> {
         | UnshareFlags::NEWIPC;
     if uid != 0 {
         unshare(UnshareFlags::NEWUSER).map_err(|error| match error.raw_os_error() {
-            Some(libc::ENOSPC) => io::Error::other("sysctl user.max_user_namespaces"),
+            Some(libc::ENOSPC) => {
+                io::Error::other("the limit sysctl user.max_user_namespaces is reached")
+            }
             _ => error,
         })?;
         fs::write("/proc/self/setgroups", "deny")?;
@@ -123,14 +125,16 @@ pub fn in_network_of<T: Send>(
             move_into_thread_name_spaces(pidfd(pid)?.as_fd(), ThreadNameSpaceType::NETWORK)?;
             work()
         });
-        thread.join().unwrap_or_else(|_| Err(io::Error::other("a lab thread panicked")))
+        thread.join().unwrap_or_else(|_| {
+            Err(io::Error::other("a lab thread panicked; please report this bug"))
+        })
     })
 }
 
 /// Opens a process handle that is safe against PID reuse.
 pub fn pidfd(pid: u32) -> io::Result<OwnedFd> {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
-    let pid = pid.ok_or_else(|| io::Error::other("no such process id"))?;
+    let pid = pid.ok_or_else(|| io::Error::other("invalid process ID"))?;
     Ok(pidfd_open(pid, PidfdFlags::empty())?)
 }
 

@@ -42,7 +42,10 @@ pub fn install(lab: &mut Lab, n: usize, root: &Path, tree: &Path, hide: bool) ->
     }
     let passwd = fs::read_to_string(root.join("etc/passwd"))?;
     let owner = owner(&passwd).ok_or_else(|| {
-        io::Error::other(format!("{}: this system has no user hacluster", root.display()))
+        io::Error::other(format!(
+            "{}/etc/passwd has no user hacluster; install Pacemaker in that root file system",
+            root.display()
+        ))
     })?;
     for folder in FOLDERS {
         fs::create_dir_all(disk.join(folder))?;

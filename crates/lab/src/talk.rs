@@ -42,7 +42,7 @@ struct Options {
     rate: f64,
 }
 
-/// `lab-talk DIR LIFE BURST MEMBERS RATE`. LIFE is the number of the first incarnation.
+/// `lab-talk DIR INCARNATION BURST MEMBERS RATE`. INCARNATION is the number of the first one.
 pub(crate) fn main(args: &[String]) -> i32 {
     let options = (|| {
         let [_, dir, incarnation, burst, members, rate] = args else { return None };
@@ -55,7 +55,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
         })
     })();
     let Some(mut options) = options else {
-        eprintln!("usage: quorate lab-talk DIR LIFE BURST MEMBERS RATE");
+        eprintln!("usage: quorate lab-talk DIR INCARNATION BURST MEMBERS RATE");
         return 64;
     };
     let stop = options.dir.join("stop");
@@ -65,7 +65,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
         match client.and_then(Client::run) {
             Ok(()) => return 0,
             Err(Error::Files(error)) => {
-                eprintln!("lab-talk: {}: {error}", options.dir.display());
+                eprintln!("lab-talk: cannot write records in {}: {error}", options.dir.display());
                 return 1;
             }
             Err(Error::Engine) => std::thread::sleep(POLL_INTERVAL),

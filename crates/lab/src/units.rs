@@ -44,7 +44,7 @@ impl Units {
         }
         let text = std::fs::read_to_string(UNITS.path().join(unit))?;
         let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="));
-        let line = line.ok_or_else(|| io::Error::other("nothing to execute"))?;
+        let line = line.ok_or_else(|| io::Error::other("the unit has no ExecStart="))?;
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", &format!("exec {line}")]).process_group(0);
         shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -80,7 +80,7 @@ fn serve() -> io::Result<()> {
         let (stream, units) = (stream?, Arc::clone(&units));
         std::thread::spawn(move || {
             if let Err(error) = serve_client(stream, &units) {
-                println!("a client was lost: {error}");
+                println!("closed the connection of a D-Bus client: {error}");
             }
         });
     }

@@ -58,7 +58,7 @@ impl Cluster<'_> {
         );
         if let Some(joined) = joined {
             self.table.note(
-                "time for a node to join meanwhile, s",
+                "time for a node to join during these changes, s",
                 self.side,
                 joined.as_secs_f64(),
             );
@@ -95,7 +95,8 @@ impl Cluster<'_> {
         if stored < last {
             let host = name(1);
             return Err(io::Error::other(format!(
-                "a change is lost: client {client} last wrote {last}, {host} has {stored}"
+                "an acknowledged CIB change is lost: the option bench-{client} was last set to \
+                 {last}, but {host} has {stored}"
             )));
         }
         Ok(output.lines().count())

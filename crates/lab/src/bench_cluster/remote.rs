@@ -52,7 +52,10 @@ impl Cluster<'_> {
         std::fs::copy(&place, self.lab.shared().join("pacemaker-remoted")).map_err(|error| {
             io::Error::new(
                 error.kind(),
-                format!("{place}: {error} (set QUORATE_REMOTED to its path)"),
+                format!(
+                    "cannot copy Debian's pacemaker-remoted from {place}: {error}; set \
+                     QUORATE_REMOTED to the path of that program"
+                ),
             )
         })?;
         Ok("/run/lab/pacemaker-remoted".to_owned())
@@ -77,7 +80,7 @@ impl Cluster<'_> {
         .ok_or_else(|| {
             let seconds = begun.elapsed().as_secs();
             io::Error::other(format!(
-                "{online_count} of {remote} remote nodes online after {seconds} s"
+                "only {online_count} of {remote} remote nodes are online after {seconds} s"
             ))
         })
     }

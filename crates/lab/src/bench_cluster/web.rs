@@ -49,7 +49,8 @@ impl Client {
         let output = self.curl(path).args(["-o", "/dev/null", "-w", "%{time_total}"]).output()?;
         let seconds = String::from_utf8_lossy(&output.stdout).parse::<f64>().ok();
         let seconds = seconds.filter(|_| output.status.success());
-        Ok(seconds.ok_or_else(|| io::Error::other(format!("GET {path} failed")))? * 1000.0)
+        let failed = || io::Error::other(format!("GET {path} failed (curl: {})", output.status));
+        Ok(seconds.ok_or_else(failed)? * 1000.0)
     }
 
     fn stream(&self, path: &str, output: Stdio) -> io::Result<Stream> {
@@ -59,8 +60,11 @@ impl Client {
     /// A stream's lines, each with its time of arrival.
     fn lines(&self, path: &str) -> io::Result<(Stream, Receiver<(i64, String)>)> {
         let mut stream = self.stream(path, Stdio::piped())?;
-        let output =
-            stream.0.stdout.take().ok_or_else(|| io::Error::other("curl has no output"))?;
+        let output = stream
+            .0
+            .stdout
+            .take()
+            .ok_or_else(|| io::Error::other("no pipe from curl; please report this bug"))?;
         let (sender, lines) = mpsc::channel();
         let mut read = BufReader::new(output).lines().map_while(Result::ok);
         std::thread::spawn(move || read.try_for_each(|line| sender.send((now_ms(), line))));
@@ -100,7 +104,7 @@ fn first<T>(
     let deadline = Instant::now() + Duration::from_secs(120);
     let next = || lines.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
     let found = std::iter::from_fn(next).find_map(|(at, line)| Some((at, parse(&line)?)));
-    found.ok_or_else(|| io::Error::other("a stream showed no change within 120 s"))
+    found.ok_or_else(|| io::Error::other("quorate web sent no event for a change within 120 s"))
 }
 
 /// Replaces the agents of the generated resources on a powered-off host.
@@ -112,7 +116,7 @@ pub(super) fn add_agents(lab: &Lab, n: usize) -> io::Result<()> {
 
 pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result<()> {
     if resources * cluster.size.nodes > PROBES_MAX {
-        println!("Probes are switched off, so the CIB's status is smaller than in a real cluster.");
+        println!("Probes are disabled, so the CIB's status is smaller than in a real cluster.");
         cluster.run_checked(1, "crm_attribute -n enable-startup-probes -v false")?;
     }
     cluster.configure(resources)?;
@@ -126,8 +130,9 @@ pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result
         token: cluster.run_checked(1, "quorate token add bench --role read")?.trim().to_owned(),
     };
     cluster.lab.start(1, &["quorate", "web"], "/var/log/quorate-web.out")?;
-    wait_until(TIMEOUT, || client.time("/api/v1/me").is_ok())
-        .ok_or_else(|| io::Error::other("quorate web does not respond"))?;
+    wait_until(TIMEOUT, || client.time("/api/v1/me").is_ok()).ok_or_else(|| {
+        io::Error::other(format!("quorate web did not respond within {} s", TIMEOUT.as_secs()))
+    })?;
     figures.push(("first page, ms (goal: 200)", client.time("/")?));
     figures
         .push(("/api/v1/resources?limit=1000, ms", client.time("/api/v1/resources?limit=1000")?));
@@ -135,7 +140,9 @@ pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result
     figures.push(("server: memory (PSS), MB (goal: 30)", memory(cluster, "Pss")?));
     let page = String::from_utf8_lossy(&client.curl("/").output()?.stdout).replace("&amp;", "&");
     let live = page.split("data-live=\"").nth(1).and_then(|rest| rest.split('"').next());
-    let live = live.ok_or_else(|| io::Error::other("the page names no stream"))?;
+    let live = live.ok_or_else(|| {
+        io::Error::other("the first page of quorate web has no event stream (data-live)")
+    })?;
     let mut pages: Vec<Stream> =
         (1..OPEN_PAGES).map(|_| client.stream(live, Stdio::null())).collect::<io::Result<_>>()?;
     let ((_page, fragments), (_api, events)) =
@@ -155,7 +162,7 @@ pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result
         cluster.idle(1)?;
     }
     if pages.iter_mut().any(|page| !matches!(page.0.try_wait(), Ok(None))) {
-        return Err(io::Error::other("the server closed the stream of a page"));
+        return Err(io::Error::other("quorate web closed the event stream of an open page"));
     }
     figures.extend([
         ("from a change to its event in the API, ms (goal: 100)", median(&in_api).unwrap_or(0.0)),

@@ -111,7 +111,7 @@ impl Etcd {
         // A call that fails ends without data.
         match self.read_response()? {
             true => Ok(()),
-            false => Err(io::Error::other(format!("etcd rejected {path}"))),
+            false => Err(io::Error::other(format!("etcd rejected the gRPC call {path}"))),
         }
     }
 
