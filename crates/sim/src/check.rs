@@ -16,6 +16,7 @@
 use crate::node::{Incarnation, MessageId, Seen};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use totem::{ConfigKind, RingId};
 
 /// A violated invariant, with a description of where it occurred.
@@ -32,6 +33,22 @@ pub enum Violation {
     NotConverged(String),
 }
 
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (what, details) = match self {
+            Violation::Garbled(details) => ("a corrupted message was delivered", details),
+            Violation::Twice(details) => ("a message was delivered twice", details),
+            Violation::Order(details) => ("messages were delivered in different orders", details),
+            Violation::OwnMissing(details) => ("own messages are missing or out of order", details),
+            Violation::Gap(details) => ("a sender's messages are out of sequence", details),
+            Violation::Members(details) => ("a ring ID was used for two memberships", details),
+            Violation::Synchrony(details) => ("deliveries between two rings differ", details),
+            Violation::NotConverged(details) => ("the nodes did not form one ring", details),
+        };
+        write!(f, "{what}: {details}")
+    }
+}
+
 /// Returns all violations.
 pub fn check(incarnations: &[Incarnation]) -> Vec<Violation> {
     let mut found = Vec::new();
@@ -46,7 +63,12 @@ pub fn check(incarnations: &[Incarnation]) -> Vec<Violation> {
 }
 
 fn name(incarnation: &Incarnation) -> String {
-    format!("node {} life {}", incarnation.node, incarnation.number)
+    format!("node {} (incarnation {})", incarnation.node, incarnation.number)
+}
+
+fn message_name(id: MessageId) -> String {
+    let kind = if id.long { "fragmented message" } else { "message" };
+    format!("{kind} {} of node {} (incarnation {})", id.count, id.sender, id.incarnation)
 }
 
 fn messages(incarnation: &Incarnation) -> impl Iterator<Item = MessageId> {
@@ -81,7 +103,8 @@ fn check_incarnation(
             }
             Seen::Message(id) => {
                 if !all.insert(*id) {
-                    found.push(Violation::Twice(format!("{}: {id:?}", name(incarnation))));
+                    let text = format!("{}: {}", name(incarnation), message_name(*id));
+                    found.push(Violation::Twice(text));
                 }
                 let key = (id.sender, id.incarnation);
                 let previous = last.insert(key, id.count);
@@ -93,8 +116,9 @@ fn check_incarnation(
                     && !(id.count > previous && (previous + 1..id.count).all(may_be_missing))
                 {
                     found.push(Violation::Gap(format!(
-                        "{}: {previous} then {id:?}",
-                        name(incarnation)
+                        "{}: message {previous} was followed by {}",
+                        name(incarnation),
+                        message_name(*id)
                     )));
                 }
             }
@@ -128,7 +152,8 @@ fn check_order(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
             let mut last = None;
             for (id, place) in common {
                 if last.is_some_and(|last| place < last) {
-                    let text = format!("{} and {}: {id:?}", name(incarnation), name(other));
+                    let text =
+                        format!("{} and {}: {}", name(incarnation), name(other), message_name(id));
                     found.push(Violation::Order(text));
                     break;
                 }
@@ -149,8 +174,12 @@ fn check_members(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
             }
             let known = rings.entry(change.ring_id).or_insert(&change.members);
             if **known != *change.members || !mine.insert(change.ring_id) {
-                let text =
-                    format!("{}: {:?} in {}", name(incarnation), change.members, change.ring_id);
+                let members: Vec<u32> = change.members.iter().map(|id| id.0).collect();
+                let text = format!(
+                    "{}: members {members:?} in ring {}",
+                    name(incarnation),
+                    change.ring_id
+                );
                 found.push(Violation::Members(text));
             }
         }
@@ -184,13 +213,17 @@ fn check_synchrony(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
                             .or_insert_with(|| (name(incarnation), between.clone()));
                         if *expected != between {
                             let text = format!(
-                                "{} and {who} from {from} to {}: {} and {} things, first \
-                                 difference at {:?}",
+                                "{} and {who}, from ring {from} to {}: {} and {} deliveries, of \
+                                 which the first {} match",
                                 name(incarnation),
                                 change.ring_id,
                                 between.len(),
                                 expected.len(),
-                                between.iter().zip(expected.iter()).position(|(a, b)| a != b),
+                                between
+                                    .iter()
+                                    .zip(expected.iter())
+                                    .take_while(|(a, b)| a == b)
+                                    .count(),
                             );
                             found.push(Violation::Synchrony(text));
                         }

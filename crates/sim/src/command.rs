@@ -20,10 +20,10 @@ Usage: quorate sim [OPTIONS]            simulate many seeds
 
 Each run (\"storm\") simulates nodes in one process, in virtual time. The network drops, delays,
 duplicates and reorders packets, and it partitions. Nodes crash, leave, freeze and restart. After the
-last fault all nodes must form one ring, and the delivered messages must satisfy its invariants.
+last fault all nodes must form one ring, and the deliveries must satisfy the ring's invariants.
 
   --seed SEED       run only this seed
-  --seeds FROM..TO  run these seeds (default 0..200)
+  --seeds FROM..TO  run these seeds, excluding TO (default 0..200)
   --seconds S       start no new runs after S seconds
   --nodes N         number of nodes, 1 to 64 (default: chosen by the seed; 2 to 5, 8, 16 or 32)
   --stack           simulate the Pacemaker daemons on an ideal ring (2 to 5 nodes, 12 faults),
@@ -32,12 +32,14 @@ last fault all nodes must form one ring, and the delivered messages must satisfy
   --remotes         with --fencing: add a remote node and a guest node to every run (default: to
                     every third and every fourth run)
   --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
-  --faults F        number of faults per run, 50 to 1500 ms apart (default 12)
+  --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
+                    20 ms to 12 s apart
   --verbose         print every node's log with time stamps (alias: --talk)
   --threads T       number of parallel runs (default: the number of cores)
   --help            print this help
 
 Exit status: 0 if all invariants held, 1 if one was violated, 64 for an invalid command line.
+A violation is a bug. Please report it with the replay command that is printed after `again:`.
 ";
 
 /// The help for these options is in [`USAGE`].
@@ -149,7 +151,7 @@ impl Args {
                         .split_once("..")
                         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?))
                         .filter(|seeds: &Range<u64>| !seeds.is_empty())
-                        .ok_or_else(|| bad("FROM..TO, as 0..1000"))?;
+                        .ok_or_else(|| bad("FROM..TO with FROM less than TO, such as 0..1000"))?;
                 }
                 "seconds" => settings.seconds = Some(number()?),
                 "nodes" => {
@@ -162,7 +164,7 @@ impl Args {
                 }
                 "threads" => {
                     let threads = usize::try_from(number()?).ok().filter(|n| (1..=256).contains(n));
-                    settings.threads = threads.ok_or_else(|| bad("1 to 256"))?;
+                    settings.threads = threads.ok_or_else(|| bad("1 to 256 threads"))?;
                 }
                 _ => {}
             }
@@ -220,12 +222,13 @@ fn ring(run_config: &RunConfig) -> Report {
     Report {
         summary: format!(
             "seed {seed}, {nodes} nodes, {faults} faults: {delivered} deliveries, \
-             {configurations} configurations, {} events, {} s of their time, trace {:016x}",
+             {configurations} configurations, {} events, {} s of their time, trace {:016x} \
+             (the time is simulated)",
             trace.0,
             lasted.as_secs(),
             trace.1
         ),
-        problems: violations.iter().map(|violation| format!("{violation:?}")).collect(),
+        problems: violations.iter().map(ToString::to_string).collect(),
         replay: format!("quorate sim{knet} --seed {seed} --nodes {nodes} --faults {faults}"),
         delivered,
         events: trace.0,
@@ -244,7 +247,7 @@ fn stack(run_config: &StackConfig) -> Report {
     Report {
         summary: format!(
             "seed {seed}, {nodes} nodes, {faults} faults: {} events, {} s of their time, \
-             trace {:016x}",
+             trace {:016x} (the time is simulated)",
             outcome.trace.0,
             outcome.lasted.as_secs(),
             outcome.trace.1

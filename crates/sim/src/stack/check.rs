@@ -31,17 +31,21 @@ fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
     for host in &mut cluster.hosts {
         let name = host.name.clone();
         let Some(side) = host.controld() else {
-            problems.push(format!("{name}: no controller runs"));
+            problems.push(format!("{name}: the controller is not running"));
             continue;
         };
         match (side.core.state(), side.core.is_dc()) {
             (State::Idle, true) => dcs.push(name),
             (State::NotDc, false) => {}
-            (state, is_dc) => problems.push(format!("{name}: {state:?}, DC: {is_dc}")),
+            (state, is_dc) => {
+                let (role, wanted) =
+                    if is_dc { ("DC", "S_IDLE") } else { ("controller", "S_NOT_DC") };
+                problems.push(format!("{name}: the {role} is in {}, not {wanted}", state.as_str()));
+            }
         }
     }
     if dcs.len() != 1 {
-        problems.push(format!("DCs: {dcs:?}"));
+        problems.push(format!("expected one idle DC, found {dcs:?}"));
     }
 }
 
@@ -54,7 +58,7 @@ fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
             .hosts
             .iter()
             .map(|host| match host.document() {
-                None => format!("{}: none", host.name),
+                None => format!("{}: no CIB manager", host.name),
                 Some(cib) => format!(
                     "{}: {}.{}.{}",
                     host.name,
@@ -64,7 +68,7 @@ fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
                 ),
             })
             .collect();
-        problems.push(format!("the documents differ: {}", versions.join(", ")));
+        problems.push(format!("the nodes' CIBs differ; versions: {}", versions.join(", ")));
         for host in &cluster.hosts[1..] {
             if let (Some(a), Some(b)) = (cluster.hosts[0].document(), host.document())
                 && let Some(where_) = difference(a, b, "")
@@ -103,7 +107,7 @@ fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
                 }
             }
             (Some(one), None) | (None, Some(one)) => {
-                return Some(format!("{path}: only one has {}", without_children(one)));
+                return Some(format!("{path}: only one node has {}", without_children(one)));
             }
         }
     }
@@ -120,7 +124,12 @@ fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
         let join = state.and_then(|state| state.get("join")).unwrap_or("-");
         let found = (is_in(MembershipAttr::Ring), is_in(MembershipAttr::Controllers), join);
         if found != (true, true, "member") {
-            problems.push(format!("{} in the document: {found:?}", host.name));
+            let (in_ring, is_online, _) = found;
+            problems.push(format!(
+                "{} is not a full member in the CIB: in the ring: {in_ring}, controller online: \
+                 {is_online}, join: {join}",
+                host.name
+            ));
         }
     }
 }
@@ -142,7 +151,7 @@ fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
         // Resources of a guest node are blocked until a member can run its virtual machine.
         let waits = in_service == 0 && matches!(change, Item::Rsc(change) if change.blocked);
         if !waits {
-            problems.push(format!("left to do: {}", line.text));
+            problems.push(format!("an action is still pending: {}", line.text));
         }
     }
     // A remote or guest node is connected only if some member is not in standby.
@@ -154,7 +163,7 @@ fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
     for node in connected {
         let links = cluster.remotes.n_links(node);
         if links != 1 {
-            problems.push(format!("{links} links lead to {node}"));
+            problems.push(format!("{node} has {links} connections from controllers; expected 1"));
         }
     }
     for id in expected(cib) {
@@ -169,7 +178,9 @@ fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
             .chain(cluster.remotes.runs(&id.0))
             .collect();
         if places.len() != id.1.unwrap_or(in_service) {
-            problems.push(format!("{} runs on {places:?}", id.0));
+            let wanted = id.1.unwrap_or(in_service);
+            problems
+                .push(format!("resource {} runs on {places:?}; expected {wanted} node(s)", id.0));
         }
     }
 }

@@ -210,7 +210,10 @@ impl Host {
                 self.log(env, format!("the controller exits with status {code}"));
                 // 100 is `CrmExit::Fatal`, after which the real pacemakerd does not respawn it.
                 if code == 100 {
-                    self.errors.push(format!("{}: the controller gave up", self.name));
+                    self.errors.push(format!(
+                        "{}: the controller exited with the fatal status 100",
+                        self.name
+                    ));
                 }
                 self.die(env, Daemon::Controld);
             }
@@ -359,7 +362,7 @@ impl Host {
                 self.feed_controld(env, Input::GroupLeaving(&left));
             }
             if let GroupEvent::Refused { why: reason, .. } = event {
-                self.errors.push(format!("{}: controld refuses a message: {reason}", self.name));
+                self.errors.push(format!("{}: controld rejected a message: {reason}", self.name));
             }
             self.controld_input(env, Input::Group(event));
         }

@@ -306,9 +306,12 @@ impl Host {
         power_action: PowerAction,
     ) {
         let what = if power_action.on { "on" } else { "off" };
-        let supply = power_action.supply.map(|supply| format!(" at supply {}", supply + 1));
-        let text =
-            format!("switches n{} {what}{}", power_action.target + 1, supply.unwrap_or_default());
+        let supply = power_action.supply.map(|supply| format!(" at power supply {}", supply + 1));
+        let text = format!(
+            "a fence agent powers n{} {what}{}",
+            power_action.target + 1,
+            supply.unwrap_or_default()
+        );
         self.log(env, text);
         self.power_actions.push((begun, power_action));
     }

@@ -482,7 +482,7 @@ impl Host {
             (Port::FenceMetadata, Queued::Key(agent)) => self.fenced_on_metadata(env, agent),
             (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
             (Port::Respawn(daemon), _) => {
-                self.log(env, format!("pacemakerd starts {daemon:?} again"));
+                self.log(env, format!("pacemakerd restarts {daemon:?}").to_lowercase());
                 self.start(env, daemon);
             }
             (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
@@ -628,7 +628,7 @@ impl Host {
                     self.put(env, Port::Disk, Queued::Document(document));
                 }
                 BasedOutput::Exit(code) => {
-                    self.log(env, format!("the CIB manager ends with {code}"));
+                    self.log(env, format!("the CIB manager exits with status {code}"));
                     self.die(env, Daemon::Based);
                 }
                 BasedOutput::Log(_, text) => self.log(env, format!("based: {text}")),
@@ -674,13 +674,19 @@ impl Host {
         if env.verbose {
             for state in cib.child("status").into_iter().flat_map(Element::children) {
                 let facts = ["uname", "in_ccm", "crmd", "join", "expected", "crm-debug-origin"];
-                let facts = facts.map(|name| state.get(name).unwrap_or("-")).join(" ");
-                self.log(env, format!("plan for {facts}"));
+                let facts = facts.map(|name| format!("{name}={}", state.get(name).unwrap_or("-")));
+                self.log(env, format!("scheduler input: {}", facts.join(" ")));
             }
             if let Some(dir) = std::env::var_os("QUORATE_SIM_INPUTS") {
                 let path = Path::new(&dir).join(format!("{}-{}.xml", self.name, self.plans));
                 if let Err(error) = fs::write(&path, cib.to_pretty()) {
-                    self.log(env, format!("cannot save {}: {error}", path.display()));
+                    self.log(
+                        env,
+                        format!(
+                            "cannot save the scheduler input {} (QUORATE_SIM_INPUTS): {error}",
+                            path.display()
+                        ),
+                    );
                 }
             }
         }

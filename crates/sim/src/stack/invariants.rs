@@ -146,15 +146,20 @@ impl Invariants {
         self.plans += 1;
         self.total_plans += 1;
         if self.plans > PLANS_MAX {
-            let what =
-                format!("{host} plans for the {}th time since something happened", self.plans);
+            let what = format!(
+                "the scheduler has run {} times since the last fault or change, last on {host}; \
+                 the limit is {PLANS_MAX}",
+                self.plans
+            );
             self.report_violation(Rule::TransitionStorm, at, "", what);
         }
     }
 
     /// Records a resource action after an unrelated change.
     pub(super) fn on_needless_action(&mut self, host: &str, action: &str, resource: &str) {
-        let what = format!("{host}: {action} of {resource}, and nothing about it was changed");
+        let what = format!(
+            "{host}: {action} of {resource} after a change that does not affect {resource}"
+        );
         self.report_violation(Rule::RestartedForNothing, self.now, resource, what);
     }
 
@@ -286,7 +291,7 @@ impl Invariants {
         {
             let how = if last.is_reported { "" } else { " (whose result is not known yet)" };
             let what = format!(
-                "n{} is switched off again; nothing was wrong with it after {:.3} s{how}",
+                "n{} is fenced again, with no new fault since its fencing at {:.3} s{how}",
                 host + 1,
                 last.at.as_millis() as f64 / 1000.0,
             );
@@ -378,7 +383,8 @@ impl Invariants {
         });
         if let Some(((_, lost), _)) = unfenced {
             let what = format!(
-                "n{} starts {resource}, which n{} had when it was lost; its fencing is not confirmed",
+                "n{} starts {resource}, which ran on the lost node n{}, before that node's \
+                 fencing is confirmed",
                 host + 1,
                 lost + 1
             );

@@ -320,7 +320,11 @@ impl Cluster {
         if self.hosts[at].daemons.is_none() {
             return;
         }
-        self.log(format!("n{} {}", at + 1, if fenced.is_some() { "is off" } else { "crashes" }));
+        self.log(format!(
+            "n{} {}",
+            at + 1,
+            if fenced.is_some() { "is powered off" } else { "crashes" }
+        ));
         self.check_changes(Some(at));
         let is_fencer_busy = self.hosts[at].is_fencing();
         self.invariants.agent_results_lost(at, is_fencer_busy);
@@ -337,7 +341,7 @@ impl Cluster {
         if self.hosts[at].daemons.is_none() {
             return;
         }
-        self.log(format!("n{} is reset and back at once", at + 1));
+        self.log(format!("n{} reboots before the membership changes", at + 1));
         self.check_changes(Some(at));
         let is_fencer_busy = self.hosts[at].is_fencing();
         self.invariants.agent_results_lost(at, is_fencer_busy);
@@ -375,10 +379,7 @@ impl Cluster {
     fn switch(&mut self, by: usize, begun: Time, power_action: PowerAction) {
         // The only other target is the remote node.
         if power_action.target >= self.hosts.len() {
-            self.log(format!(
-                "{REMOTE} is switched {}",
-                if power_action.on { "on" } else { "off" }
-            ));
+            self.log(format!("{REMOTE} is powered {}", if power_action.on { "on" } else { "off" }));
             return match power_action.on {
                 true => self.remotes.power_on(REMOTE),
                 false => self.remotes.power_off(self.now, REMOTE),
@@ -455,7 +456,7 @@ impl Cluster {
 
     /// Partitions the network; `side` has each host's partition.
     fn split_network(&mut self, side: &[usize]) {
-        self.log(format!("partitions: {side:?}"));
+        self.log(format!("the partition of each node: {side:?}"));
         self.sides = side.to_vec();
         let partitions = self.partitions();
         // A frozen host stays isolated.
@@ -477,7 +478,7 @@ impl Cluster {
         if is_on == self.remotes.is_on(GUEST) {
             return;
         }
-        self.log(format!("{GUEST} is {}", if is_on { "on" } else { "off" }));
+        self.log(format!("the guest node {GUEST} is powered {}", if is_on { "on" } else { "off" }));
         match is_on {
             true => self.remotes.power_on(GUEST),
             false => self.remotes.power_off(self.now, GUEST),

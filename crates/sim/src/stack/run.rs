@@ -98,7 +98,7 @@ impl Cluster {
         action: &str,
         is_confirmed: bool,
     ) {
-        let what = if is_confirmed { "confirms that it is off:" } else { action };
+        let what = if is_confirmed { "--confirm" } else { action };
         self.log(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
         self.invariants.on_external_event();
         let bits = if is_confirmed { options::MANUAL_ACK } else { options::ALLOW_SELF };
@@ -229,7 +229,7 @@ impl Cluster {
             self.random.random_range(30..90)
         );
         if let Ok(data) = xml::parse(&text) {
-            self.log(format!("n{}: the configuration is changed", at + 1));
+            self.log(format!("n{}: an administrator changes cluster-delay", at + 1));
             self.administrate(at, Op::Modify, "crm_config", data);
         }
     }
@@ -272,7 +272,7 @@ impl Cluster {
                     Daemon::Controld => daemons.controld.is_some(),
                 });
                 if is_up {
-                    self.log(format!("n{}: {daemon:?} is killed", pick + 1));
+                    self.log(format!("n{}: {daemon:?} is killed", pick + 1).to_lowercase());
                     self.invariants.allow_fencing(pick);
                     if daemon == Daemon::Based {
                         let partitions = self.partitions();
@@ -304,7 +304,11 @@ impl Cluster {
             14 => {
                 let node = self.random.random_range(0..count);
                 let on = self.random.random_bool(0.5);
-                self.log(format!("n{} asks for standby={on} of n{}", pick + 1, node + 1));
+                self.log(format!(
+                    "n{}: an administrator sets standby={on} for n{}",
+                    pick + 1,
+                    node + 1
+                ));
                 self.standby(pick, node, on);
             }
             _ => self.set_delay(pick),
@@ -343,8 +347,8 @@ impl Cluster {
                 let switch = &switches[self.random.random_range(0..switches.len())];
                 let everywhere = self.random.random_bool(0.3);
                 self.log(format!(
-                    "{switch} is out of reach{}",
-                    if everywhere { String::new() } else { format!(" of n{}", pick + 1) }
+                    "the fence device {switch} is unreachable{}",
+                    if everywhere { String::new() } else { format!(" from n{}", pick + 1) }
                 ));
                 for (at, host) in self.hosts.iter_mut().enumerate() {
                     if everywhere || at == pick {
@@ -353,7 +357,7 @@ impl Cluster {
                 }
             }
             8 => {
-                self.log("all switches work again");
+                self.log("all fence devices are reachable again");
                 self.hosts.iter_mut().for_each(|host| host.unreachable_devices.clear());
             }
             9 | 10 => {
@@ -364,7 +368,12 @@ impl Cluster {
                     1 => AgentFault::Slow(Duration::from_secs(self.random.random_range(2..18))),
                     _ => AgentFault::Fails,
                 };
-                self.log(format!("n{}: {action} of {resource}: {fault:?}", pick + 1));
+                let effect = match fault {
+                    AgentFault::Hangs => "hang".to_owned(),
+                    AgentFault::Slow(delay) => format!("take {} s", delay.as_secs()),
+                    AgentFault::Fails => "fail".to_owned(),
+                };
+                self.log(format!("n{}: {action} of {resource} will {effect}", pick + 1));
                 self.hosts[pick].running.set_fault(resource, action, Some(fault));
             }
             11 => {
@@ -387,11 +396,11 @@ impl Cluster {
                 self.remotes.power_off(self.now, REMOTE);
             }
             1 => {
-                self.log(format!("{REMOTE} is switched on"));
+                self.log(format!("{REMOTE} is powered on"));
                 self.remotes.power_on(REMOTE);
             }
             2 => {
-                self.log(format!("the links to {REMOTE} break"));
+                self.log(format!("the connections to {REMOTE} break"));
                 self.remotes.break_links(self.now, REMOTE);
             }
             _ => {
@@ -411,7 +420,7 @@ impl Cluster {
                 }
             }
             1 => {
-                self.log(format!("the links to {GUEST} break"));
+                self.log(format!("the connections to {GUEST} break"));
                 self.remotes.break_links(self.now, GUEST);
             }
             _ => {
@@ -481,7 +490,7 @@ impl Cluster {
                 self.hosts
                     .iter()
                     .filter(|host| host.is_fencing())
-                    .map(|host| format!("{}: its fencer is still busy", host.name)),
+                    .map(|host| format!("{}: the fencer still has a pending operation", host.name)),
             );
             if problems.is_empty() || self.now >= end {
                 all_problems.extend(problems);
@@ -504,7 +513,7 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
         Cluster::of(run_config.seed, run_config.nodes, fencing, run_config.verbose)
     else {
         return StackOutcome {
-            problems: vec!["the document of the simulation is not valid XML".into()],
+            problems: vec!["the generated CIB is not valid XML; please report this bug".into()],
             trace: (0, 0),
             lasted: Duration::ZERO,
         };
@@ -530,7 +539,7 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
     // Recover first, since a request to a killed daemon would be lost.
     let mut problems = cluster.settle();
     for problems in &mut problems {
-        problems.insert_str(0, "early: ");
+        problems.insert_str(0, "in the first check after the faults: ");
     }
     for node in 0..run_config.nodes {
         cluster.standby(0, node, false);
@@ -552,7 +561,10 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
         for (_, node, value) in &wanted {
             if found.get(node) != Some(value) {
                 let found = found.get(node).map_or("nothing", String::as_str);
-                problems.push(format!("n{}: x of {node} is {found}, not {value}", at + 1));
+                problems.push(format!(
+                    "n{}: the CIB has {found} for attribute x of {node}; expected {value}",
+                    at + 1
+                ));
             }
         }
     }
