@@ -19,7 +19,9 @@ tests:
     eval_time: 7m
     exp_alerts:
     - exp_labels: {job: shop, severity: page}
-      exp_annotations: {summary: "shop: the cluster runs on no node"}
+      exp_annotations:
+        summary: "shop: the cluster runs on no node"
+        description: "No node reports a running cluster. Check that the hosts are up, read 'journalctl -u corosync -u pacemaker', then run 'crm cluster start' on each node."
 
 - name: all hosts are off
   interval: 1m
@@ -33,7 +35,9 @@ tests:
     eval_time: 2m
     exp_alerts:
     - exp_labels: {job: shop, severity: page}
-      exp_annotations: {summary: "shop: the cluster runs on no node"}
+      exp_annotations:
+        summary: "shop: the cluster runs on no node"
+        description: "No node reports a running cluster. Check that the hosts are up, read 'journalctl -u corosync -u pacemaker', then run 'crm cluster start' on each node."
 
 - name: a minority raises no alert until the majority loses quorum
   interval: 1m
@@ -59,7 +63,9 @@ tests:
     eval_time: 7m
     exp_alerts:
     - exp_labels: {job: shop, severity: page}
-      exp_annotations: {summary: "shop: no partition has quorum"}
+      exp_annotations:
+        summary: "shop: no partition has quorum"
+        description: "Too many votes are missing. Start the missing nodes or repair the network; 'corosync-quorumtool' shows the votes."
 
 - name: two nodes that report the same raise one alert
   interval: 1m
@@ -79,14 +85,18 @@ tests:
     eval_time: 2m
     exp_alerts:
     - exp_labels: {job: shop, severity: page, kind: resource_stopped, subject: web}
-      exp_annotations: {summary: "shop: web: resource_stopped"}
+      exp_annotations:
+        summary: "shop: web: resource_stopped"
+        description: "The cluster cannot solve this problem by itself. 'crm status problems' on a node shows the cause and what to do."
   - alertname: NodeNotFenced
     eval_time: 1m
   - alertname: NodeNotFenced
     eval_time: 3m
     exp_alerts:
     - exp_labels: {job: shop, severity: page, node: c}
-      exp_annotations: {summary: "shop: c is lost and not fenced; its resources cannot move"}
+      exp_annotations:
+        summary: "shop: c is lost and not fenced; its resources cannot move"
+        description: "'stonith_admin --history=*' shows the attempts to fence. If they fail, power the node off by hand, and only then run 'stonith_admin --confirm NODE'."
 
 - name: risks
   interval: 1m
@@ -120,43 +130,59 @@ tests:
     eval_time: 31m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, node: c}
-      exp_annotations: {summary: "shop: c is offline"}
+      exp_annotations:
+        summary: "shop: c is offline"
+        description: "Check that the host is up, then run 'crm cluster start' on it."
   - alertname: NodeLossNotSurvived
     eval_time: 31m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, node: a}
-      exp_annotations: {summary: "shop: if a fails, a resource stays down"}
+      exp_annotations:
+        summary: "shop: if a fails, a resource stays down"
+        description: "'quorate whatif --node-fail NODE' shows which resources stay down. Check the constraints, the capacity and the quorum of the other nodes."
   - alertname: FencingOff
     eval_time: 61m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket}
-      exp_annotations: {summary: "shop: fencing is disabled; two nodes may write to the same disk"}
+      exp_annotations:
+        summary: "shop: fencing is disabled; two nodes may write to the same disk"
+        description: "Configure a fence device for each node, then run 'crm configure property stonith-enabled=true'."
   - alertname: FenceDeviceDown
     eval_time: 11m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, resource: ipmi}
-      exp_annotations: {summary: "shop: the fence device ipmi does not run"}
+      exp_annotations:
+        summary: "shop: the fence device ipmi does not run"
+        description: "Check the device, its parameters and its constraints, then run 'crm resource cleanup DEVICE'."
   - alertname: LinkDown
     eval_time: 6m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, instance: "a:9664"}
-      exp_annotations: {summary: "a:9664 has lost a link"}
+      exp_annotations:
+        summary: "a:9664 has lost a link"
+        description: "'corosync-cfgtool -s' on that node shows the link. Check its cable, switch and firewall."
   - alertname: KeepsFailing
     eval_time: 35m
   - alertname: KeepsFailing
     eval_time: 60m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, resource: web}
-      exp_annotations: {summary: "shop: web failed 4 times in an hour"}
+      exp_annotations:
+        summary: "shop: web failed 4 times in an hour"
+        description: "'crm status problems' shows the last failure. Fix the cause, then run 'crm resource cleanup RESOURCE'."
   - alertname: ActionNearTimeout
     eval_time: 16m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket, resource: db, task: start}
-      exp_annotations: {summary: "shop: start of db took 90% of its timeout"}
+      exp_annotations:
+        summary: "shop: start of db took 90% of its timeout"
+        description: "The action fails if it reaches its timeout. Find out why it is slow, or raise the timeout with 'crm configure edit RESOURCE'."
   - alertname: MaintenanceForgotten
     eval_time: 7h
   - alertname: MaintenanceForgotten
     eval_time: 8h1m
     exp_alerts:
     - exp_labels: {job: shop, severity: ticket}
-      exp_annotations: {summary: "shop: the cluster is in maintenance mode and recovers nothing"}
+      exp_annotations:
+        summary: "shop: the cluster is in maintenance mode and recovers nothing"
+        description: "Maintenance mode has been on for 8 hours or more. If the work is done, run 'crm maintenance off'."
