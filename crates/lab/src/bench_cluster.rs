@@ -161,13 +161,14 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
         let mut table = Table::new(&size.to_string());
         for round in 1..=rounds {
             for side in &sides {
-                eprintln!("{size}, round {round} of {rounds}: {side:?}");
+                let stack = if *side == Side::Ours { "Ours" } else { "Debian" };
+                eprintln!("{size}, round {round} of {rounds}: {stack}");
                 let tree = if *side == Side::Ours { tree } else { &bare };
                 let (lab, table) = (&mut lab, &mut table);
                 let mut cluster = Cluster { lab, size, side: *side, only, table };
                 if let Err(error) = cluster.run_steps(tree) {
                     is_complete = false;
-                    println!("{side:?}: given up: {error}");
+                    println!("{stack}: given up: {error}; the remaining steps are skipped");
                 }
                 for n in 1..=size.hosts() {
                     lab.power_off(n)?;
@@ -213,7 +214,11 @@ impl Cluster<'_> {
         match (self.only, self.size.load) {
             (Some(Only::Commands), _) => return self.commands(),
             (Some(Only::Web), Load::Resources(resources)) => return web::measure(self, resources),
-            (Some(Only::Web), _) => return Err(io::Error::other("`web` needs RESOURCESxNODES")),
+            (Some(Only::Web), _) => {
+                return Err(io::Error::other(
+                    "`web` needs a size of the form RESOURCESxNODES, such as 1000x16",
+                ));
+            }
             (None, _) => {}
         }
         match self.size.load {
@@ -255,7 +260,7 @@ impl Cluster<'_> {
             c.lab.power_off(victim)?;
             c.idle_with(dc, nodes - 1)
         })?;
-        self.step("it is back", |c| {
+        self.step("it is back (the node rejoins)", |c| {
             c.lab.power_on(victim)?;
             c.start(victim)?;
             c.idle_with(dc, nodes)
@@ -264,7 +269,7 @@ impl Cluster<'_> {
             c.run_checked(dc, "crm_resource --refresh")?;
             c.idle(dc)
         })?;
-        self.step("all removed", |c| {
+        self.step("all removed (all resources are deleted)", |c| {
             c.configure(0)?;
             c.idle(dc)
         })?;
@@ -278,12 +283,14 @@ impl Cluster<'_> {
         let client = Client::start(floating_address(), 80);
         let begun = Instant::now();
         wait_until(Duration::from_secs(60), || client.first_good_after(begun).is_some())
-            .ok_or_else(|| io::Error::other("no page within a minute"))?;
+            .ok_or_else(|| {
+                io::Error::other("the test web server served no page within a minute")
+            })?;
         self.idle(1)?;
         let address = format!("{}/", floating_address());
         let victim = (1..=self.size.nodes)
             .find(|n| self.lab.sh(*n, "ip addr").is_ok_and(|output| output.text.contains(&address)))
-            .ok_or_else(|| io::Error::other("no host has the address"))?;
+            .ok_or_else(|| io::Error::other("no host has the web server's address"))?;
         let cut = Instant::now();
         self.lab.power_off(victim)?;
         let is_back = || client.outage_after(cut).is_some_and(|outage| !outage.is_zero());
@@ -333,14 +340,14 @@ impl Cluster<'_> {
         if output.is_ok() {
             return Ok(output.text);
         }
-        Err(io::Error::other(format!("{}: `{line}`: {}", name(n), output.text)))
+        Err(io::Error::other(format!("{}: `{line}` failed: {}", name(n), output.text)))
     }
 
     fn find_dc(&self) -> io::Result<usize> {
         let output = self.run_checked(1, "crmadmin -D")?;
         (1..=self.size.nodes)
             .find(|n| output.split_whitespace().any(|word| word == name(*n)))
-            .ok_or_else(|| io::Error::other(format!("no DC: {output}")))
+            .ok_or_else(|| io::Error::other(format!("`crmadmin -D` names no DC: {output}")))
     }
 
     /// Polls from host `n` until the DC has been idle for [`IDLE_MIN`]. Returns the time at which
@@ -362,7 +369,7 @@ impl Cluster<'_> {
             }
             std::thread::sleep(Duration::from_millis(200));
         }
-        Err(io::Error::other(format!("no idle DC within {} s", TIMEOUT.as_secs())))
+        Err(io::Error::other(format!("the DC did not become idle within {} s", TIMEOUT.as_secs())))
     }
 
     /// Like [`idle`](Self::idle), but first waits for the given number of members.

@@ -46,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     runner.step("test users are created", 1, ACCOUNTS).check();
     runner.lab.start(1, &["quorate-ais", "--foreground"], "/var/log/ais.out")?;
-    runner.step("quorate-ais serves", 1, "quorate kv put marker 0").within(40).check();
+    runner.step("quorate-ais accepts requests", 1, "quorate kv put marker 0").within(40).check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
             "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \
@@ -54,7 +54,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         );
         let wanted: Vec<String> = wanted.iter().map(u8::to_string).collect();
         let wanted = format!("statuses: {}.", wanted.join(" "));
-        runner.step(&format!("`{command}`: who may"), 1, &line).has(&[&wanted]).check();
+        runner
+            .step(&format!("`{command}` is allowed only for authorized users"), 1, &line)
+            .has(&[&wanted])
+            .check();
     }
     refusals(runner);
     roles(runner);
@@ -134,7 +137,7 @@ fn roles(runner: &mut Runner) {
     for (command, status) in commands {
         let line = as_user("helper", &format!("{command} >/dev/null 2>&1; echo status $?."));
         runner
-            .step(&format!("with a role: `{command}`"), 1, &line)
+            .step(&format!("`{command}` exits with {status} under that role"), 1, &line)
             .has(&[&format!("status {status}.")])
             .check();
     }
@@ -154,7 +157,7 @@ fn roles(runner: &mut Runner) {
     runner.step("the role may not read the root element", 1, line).check();
     runner
         .step(
-            "  explain reports that it cannot see quorum",
+            "  quorate explain reports that the role hides quorum",
             1,
             &as_user("helper", "quorate explain pacemaker01"),
         )
@@ -179,7 +182,7 @@ fn files(runner: &mut Runner) {
     let dc = runner.dc(1).unwrap_or(1);
     runner
         .step(
-            "the group can read saved inputs and write the log",
+            "haclient can read scheduler inputs and write the log",
             dc,
             "cd /var/lib/pacemaker; stat -c '%a %U:%G %n' pengine/* cib/cib.xml cib/cib.last \
          /var/log/pacemaker /var/log/pacemaker/pacemaker.log",

@@ -62,16 +62,16 @@ fn concurrent_changes(runner: &mut Runner) -> io::Result<()> {
             Ok(())
         } else {
             let why = String::from_utf8_lossy(&output.stderr).into_owned();
-            Err(format!("{} of {CHANGES} were accepted\n{why}", done.len()))
+            Err(format!("only {} of {CHANGES} changes were accepted\n{why}", done.len()))
         };
-        runner.verdict(&format!("{name}: every change is accepted"), result);
+        runner.verdict(&format!("client `{name}`: every change is accepted"), result);
         acknowledged.extend(done);
     }
     for host in 1..=3 {
         let marks: Vec<String> = acknowledged.iter().map(|mark| format!("{mark}\"")).collect();
         let marks: Vec<&str> = marks.iter().map(String::as_str).collect();
         runner
-            .step("  the CIB contains all of them", host, "cibadmin -Q -l")
+            .step("  the CIB contains all accepted changes", host, "cibadmin -Q -l")
             .has(&marks)
             .within(30)
             .check();
@@ -124,27 +124,33 @@ fn show_load_round_trip(runner: &mut Runner) {
                 cibadmin -Q -o configuration >/tmp/before && crm configure show >/tmp/all && \
                 crm configure load replace /tmp/all && cibadmin -Q -o configuration >/tmp/after && \
                 grep -A1 '# the first' /tmp/all && cmp /tmp/before /tmp/after";
-    runner.step("the output of show can be loaded", 1, line).has(&["# the first"]).check();
+    runner
+        .step("the output of `crm configure show` can be loaded", 1, line)
+        .has(&["# the first"])
+        .check();
 }
 
 /// A configuration change must not stop a running service as a side effect.
 fn running_resources(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
-    runner.step("an address", 1, line).within(20).check();
+    runner.step("a resource for an IP address is started", 1, line).within(20).check();
     let Some(active_host) = runner.host_of(1, "vip") else {
-        return Err(io::Error::other("no host is running vip"));
+        return Err(io::Error::other("no host is running the resource vip"));
     };
     const LIST_ADDRESSES: &str = "sleep 2; ip -4 -br address";
     let text = "crm configure show | sed 's/primitive vip /primitive web /' >/tmp/renamed";
     for (name, line) in [
         ("a running resource cannot be renamed", "crm configure rename vip web".to_owned()),
         (
-            "  also not with load replace",
+            "  `load replace` cannot rename it",
             format!("{text}; crm configure load replace /tmp/renamed"),
         ),
-        ("  also not with --force", format!("{text}; crm -F configure load replace /tmp/renamed")),
-        ("  also not with filter", "crm configure filter 'sed s/vip/web/' vip".to_owned()),
+        (
+            "  `load replace` with --force cannot rename it",
+            format!("{text}; crm -F configure load replace /tmp/renamed"),
+        ),
+        ("  `filter` cannot rename it", "crm configure filter 'sed s/vip/web/' vip".to_owned()),
     ] {
         runner
             .step(name, 1, &line)
@@ -165,7 +171,7 @@ fn running_resources(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure show | grep -v 192.168.100.77 | sed '/^primitive vip/,/monitor/d' \
                 >/tmp/without; crm configure load replace /tmp/without";
     runner
-        .step("  also not by loading a file that lacks it", 1, line)
+        .step("  loading a file that lacks it cannot delete it", 1, line)
         .has(&["maintenance"])
         .fails()
         .check();
@@ -177,7 +183,7 @@ fn running_resources(runner: &mut Runner) -> io::Result<()> {
                 printf 'property batch-limit=31\\ndelete --force vip\\nrefresh\\n' | crm -F configure; \
                 crm configure show";
     runner
-        .step("a forced deletion stops it first, and commits nothing else", 1, line)
+        .step("a forced deletion stops the resource first, and commits nothing else", 1, line)
         .has(&["stopping vip first"])
         .lacks(&["batch-limit=31"])
         .within(30)
@@ -204,7 +210,7 @@ fn undo(runner: &mut Runner) {
                 OCF_RESOURCE_INSTANCE=db crm_attribute -N pacemaker03 -n db-data -v LATEST && \
                 quorate changes -n 1 && quorate undo && crm node show pacemaker03";
     runner
-        .step("  and skips changes made by agents", 1, line)
+        .step("  undo skips changes made by agents", 1, line)
         .has(&["crm_attribute@db by root", "db-data=LATEST"])
         .lacks(&["\tstandby=on"])
         .within(20)

@@ -66,7 +66,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let tree = runner.lab.tree(1).to_owned();
     let ours = run_all_parts(runner, &tree, true)?;
     for (part, output) in &ours {
-        runner.verdict(&format!("clients: {part}, as with Debian's engine"), compare(part, output));
+        runner.verdict(
+            &format!("clients: {part} prints the same as with Debian's engine"),
+            compare(part, output),
+        );
     }
     stalled(runner)?;
     let is_asked = std::env::var_os("QUORATE_CLIENTS_DEBIAN").is_none_or(|word| word != "0");
@@ -116,7 +119,10 @@ fn compile(dir: &Path) -> Result<(), String> {
             .output()
     };
     let output = make().map_err(|error| {
-        format!("cc: {error}; install gcc and libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev")
+        format!(
+            "cannot compile the C program with cc: {error}; install gcc and libcpg-dev \
+             libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev"
+        )
     })?;
     if output.status.success() {
         return Ok(());
@@ -142,7 +148,7 @@ fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> 
         runner.lab.sh(1, &status).is_ok_and(|output| output.is_ok())
             && runner.lab.sh(2, &status).is_ok_and(|output| output.is_ok())
     })
-    .ok_or_else(|| io::Error::other("the two nodes did not form a ring"))?;
+    .ok_or_else(|| io::Error::other("the two nodes did not form a ring within 30 s"))?;
     Ok(())
 }
 
@@ -203,7 +209,9 @@ fn expected(part: &str) -> Option<&'static str> {
 
 /// Compares line by line and reports the first differences.
 fn compare(part: &str, output: &str) -> Result<(), String> {
-    let wanted = expected(part).ok_or("clients.expected has no output for this part")?;
+    let wanted = expected(part).ok_or(
+        "clients.expected has no output for this part; record it with QUORATE_CLIENTS_OUT=DIR",
+    )?;
     let (wanted, output): (Vec<&str>, Vec<&str>) =
         (wanted.lines().collect(), output.lines().collect());
     if wanted == output {
@@ -232,7 +240,7 @@ fn stalled(runner: &mut Runner) -> io::Result<()> {
     for round in 1..=3 {
         runner
             .step(
-                &format!("a stalled client does not block others ({round})"),
+                &format!("a stalled client does not block others (round {round})"),
                 1,
                 &format!("{PROGRAM} flood"),
             )
@@ -243,7 +251,9 @@ fn stalled(runner: &mut Runner) -> io::Result<()> {
     let output = runner.lab.sh(1, memory)?.text;
     let result = match output.trim().parse::<u64>() {
         Ok(kb) if kb < STALLED_KB => Ok(()),
-        _ => Err(format!("the engine uses {} kB", output.trim())),
+        _ => {
+            Err(format!("the engine uses {} kB; expected less than {STALLED_KB} kB", output.trim()))
+        }
     };
     runner.verdict("the queue of a stalled client is bounded", result);
     runner

@@ -32,7 +32,7 @@ fn before_the_start(runner: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| runner.lab.power_on(n))?;
     answer_on(runner, &[2, 3])?;
     runner
-        .step("doctors find each other by multicast", 1, CHECK_PEERS)
+        .step("quorate doctor finds its peers by multicast", 1, CHECK_PEERS)
         .has(&["pacemaker02 answers", "pacemaker03 answers", "up to 1500 bytes"])
         .lacks(&["PROBLEM"])
         .within(10)
@@ -71,7 +71,7 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .has(&["no reply from pacemaker01"])
         .check();
-    runner.step("an interface with a small MTU", 2, "ip link set eth0 mtu 1300").check();
+    runner.step("an interface gets a small MTU", 2, "ip link set eth0 mtu 1300").check();
     runner
         .step("the largest packet that passes is found", 1, CHECK_PEERS)
         .fails()
@@ -88,7 +88,11 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
     }
     runner.start_all()?;
     runner
-        .step("a running cluster without fencing devices", 1, "quorate doctor --verbose")
+        .step(
+            "missing fence devices are reported in a running cluster",
+            1,
+            "quorate doctor --verbose",
+        )
         .fails()
         .has(&["3 members", "there is no fencing device: no resource will start"])
         .within(20)
@@ -100,7 +104,7 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
         .has(&["3 members", "(192.168.100.11) answers"])
         .check();
     runner
-        .step("findings as JSON", 1, "quorate doctor --json")
+        .step("findings are printed as JSON", 1, "quorate doctor --json")
         .fails()
         .has(&["\"format\": \"quorate-doctor\"", "\"level\": \"problem\""])
         .check();
@@ -156,7 +160,7 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
         .check();
     (1..=2).try_for_each(|n| start_member_service(runner, n))?;
     runner
-        .step("--apply needs the service on all nodes", 1, "quorate doctor --apply --token 1000")
+        .step("--apply needs quorate-member on all nodes", 1, "quorate doctor --apply --token 1000")
         .fails()
         .has(&["no reply from quorate-member on pacemaker03", "`token: 1000`"])
         .within(20)
@@ -176,7 +180,11 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
 fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     // A new link has a longer timeout for nine seconds.
     runner
-        .step("the token is observed", 3, &test_statistic("token.observed_ms", "-gt 8000"))
+        .step(
+            "the token is measured for more than 8 s",
+            3,
+            &test_statistic("token.observed_ms", "-gt 8000"),
+        )
         .within(30)
         .check();
     // Disconnect link 0 of host 3.
@@ -189,7 +197,7 @@ fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     await_links(runner);
     for n in 1..=3 {
         let line = test_statistic("token.silence_max_ms", "-lt 700");
-        runner.step("a failed link is not recorded as a silence", n, &line).check();
+        runner.step("a failed link is not recorded as a token delay", n, &line).check();
     }
     Ok(())
 }
@@ -198,9 +206,9 @@ fn the_timeout_is_changed(runner: &mut Runner) {
     let pause = "pid=$(pidof corosync) && kill -STOP $pid && sleep 1.4 && kill -CONT $pid";
     runner.step("an engine is paused", 2, pause).check();
     let line = test_statistic("process.pause_max_ms", "-ge 1200");
-    runner.step("it records the pause", 2, &line).within(5).check();
+    runner.step("that engine records the pause", 2, &line).within(5).check();
     runner
-        .step("another node warns about the silence", 1, "quorate doctor")
+        .step("another node warns about the token delay", 1, "quorate doctor")
         .any_status()
         .has(&["warning*token: the timeout of 3000 ms is", "--apply*and removes totem.consensus"])
         .within(10)
@@ -215,7 +223,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
         runner.step("the measurements are reset", n, "corosync-cmapctl -C all").check();
     }
     runner
-        .step("--token shortens it", 3, "quorate doctor --apply --token 1000")
+        .step("--token shortens the timeout", 3, "quorate doctor --apply --token 1000")
         .has(&["all nodes now use 1000 ms"])
         .check();
     let line = format!(
@@ -225,7 +233,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
     );
     for n in 1..=3 {
         runner
-            .step("the timers follow, and neither a link nor the token was lost", n, &line)
+            .step("dependent timers are adjusted, and no link or token was lost", n, &line)
             .has(&["token: 1000", "totem.consensus (u32) = 1200", "knet_ping_timeout (u32) = 500"])
             .has(&["stats.srp.gather_entered (u64) = 0"])
             .lacks(&["down_count (u32) = 1"])
@@ -238,7 +246,7 @@ fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     await_members(runner, 2);
     let line = test_statistic("token.silence_max_ms", "-lt 700");
-    runner.step("a failed node is not recorded as a silence", 1, &line).check();
+    runner.step("a failed node is not recorded as a token delay", 1, &line).check();
     runner
         .step("--apply needs all nodes", 1, "quorate doctor --apply --token 2000")
         .fails()

@@ -7,11 +7,11 @@ use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     // The first four are named after their files in `crates/lab/conf`.
     for (name, conf) in [
-        ("the handbook's (2.x)", HANDBOOK_CONF),
-        ("the details' (2.x, secauth)", include_str!("../../conf/details.conf")),
-        ("the deployment's (1.x plug-in)", include_str!("../../conf/deployment.conf")),
-        ("the notes' (1.x)", include_str!("../../conf/notes.conf")),
-        ("a node list (3.x, udpu)", MODERN_CONF),
+        ("handbook.conf (Corosync 2.x)", HANDBOOK_CONF),
+        ("details.conf (Corosync 2.x, secauth)", include_str!("../../conf/details.conf")),
+        ("deployment.conf (Corosync 1.x, plug-in)", include_str!("../../conf/deployment.conf")),
+        ("notes.conf (Corosync 1.x)", include_str!("../../conf/notes.conf")),
+        ("modern.conf (Corosync 3.x, node list, udpu)", MODERN_CONF),
     ] {
         for n in 1..=3 {
             runner.lab.reset(n, conf)?;
@@ -41,7 +41,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     // The last configuration takes IDs and names from the node list.
     runner
-        .step("node list: ids and names", 1, "corosync-quorumtool -l")
+        .step("quorumtool shows the IDs and names of the node list", 1, "corosync-quorumtool -l")
         .has(&["Nodeid*Votes*Name", "1*1*pacemaker01 (local)", "3*1*pacemaker03"])
         .within(10)
         .any_status()
@@ -53,7 +53,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.start_engine(n)?;
     }
     runner
-        .step("handbook: quorate", 1, "corosync-quorumtool -s")
+        .step("handbook: the ring is quorate", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", "Nodes:*3", "Expected votes:*3"])
         .any_status()
         .within(20)
@@ -114,7 +114,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         ])
         .check();
     runner
-        .step("handbook: the log", 1, "cat /var/log/corosync.out")
+        .step("handbook: the log has upstream's messages", 1, "cat /var/log/corosync.out")
         .has(&[
             "Corosync Cluster Engine",
             "notice*[TOTEM ] A new membership (*) was formed. Members joined: 1084777482",
@@ -127,10 +127,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["a.b (u32) = 7"])
         .check();
     runner
-        .step("keygen", 1, "corosync-keygen -k /tmp/key && stat -c %a,%s /tmp/key")
+        .step(
+            "corosync-keygen writes a key that only its owner can read",
+            1,
+            "corosync-keygen -k /tmp/key && stat -c %a,%s /tmp/key",
+        )
         .has(&["Writing corosync key to /tmp/key", "400,"])
         .check();
-    runner.step("cpgtool", 1, "corosync-cpgtool").check();
+    runner.step("corosync-cpgtool succeeds", 1, "corosync-cpgtool").check();
     runner.lab.power_off(3)?;
     runner
         .step("a powered-off node leaves the membership", 1, "corosync-quorumtool -l")

@@ -31,7 +31,7 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
         "e=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat); echo ticks $((e - s))";
     let line = format!("{note_ticks}; crmadmin -t 3s -D; r=$?; {print_ticks}; exit $r");
     let output = runner
-        .step("crmadmin -D without a DC gives up in time", 1, &line)
+        .step("crmadmin -D without a DC reports a timeout", 1, &line)
         .has(&[
             "error: No reply received from controller before timeout (3000ms)",
             "error: Command failed: Connection timed out",
@@ -43,11 +43,15 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     let in_time = took >= Duration::from_secs(3) && took < Duration::from_secs(8);
     runner.verdict(
         "  it returns after its timeout",
-        if in_time { Ok(()) } else { Err(format!("{took:?}")) },
+        if in_time { Ok(()) } else { Err(format!("it took {took:.1?}; expected 3 to 8 s")) },
     );
     let ticks = output.lines().find_map(|line| line.strip_prefix("ticks ")?.parse::<u32>().ok());
     let idle = ticks.is_some_and(|ticks| ticks < 50);
-    runner.verdict("  asleep", if idle { Ok(()) } else { Err(format!("CPU ticks: {ticks:?}")) });
+    let used = ticks.map_or_else(|| "unknown".to_owned(), |ticks| ticks.to_string());
+    runner.verdict(
+        "  it uses almost no CPU time while it waits",
+        if idle { Ok(()) } else { Err(format!("CPU ticks: {used}; expected fewer than 50")) },
+    );
     Ok(())
 }
 
@@ -78,7 +82,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
              chmod 755 agent slow",
             ALERT_AGENT.replace('\'', "'\\''")
         );
-        runner.step(&format!("an alert agent on {}", name(n)), n, &line).check();
+        runner.step(&format!("an alert agent is installed on {}", name(n)), n, &line).check();
     }
     let line = format!("cibadmin -M --allow-create -o configuration -X '{ALERTS}'; sleep 1");
     runner.step("two alerts are configured", 1, &line).check();
@@ -109,7 +113,11 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .lacks(&["task='monitor'"])
         .check();
     runner
-        .step("attributes", 1, "attrd_updater -n watched -U 7 && attrd_updater -n mute -U 7")
+        .step(
+            "a selected and an unselected attribute are set",
+            1,
+            "attrd_updater -n watched -U 7 && attrd_updater -n mute -U 7",
+        )
         .check();
     let show_all_alerts = "cat /run/lab/received";
     let collect = |runner: &mut Runner| {
@@ -119,14 +127,14 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
                 runner.lab.sh(n, "cat /var/lib/alerts/received >>/run/lab/received 2>/dev/null");
         }
     };
-    runner.step("  sleep", 1, "sleep 2; : >/run/lab/received").check();
+    runner.step("  the alerts get 2 s to arrive", 1, "sleep 2; : >/run/lab/received").check();
     collect(runner);
     runner
         .step("  each recipient is alerted once", 1, "grep -c attribute_name /run/lab/received")
         .has(&["2"])
         .check();
     runner
-        .step("  the writer sends an alert for the selected attribute", 1, show_all_alerts)
+        .step("  only the selected attribute raises an alert", 1, show_all_alerts)
         .has(&[
             "attribute_name='watched' *attribute_value='7' *kind='attribute' *node='pacemaker01'",
         ])
@@ -134,15 +142,19 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.lab.power_off(3)?;
     runner
-        .step("a node is lost", 1, show_alerts)
+        .step("a lost node raises an alert", 1, show_alerts)
         .has(&["CRM_alert_desc='lost' *kind='node' *node='pacemaker03' *nodeid='1084777484'"])
         .within(20)
         .check();
     runner
-        .step("an administrator confirms that it is off", 1, "stonith_admin --confirm pacemaker03")
+        .step(
+            "an administrator confirms that the node is off",
+            1,
+            "stonith_admin --confirm pacemaker03",
+        )
         .check();
     runner
-        .step("  which raises a fencing alert", 1, show_alerts)
+        .step("  the confirmation raises a fencing alert", 1, show_alerts)
         .has(&["desc='Operation off of pacemaker03 by a human for stonith_admin*@pacemaker01: OK \
              (ref=*)' *kind='fencing' *node='pacemaker03' *rc='0' *task='st_notify_fence'"])
         .within(10)
@@ -160,17 +172,17 @@ fn units(runner: &mut Runner) -> io::Result<()> {
     let unit = "mkdir -p /etc/systemd/system && printf '[Unit]\\nDescription=lab\\n[Service]\\n\
                 ExecStart=sleep 7654321\\n' >/etc/systemd/system/lab-unit.service";
     for n in 1..=3 {
-        runner.step(&format!("a unit on {}", name(n)), n, unit).check();
+        runner.step(&format!("a systemd unit is installed on {}", name(n)), n, unit).check();
         runner.lab.start(n, &["quorate", "lab-systemd"], "/var/log/lab-systemd.out")?;
     }
     let line = "cibadmin -C -o resources -X \
         '<primitive id=\"u\" class=\"systemd\" type=\"lab-unit\"><operations><op id=\"u-m\" \
         name=\"monitor\" interval=\"1s\" timeout=\"20s\"/></operations></primitive>' && \
         crm_resource --wait";
-    runner.step("a resource of class systemd", 1, line).check();
+    runner.step("a resource of class systemd is configured", 1, line).check();
     let find_process = "pgrep -f 'sleep 765432[1]'";
     runner
-        .step("it is started", 1, "crm_mon -1")
+        .step("the systemd resource is started", 1, "crm_mon -1")
         .has(&["u*(systemd:lab-unit):*Started pacemaker0*"])
         .within(20)
         .check();
@@ -195,21 +207,33 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         .within(20)
         .check();
     runner
-        .step("  it runs again", host, &format!("crm_resource --wait; {find_process}"))
+        .step(
+            "  the unit's process runs again",
+            host,
+            &format!("crm_resource --wait; {find_process}"),
+        )
         .within(10)
         .check();
     runner
-        .step("it is stopped", 1, "crm resource stop u && crm_resource --wait; crm_mon -1 -r")
+        .step(
+            "the systemd resource is stopped",
+            1,
+            "crm resource stop u && crm_resource --wait; crm_mon -1 -r",
+        )
         .has(&["u*Stopped (disabled)"])
         .within(20)
         .check();
     runner.step("  its process is gone", host, find_process).fails().check();
     runner
-        .step("  the drop-in, too", host, "ls /run/systemd/system/lab-unit.service.d/*.conf")
+        .step(
+            "  the drop-in file is removed",
+            host,
+            "ls /run/systemd/system/lab-unit.service.d/*.conf",
+        )
         .fails()
         .check();
     runner.step(
-        "it is deleted",
+        "the systemd resource is deleted",
         1,
         "crm_resource --cleanup -r u; crm_resource --wait; sleep 1; crm configure delete u && crm_resource --wait",
     )
@@ -233,7 +257,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;
     runner
-        .step("suicide without fencing: the minority stops", isolated, "crm_mon -1")
+        .step("suicide without fencing: the minority stops its resources", isolated, "crm_mon -1")
         .has(&["partition WITHOUT quorum"])
         .lacks(&["d*Started"])
         .within(40)
@@ -254,7 +278,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.lab.heal()?;
     runner
-        .step("healed", other, "crm_mon -1")
+        .step("the partition heals: all nodes are online", other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(60)
         .check();
@@ -285,7 +309,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.lab.heal()?;
     runner
-        .step("healed again", other, "crm_mon -1")
+        .step("the second partition heals: all nodes are online", other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(60)
         .check();

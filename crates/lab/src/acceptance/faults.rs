@@ -21,7 +21,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.step(line, 1, line).check();
     }
     runner
-        .step("they run", 1, "crm_mon -1")
+        .step("the resources d and e run", 1, "crm_mon -1")
         .has(&["d*Started pacemaker0", "e*Started pacemaker0"])
         .within(30)
         .check();
@@ -69,7 +69,11 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     let first = runner.host_of(1, "d").unwrap_or(1);
     for count in 1..=2 {
         runner
-            .step(&format!("failure {count}: d is killed"), first, &format!("rm {STATE}"))
+            .step(
+                &format!("failure {count}: the resource d is made to fail"),
+                first,
+                &format!("rm {STATE}"),
+            )
             .check();
         runner
             .step("  the failure is detected and counted", first, "crm_mon -1 -f")
@@ -82,9 +86,9 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
             .within(20)
             .check();
     }
-    runner.step("failure 3: d is killed", first, &format!("rm {STATE}")).check();
+    runner.step("failure 3: the resource d is made to fail", first, &format!("rm {STATE}")).check();
     runner
-        .step("  it moves to another node", 1, "crm_mon -1")
+        .step("  d moves to another node", 1, "crm_mon -1")
         .has(&["d*Started pacemaker0"])
         .lacks(&[
             &format!("  d*Started {}", name(first)),
@@ -96,8 +100,8 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         runner.host_of(1, "d").is_some_and(|place| place != first)
     });
     runner.verdict(
-        "  it has left the first node",
-        moved.map(|_| ()).ok_or_else(|| "it is still there".into()),
+        "  d has left the first node",
+        moved.map(|_| ()).ok_or_else(|| "d did not run on another node within 20 s".into()),
     );
     runner
         .step(
@@ -127,7 +131,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .within(10)
         .check();
     runner
-        .step("cut off: the majority runs them", other, "crm_mon -1")
+        .step("cut off: the majority runs the resources", other, "crm_mon -1")
         .has(&[
             "partition with quorum",
             "d*Started pacemaker0",
@@ -151,7 +155,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .count();
     runner.verdict(
         "healed: the resource runs on exactly one node",
-        if copies == 1 { Ok(()) } else { Err(format!("{copies} copies of d run")) },
+        if copies == 1 { Ok(()) } else { Err(format!("d runs on {copies} nodes")) },
     );
     same_cib(runner);
     Ok(())
@@ -206,7 +210,7 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
         });
         runner.verdict(
             "  it is respawned",
-            respawned.map(|_| ()).ok_or_else(|| "it was not respawned".into()),
+            respawned.map(|_| ()).ok_or_else(|| "no new process appeared within 30 s".into()),
         );
         runner
             .step("  the node is online", host, "crm_mon -1")
@@ -219,8 +223,11 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
             .check();
         runner.step("  the cluster settles", host, "crm_resource --wait").within(30).check();
         let now = runner.lab.sh(host, &stamp)?.text;
-        let same =
-            if now == before { Ok(()) } else { Err(format!("d was restarted: {before}{now}")) };
+        let same = if now == before {
+            Ok(())
+        } else {
+            Err(format!("d was restarted: its state file changed from\n{before}to\n{now}"))
+        };
         runner.verdict("  no resource was interrupted", same);
     }
     let pid = "pgrep -o -x pacemakerd || pgrep -o -f '^pacemakerd'";
@@ -230,7 +237,7 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
     std::thread::sleep(Duration::from_secs(1));
     runner.lab.start(host, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")?;
     runner
-        .step("  it adopts the running daemons", host, "crm_mon -1")
+        .step("  pacemakerd adopts the running daemons", host, "crm_mon -1")
         .has(&[
             "Online: [ pacemaker01 pacemaker02 pacemaker03 ]",
             &format!("d*Started {}", name(host)),
@@ -238,7 +245,11 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
         .within(60)
         .check();
     let now = runner.lab.sh(host, &stamp)?.text;
-    let same = if now == before { Ok(()) } else { Err(format!("d was restarted: {before}{now}")) };
+    let same = if now == before {
+        Ok(())
+    } else {
+        Err(format!("d was restarted: its state file changed from\n{before}to\n{now}"))
+    };
     runner.verdict("  no resource was interrupted", same);
     engine(runner, host)
 }

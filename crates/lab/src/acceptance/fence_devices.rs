@@ -62,7 +62,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     plugins(runner);
     secrets(runner);
     let plugged = fence(runner, 1, 3, "--reboot");
-    runner.verdict("a plugin fences", plugged);
+    runner.verdict("a plugin of cluster-glue fences a node", plugged);
     runner
         .step(
             "  the log names the plugin",
@@ -105,8 +105,8 @@ fn registered_devices(runner: &mut Runner) {
 
 fn plugins(runner: &mut Runner) {
     for (what, line, has) in [
-        ("is listed", "crm_resource --list-agents stonith", "external/switch"),
-        ("  also here", "stonith_admin -I", "external/switch"),
+        ("is listed by crm_resource", "crm_resource --list-agents stonith", "external/switch"),
+        ("is listed by stonith_admin", "stonith_admin -I", "external/switch"),
         ("has metadata", "stonith_admin -M -a external/switch", "*name=\"hostlist\"*"),
         ("runs", "crm_mon -1", "plugged*stonith:external/switch*Started"),
     ] {
@@ -124,11 +124,14 @@ fn secrets(runner: &mut Runner) {
         "{PATH} cibsecret delete sealed passwd; {PATH} cibsecret set sealed passwd {SECRET} && \
          crm_resource --wait && cibadmin -Q -o resources"
     );
-    runner.step("a fence device with a secret", 1, &line).has(&["*value=\"lrm://\"*"]).check();
+    runner
+        .step("a fence device's password is stored with cibsecret", 1, &line)
+        .has(&["*value=\"lrm://\"*"])
+        .check();
     for n in 1..=3 {
         let line = "stonith_admin --list-targets sealed";
         runner
-            .step(&format!("  {} can use it", name(n)), n, line)
+            .step(&format!("  {} can use the device", name(n)), n, line)
             .has(&["pacemaker01"])
             .within(20)
             .check();
@@ -145,7 +148,7 @@ fn secrets(runner: &mut Runner) {
     let line = format!("rm {file} && stonith_admin --list-targets sealed");
     runner.step("  a node without the secret does not use the device", 2, &line).fails().check();
     runner
-        .step("    and the log says which file", 2, "cat /var/log/pacemaker/pacemaker.log")
+        .step("    the log names the missing file", 2, "cat /var/log/pacemaker/pacemaker.log")
         .has(&[&format!("*sealed*{file}: No such file*crm resource secret sealed set passwd*")])
         .check();
 }
@@ -177,17 +180,17 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
     runner.lab.power_off(target).map_err(to_text)?;
     fs::remove_file(&power_request).map_err(to_text)?;
     if requester != target {
-        wait_until(timeout, || status_file.exists()).ok_or("the command did not exit")?;
+        wait_until(timeout, || status_file.exists()).ok_or("stonith_admin did not exit in 60 s")?;
         let status = fs::read_to_string(&status_file).map_err(to_text)?;
         if status.trim() != "0" {
             let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
-            return Err(format!("status {}{why}", status));
+            return Err(format!("stonith_admin exited with status {}{why}", status));
         }
     }
     // A target that rejoins before its peers have the result would be notified of its own fencing
     // and leave.
     wait_until(timeout, || history(runner, witness).len() > before)
-        .ok_or("the other nodes did not receive the result")?;
+        .ok_or("the fencing history of another node lacks the result after 60 s")?;
     if power_request.exists() {
         return Err("the node was fenced twice".into());
     }
@@ -267,5 +270,8 @@ fn same_history(runner: &mut Runner) {
         one.len() >= 4 && one == two
     });
     let details = || format!("ours:\n{}\nDebian's:\n{}", one.join("\n"), two.join("\n"));
-    runner.verdict("both have the same fencing history", same.map(|_| ()).ok_or_else(details));
+    runner.verdict(
+        "our node and Debian's have the same fencing history",
+        same.map(|_| ()).ok_or_else(details),
+    );
 }

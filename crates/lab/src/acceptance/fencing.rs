@@ -31,7 +31,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.step(&line, 1, &line).check();
     }
     runner
-        .step("all run", 1, "crm_mon -1")
+        .step("both fence devices and the resource run", 1, "crm_mon -1")
         .has(&["broken*Started", "power*Started", "d*Started"])
         .within(40)
         .check();
@@ -57,7 +57,8 @@ pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
 /// new DC requests fencing of the same node; one operation must serve both requests. Returns the
 /// fenced host.
 fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
-    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
+    let dc =
+        runner.dc(1).ok_or_else(|| io::Error::other("`crmadmin -D` on pacemaker01 names no DC"))?;
     let other = if dc == 1 { 2 } else { 1 };
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
     runner.step("the DC requests its own fencing", dc, &line).check();
@@ -65,26 +66,37 @@ fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
     let asked = wait_until(Duration::from_secs(40), || power_request.exists());
     runner.verdict(
         "  after the first level failed, the second one cuts its power",
-        asked.map(|_| ()).ok_or_else(|| "no agent requested it".into()),
+        asked
+            .map(|_| ())
+            .ok_or_else(|| "no fence agent requested the power cut within 40 s".into()),
     );
     runner.lab.power_off(dc)?;
     std::fs::remove_file(&power_request)?;
     runner
-        .step("  the others keep running", other, "crm_mon -1")
+        .step("  the other nodes keep running", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])
         .lacks(&["UNCLEAN"])
         .within(60)
         .check();
-    runner.step("  and settle", other, "crm_resource --wait").within(60).check();
+    runner.step("  the cluster settles", other, "crm_resource --wait").within(60).check();
     let switched = format!("reboot {} by", name(dc));
-    let log = runner.step("  each device was used once", other, "cat /run/lab/fence.log").check();
+    let log = runner
+        .step("  the log of the fence agents is read", other, "cat /run/lab/fence.log")
+        .check();
     let lines: Vec<&str> = log.lines().filter(|line| line.contains(&switched)).collect();
     let tags: Vec<&str> = lines.iter().filter_map(|line| line.split(' ').next_back()).collect();
     // The device `broken` is tried twice.
     let good = tags == ["broken", "broken", "power"];
-    runner.verdict("  one reboot", if good { Ok(()) } else { Err(lines.join("\n")) });
+    runner.verdict(
+        "  the first device is tried twice, and the second reboots the node once",
+        if good { Ok(()) } else { Err(lines.join("\n")) },
+    );
     runner
-        .step("  it is in the history", other, &format!("stonith_admin --history {}", name(dc)))
+        .step(
+            "  the reboot is in the fencing history",
+            other,
+            &format!("stonith_admin --history {}", name(dc)),
+        )
         .has(&[&format!("reboot of {} successful", name(dc)), "1 event found"])
         .check();
     Ok(dc)

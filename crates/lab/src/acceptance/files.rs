@@ -35,7 +35,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     runner.power_on(1)?;
     runner
-        .step("the file keeps its inode, mode and owner", 1, HELD_OPEN)
+        .step("a changed CIB_file keeps its inode, mode and owner", 1, HELD_OPEN)
         .has(&["same file", "still a link", "seen 1"])
         .check();
     runner
@@ -51,7 +51,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if with_pcs {
         pcs(runner);
     } else {
-        println!("     pcs is not installed: IT IS NOT TESTED with our tools");
+        println!(
+            "     pcs is NOT tested with our tools: it is not installed (apt-get install pcs)"
+        );
     }
     Ok(())
 }
@@ -63,7 +65,7 @@ fn encodings(runner: &mut Runner) {
         let text = text.replace("NAME", encoding);
         runner
             .step(
-                &format!("a document in {encoding}"),
+                &format!("a document in {encoding} is read"),
                 1,
                 &format!(
                     "printf '{text}' | iconv -f UTF-8 -t {encoding} > /tmp/e.xml; \

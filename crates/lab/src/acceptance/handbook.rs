@@ -62,7 +62,7 @@ fn form_cluster(runner: &mut Runner) -> io::Result<()> {
         ])
         .check();
     runner
-        .step("crm_verify -L -V has its three errors", 1, "crm_verify -L -V")
+        .step("crm_verify -L -V reports three errors about fencing", 1, "crm_verify -L -V")
         .fails()
         .has(&[
             "error: Resource start-up disabled since no STONITH resources have been defined",
@@ -102,7 +102,7 @@ fn configure(runner: &mut Runner) {
         ])
         .check();
     runner.step(
-        "ClusterIP",
+        "ClusterIP is configured",
         1,
         "crm configure primitive ClusterIP ocf:heartbeat:IPaddr2 params ip=192.168.100.100 cidr_netmask=24 op monitor interval=30s",
     )
@@ -117,23 +117,33 @@ fn configure(runner: &mut Runner) {
         .step("the active node has the address as a secondary address", at, "ip addr")
         .has(&["inet 192.168.100.100/24"])
         .check();
-    runner.step("rsc_defaults", 1, "crm configure rsc_defaults resource-stickiness=100").check();
+    runner
+        .step(
+            "rsc_defaults are configured",
+            1,
+            "crm configure rsc_defaults resource-stickiness=100",
+        )
+        .check();
     runner.step(
-        "WebSite",
+        "WebSite is configured",
         1,
         "crm configure primitive WebSite ocf:heartbeat:apache params configfile=/etc/apache2/apache2.conf statusurl=\"http://127.0.0.1/server-status\" op monitor interval=1min",
     )
     .check();
-    runner.step("op_defaults", 1, "crm configure op_defaults timeout=240s").check();
+    runner.step("op_defaults are configured", 1, "crm configure op_defaults timeout=240s").check();
     runner
         .step(
-            "colocation",
+            "a colocation constraint is configured",
             1,
             "crm configure colocation website-with-ip INFINITY: WebSite ClusterIP",
         )
         .check();
     runner
-        .step("order", 1, "crm configure order apache-after-ip mandatory: ClusterIP WebSite")
+        .step(
+            "an order constraint is configured",
+            1,
+            "crm configure order apache-after-ip mandatory: ClusterIP WebSite",
+        )
         .check();
     let (first, third) = (runner.node_id(1), runner.node_id(3));
     runner
@@ -167,7 +177,7 @@ fn configure(runner: &mut Runner) {
 
 fn check_web_site(runner: &mut Runner) {
     runner
-        .step("both run, together", 1, "crm_mon -1")
+        .step("ClusterIP and WebSite run", 1, "crm_mon -1")
         .has(&[
             "ClusterIP*Started pacemaker0",
             "WebSite*(ocf:*heartbeat:apache):*Started pacemaker0",
@@ -178,11 +188,15 @@ fn check_web_site(runner: &mut Runner) {
     let together = if ip.is_some() && ip == web {
         Ok(())
     } else {
-        Err(format!("ClusterIP on {ip:?}, WebSite on {web:?}"))
+        Err(format!("ClusterIP runs on {}, WebSite on {}", node_name(ip), node_name(web)))
     };
     runner.verdict("address and web server run on the same node", together);
     let expected = format!("My Test Site - {}", web.map_or_else(String::new, name));
     expect_page(runner, "a client outside the cluster gets the page", &expected);
+}
+
+fn node_name(host: Option<usize>) -> String {
+    host.map_or_else(|| "no node".to_owned(), name)
 }
 
 fn expect_page(runner: &mut Runner, step: &str, expected: &str) {
@@ -202,7 +216,7 @@ fn move_resource(runner: &mut Runner) {
     let host = name(target);
     runner.step("resource move", 1, &format!("crm resource move WebSite {host}")).check();
     runner
-        .step("both moved", 1, "crm_mon -1")
+        .step("ClusterIP and WebSite have moved", 1, "crm_mon -1")
         .has(&[&format!("ClusterIP*Started {host}"), &format!("WebSite*Started {host}")])
         .within(60)
         .check();
@@ -212,7 +226,7 @@ fn move_resource(runner: &mut Runner) {
         .lacks(&["cli-prefer"])
         .check();
     runner
-        .step("it stays there", 1, "crm_resource --wait; crm_mon -1")
+        .step("WebSite stays on the target node", 1, "crm_resource --wait; crm_mon -1")
         .has(&[&format!("WebSite*Started {host}")])
         .check();
 }
@@ -252,8 +266,8 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
         let result = match back {
             Some(_) if outage <= limit => Ok(()),
             Some(_) => Err(format!(
-                "{outage:.2?} is more than {limit:.2?} (time spent waiting for a processor: \
-                 {waited:.2?})"
+                "the downtime of {outage:.2?} exceeds {limit:.2?} (time spent waiting for a \
+                 processor: {waited:.2?})"
             )),
             None => Err("the page did not come back within a minute".to_owned()),
         };
@@ -286,7 +300,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     let stayed = if now.is_some() && now == place {
         Ok(())
     } else {
-        Err(format!("was on {place:?}, is on {now:?}"))
+        Err(format!("WebSite ran on {}, and now runs on {}", node_name(place), node_name(now)))
     };
     runner.verdict("nothing moves back", stayed);
     same_cib(runner);

@@ -38,9 +38,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 printf 'primitive web ocf:pacemaker:Dummy op monitor interval=2s\\n\
                 primitive mail ocf:pacemaker:Dummy op monitor interval=2s\\ngroup shop web mail\\n' | \
                 crm configure && crm_resource --wait";
-    runner.step("two services", 1, line).within(20).check();
+    runner.step("a group of two services is started", 1, line).within(20).check();
     let Some(victim) = runner.host_of(1, "web") else {
-        return Err(io::Error::other("no host is running web"));
+        return Err(io::Error::other("no host is running the resource web"));
     };
     runner
         .step("nothing has failed yet", victim, &crm("history </dev/null"))
@@ -68,12 +68,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             .lacks(&["WARNING"])
             .check();
         let lines = summary.lines().count();
-        let result = if lines <= 10 { Ok(()) } else { Err(format!("{lines} lines")) };
-        runner.verdict("  in ten lines at most", result);
+        let result = if lines <= 10 { Ok(()) } else { Err(format!("it has {lines} lines")) };
+        runner.verdict("  the summary has at most ten lines", result);
     }
     other_commands(runner, others[0], victim);
     let Some(failed_on) = runner.host_of(others[0], "web") else {
-        return Err(io::Error::other("no host is running web now"));
+        return Err(io::Error::other("no host has taken over the resource web"));
     };
     for n in &others {
         runner.step("  the log times are moved back by two minutes", *n, AGE_LOGS).check();
@@ -139,7 +139,7 @@ fn report(runner: &mut Runner, n: usize, failed_on: usize) {
     let line =
         "cd /var/tmp && crm -H all.tar.bz2 history incident && crm -H all.tar.bz2 history info";
     runner
-        .step("  shows the same incident", n, line)
+        .step("  the report shows the same incident", n, line)
         .has(&[&format!("failed *monitor of mail on {}: not running", name(failed_on))])
         .has(&["Source: all.tar.bz2", "Nodes: pacemaker0* pacemaker0*"])
         .check();

@@ -102,7 +102,7 @@ const OLD: &[OldCluster] = &[
     },
     OldCluster {
         // Corosync 1, with Pacemaker as its plug-in.
-        name: "the plug-in",
+        name: "Corosync 1 with the plug-in",
         files: &[
             HOSTS,
             (
@@ -224,14 +224,16 @@ fn keepalived_checks(runner: &mut Runner) {
     const LIST_ADDRESSES: &str = "ip -4 -br address show eth0";
     const SERVICE_ADDRESS: &str = "192.168.100.93";
     runner.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();
-    runner.step("  its check fails there", 1, "touch /run/ill").check();
+    runner
+        .step("  the tracked script is made to fail on the active node", 1, "touch /run/ill")
+        .check();
     runner
         .step("    the address moves", 2, LIST_ADDRESSES)
         .has(&[SERVICE_ADDRESS])
         .within(30)
         .check();
     runner.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
-    runner.step("  the check succeeds again", 1, "rm /run/ill").check();
+    runner.step("  the tracked script succeeds again", 1, "rm /run/ill").check();
     runner
         .step("    the address returns", 1, LIST_ADDRESSES)
         .has(&[SERVICE_ADDRESS])

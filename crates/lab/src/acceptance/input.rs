@@ -110,7 +110,7 @@ fn broken_updates(runner: &mut Runner) {
     } else {
         Err("the configuration changed".to_owned())
     };
-    runner.verdict("nothing changed", same);
+    runner.verdict("the rejected updates changed nothing", same);
 }
 
 /// Sends random bytes to the Totem port of every host, and to the IPC sockets of host 1.
@@ -129,16 +129,18 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     let until = Instant::now() + span;
     let udp = std::thread::spawn(move || udp_noise(until));
     let storm = format!("quorate ipc-storm -d {seconds} {IPC_NAMES}");
-    runner.step(&format!("random bytes at the IPC sockets for {seconds} s"), 1, &storm).check();
+    runner
+        .step(&format!("random bytes are sent to the IPC sockets for {seconds} s"), 1, &storm)
+        .check();
     let packets = udp.join().unwrap_or(0);
     let enough =
         if packets > 100 { Ok(()) } else { Err(format!("only {packets} packets were sent")) };
-    runner.verdict(&format!("{packets} random packets at the totem ports"), enough);
+    runner.verdict(&format!("{packets} random packets are sent to the Totem ports"), enough);
     let after = pids(runner);
     let alive = if before == after && before.lines().count() >= 8 {
         Ok(())
     } else {
-        Err(format!("before: {before}\nafter: {after}"))
+        Err(format!("process IDs before:\n{before}after:\n{after}"))
     };
     runner.verdict("all daemons survived", alive);
     let grown = check_growth(&memory_before, &memory(runner));
@@ -148,7 +150,12 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
             output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
         })
     });
-    runner.verdict("all nodes are online", formed.map(|_| ()).ok_or_else(|| "it is not".into()));
+    runner.verdict(
+        "all nodes are online",
+        formed
+            .map(|_| ())
+            .ok_or_else(|| "crm_mon did not list three online nodes within 30 s".into()),
+    );
     Ok(())
 }
 

@@ -76,7 +76,10 @@ fn add(sum: &mut Score, name: &str, ended: io::Result<Output>) {
     let _ = io::stderr().write_all(&output.stderr);
     // A failure status without any failed or skipped entry: the scenario ended before its summary.
     if !output.status.success() && reported(sum) == reported_before {
-        println!("FAIL {name} ended with {}", output.status);
+        println!(
+            "FAIL {name} ended with {}, but no step failed; see its output above",
+            output.status
+        );
         sum.failed.push(name.to_owned());
     }
 }

@@ -49,13 +49,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "info*[KNET  ] pmtud: Global data MTU changed to: 1397",
         ])
         .check();
-    load(runner, "messages of all three arrive in one order", "500", |_| Ok(()))?;
-    load(runner, "large messages arrive in one order", "60000", |_| Ok(()))?;
+    load(runner, "messages of all three nodes arrive in the same order", "500", |_| Ok(()))?;
+    load(runner, "large messages arrive in the same order", "60000", |_| Ok(()))?;
     // Senders at full speed (`-w 0`: no limit on messages in flight) must not overrun the readers.
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
     load_with(runner, "a flood of large messages disconnects no client", &words, |_| Ok(()))?;
     runner
-        .step("and no reader was dropped", 1, "cat /var/log/corosync.out")
+        .step("the engine logged no client that stopped reading", 1, "cat /var/log/corosync.out")
         .lacks(&["is not reading"])
         .check();
     fairness(runner)?;
@@ -178,21 +178,22 @@ fn fairness(runner: &mut Runner) -> io::Result<()> {
 
 fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
     let before = ring_id(runner, 1);
-    load(runner, "a network is lost under load", "500", |runner| {
+    load(runner, "messages arrive in order while a link fails", "500", |runner| {
         // Disconnect link 0 of host 2.
         runner.lab.plug_link(2, 0, false)
     })?;
     runner
-        .step("the link is down, the other one up", 1, "corosync-cfgtool -s -b")
+        .step("link 0 is down, and link 1 is up", 1, "corosync-cfgtool -s -b")
         .has(&["status*= n13", "status*= n33"])
         .within(10)
         .check();
     runner
-        .step("the other one carries the data", 1, "grep 'best link: 1' /var/log/corosync.out")
+        .step("link 1 carries the data", 1, "grep 'best link: 1' /var/log/corosync.out")
         .has(&["host: host: 2 (passive) best link: 1 (pri: 1)"])
         .check();
     let after = ring_id(runner, 1);
-    let result = if before == after { Ok(()) } else { Err(format!("{before} became {after}")) };
+    let result =
+        if before == after { Ok(()) } else { Err(format!("before: {before}after: {after}")) };
     runner.verdict("the membership did not change", result);
     runner.lab.plug_link(2, 0, true)?;
     both_links(runner);
@@ -202,7 +203,7 @@ fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
 fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     let before = ring_id(runner, 1);
     let mut output = None;
-    load(runner, "key and cipher change under load", "500", |runner| {
+    load(runner, "messages arrive in order while key and cipher change", "500", |runner| {
         for n in 1..=3 {
             let etc = runner.lab.host(n).disk().join("etc/corosync");
             fs::write(etc.join("authkey"), [9u8; 256])?;
@@ -216,7 +217,8 @@ fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     let result = if output.contains("Done") { Ok(()) } else { Err(output) };
     runner.verdict("cfgtool -R succeeds", result);
     let after = ring_id(runner, 1);
-    let result = if before == after { Ok(()) } else { Err(format!("{before} became {after}")) };
+    let result =
+        if before == after { Ok(()) } else { Err(format!("before: {before}after: {after}")) };
     runner.verdict("the reload did not change the membership", result);
     runner
         .step("packets have the new size", 3, "corosync-cfgtool -n")
@@ -243,16 +245,21 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.start_engine(3)?;
     let counted =
         wait_until(Duration::from_secs(10), || decryption_failures(runner, 1) >= before + 5);
-    let result =
-        counted.map(|_| ()).ok_or_else(|| format!("{} packets", decryption_failures(runner, 1)));
-    runner.verdict("packets of a wrong key are counted", result);
+    let result = counted
+        .map(|_| ())
+        .ok_or_else(|| format!("only {} are counted", decryption_failures(runner, 1)));
+    runner.verdict("packets with a wrong key are counted", result);
     runner
-        .step("the node cannot join", 1, "corosync-quorumtool -s; corosync-cfgtool -s")
+        .step(
+            "the node with the wrong key cannot join",
+            1,
+            "corosync-quorumtool -s; corosync-cfgtool -s",
+        )
         .has(&["Nodes:*2", "nodeid:*3:*disconnected"])
         .any_status()
         .check();
     runner
-        .step("the log says why", 1, "cat /var/log/corosync.out")
+        .step("the log reports the decryption failure", 1, "cat /var/log/corosync.out")
         .has(&["error*[KNET  ] rx: Unable to decrypt packet from 192.168.10*.12"])
         .check();
     runner.lab.power_off(3)?;

@@ -45,7 +45,7 @@ fn merge(runner: &mut Runner, isolated: usize) -> io::Result<()> {
         .within(60)
         .check();
     runner
-        .step("  the others keep running", others[0], "crm_mon -1")
+        .step("  the other nodes keep running", others[0], "crm_mon -1")
         .has(&["partition with quorum", &format!("OFFLINE: [ {} ]", name(isolated)), "d*Started"])
         .within(60)
         .check();
@@ -64,6 +64,6 @@ fn merge(runner: &mut Runner, isolated: usize) -> io::Result<()> {
     }
     let verdict =
         if runs == 1 { Ok(()) } else { Err(format!("the resource runs on {runs} nodes")) };
-    runner.verdict("  the resource runs once", verdict);
+    runner.verdict("  the resource runs on exactly one node", verdict);
     Ok(())
 }

@@ -110,15 +110,18 @@ pub(crate) fn current_name(name: &str) -> &str {
 }
 
 /// The capability to cut links and partition the network, which plain hosts lack.
-pub(crate) const FAILING_NETWORK: &str = "networks that fail";
+pub(crate) const FAILING_NETWORK: &str = "network links that can be cut";
+
+/// Why a scenario or a part is skipped on plain hosts, and the remedy.
+const NOT_ON_PLAIN_HOSTS: &str = "run it without --plain, on a machine that allows namespaces";
 
 /// Scenarios that cannot run on plain hosts, with the capability that each needs.
 const NEEDS: &[(&str, &str)] = &[
-    ("clients", "Debian's libraries, whose paths are fixed"),
+    ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
     ("nozzle", "network devices"),
-    ("pload", "Debian's engine, whose paths are fixed"),
-    ("mixed", "networks that fail, and Debian's engine"),
+    ("pload", "Debian's engine at its fixed paths"),
+    ("mixed", "network links that can be cut, and Debian's engine"),
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("resources", "a network interface"),
@@ -126,15 +129,15 @@ const NEEDS: &[(&str, &str)] = &[
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),
-    ("remote-admin", "other users"),
-    ("access-control", "other users"),
-    ("web-access", "other users"),
-    ("web-page", "other users"),
-    ("web-api", "other users"),
+    ("remote-admin", "several user accounts"),
+    ("access-control", "several user accounts"),
+    ("web-access", "several user accounts"),
+    ("web-page", "several user accounts"),
+    ("web-api", "several user accounts"),
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
-    ("fence-devices", "Debian's fencer, whose paths are fixed"),
-    ("versions", "other systems, whose paths are fixed"),
+    ("fence-devices", "Debian's fencer at its fixed paths"),
+    ("versions", "other releases at their fixed paths"),
 ];
 
 /// Scenarios of which only some parts run on plain hosts.
@@ -176,7 +179,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             continue;
         }
         if let Some(what) = needs(name).filter(|_| runner.lab.is_plain()) {
-            runner.score.skipped.push(format!("{name} needs {what}"));
+            runner.score.skipped.push(format!("{name} needs {what}; {NOT_ON_PLAIN_HOSTS}"));
             continue;
         }
         println!("== {name}: {about}");
@@ -257,7 +260,7 @@ impl Runner {
     pub(crate) fn can(&mut self, part: &str, need: &str) -> bool {
         let is_plain = self.lab.is_plain();
         if is_plain {
-            self.score.skipped.push(format!("{part} needs {need}"));
+            self.score.skipped.push(format!("{part} needs {need}; {NOT_ON_PLAIN_HOSTS}"));
         }
         !is_plain
     }
@@ -298,7 +301,11 @@ impl Runner {
                 ));
                 let _ = std::fs::write(kept, format!("# {failed}\n{}", output.text));
                 if self.score.failed.len() == 1 {
-                    println!("     {}: end of {log}:", crate::lab::name(n));
+                    println!(
+                        "     {}: end of {log} (full logs are in {}):",
+                        crate::lab::name(n),
+                        folder.display()
+                    );
                     for line in tail(&output.text, 12).lines() {
                         println!("     | {line}");
                     }
@@ -379,9 +386,11 @@ impl Step<'_> {
     pub(crate) fn check(self) -> String {
         let begun = Instant::now();
         loop {
-            let output = self.runner.lab.sh(self.host, &self.line).unwrap_or_else(|error| {
-                CommandOutput { status: 255, text: format!("could not be run: {error}") }
-            });
+            let output =
+                self.runner.lab.sh(self.host, &self.line).unwrap_or_else(|error| CommandOutput {
+                    status: 255,
+                    text: format!("the command could not be run: {error}"),
+                });
             let problem = self.problem(&output);
             if problem.is_none() || begun.elapsed() >= self.within {
                 let result = match problem {
@@ -410,7 +419,7 @@ impl Step<'_> {
         let translate = |pattern: &String| self.runner.lab.translate(self.host, pattern);
         for pattern in self.has.iter().map(translate) {
             if !output.text.lines().any(|line| matches(line, &pattern)) {
-                text.push_str(&format!("missing: {pattern}\n"));
+                text.push_str(&format!("missing from the output: {pattern}\n"));
             }
         }
         for pattern in self.lacks.iter().map(translate) {

@@ -35,7 +35,7 @@ const EXPORTER_QUERIES: &[(&str, &str)] = &[
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if !Path::new("/usr/bin/prometheus").exists() {
-        runner.score.skipped.push("monitoring needs Debian's prometheus".into());
+        runner.score.skipped.push("monitoring needs Debian's package prometheus".into());
         return Ok(());
     }
     start(runner)?;
@@ -106,14 +106,20 @@ fn start(runner: &mut Runner) -> io::Result<()> {
         'primitive db ocf:pacemaker:Stateful' 'clone db-clone db meta promotable=true' \
         'location primary db-clone role=Promoted 1000: pacemaker01' commit \
         | crm --force configure && crm_resource --wait";
-    runner.step("a web server and a database", 1, line).check();
+    runner.step("a web server and a database are started", 1, line).check();
     Ok(())
 }
 
 fn healthy(runner: &mut Runner) {
     wait(runner, "all nodes are healthy", 1, &health("/health"), &["200 200 200"]);
     wait(runner, "one node runs web", 1, &health("/health/web"), &["503 200 503"]);
-    wait(runner, "one is the primary", 1, &health("/health/db?role=promoted"), &["200 503 503"]);
+    wait(
+        runner,
+        "one node runs the promoted database",
+        1,
+        &health("/health/db?role=promoted"),
+        &["200 503 503"],
+    );
     query(runner, "Prometheus scrapes all nodes", "sum(up)", "=> 3 @");
     let selector = format!("instance=\"{}:9664\"", address(2));
     for (expression, result) in EXPORTER_QUERIES {
@@ -122,7 +128,7 @@ fn healthy(runner: &mut Runner) {
     }
     let line = format!("{} | promtool check metrics 2>&1 | sed 's/^/lint: /' | cat -n", scrape(1));
     runner
-        .step("promtool objects only to a name of the exporter", 1, &line)
+        .step("promtool rejects only a metric name kept from ha_cluster_exporter", 1, &line)
         .has(&["1\tlint: ha_cluster_pacemaker_fail_count *_count"])
         .lacks(&["2\tlint"])
         .check();
@@ -137,11 +143,21 @@ fn add_alerts(runner: &mut Runner) {
          quorate alert add mail ops@example.com --via {host}:2525 --tls none --level act,watch"
     );
     runner.step("two alerts are added", 1, &line).has(&["Signing key, for the receiver: "]).check();
-    wait(runner, "both deliver a test", 1, "quorate alert test", &["mail: delivered"]);
+    wait(
+        runner,
+        "both alerts deliver a test message",
+        1,
+        "quorate alert test",
+        &["mail: delivered"],
+    );
     let line = format!("quorate alert add webhook http://{host}:8080/busy");
-    runner.step("a third one gets a free name", 1, &line).has(&["alert webhook-2"]).check();
+    runner.step("a third alert gets an unused name", 1, &line).has(&["alert webhook-2"]).check();
     runner
-        .step("no listing shows the address", 1, "quorate alert list; crm configure show")
+        .step(
+            "no listing shows the secret part of the URL",
+            1,
+            "quorate alert list; crm configure show",
+        )
         .has(&["webhook *act *http://*:8080/", "alert webhook *quorate-alert-webhook"])
         .lacks(&["s3cret"])
         .check();
@@ -158,28 +174,53 @@ fn failed_start(runner: &mut Runner) {
         .fails()
         .within(LIMIT)
         .check();
-    runner.step("  but not in a pipe", 3, "crm status").lacks(&[text]).check();
+    runner
+        .step("  plain crm status omits the problem in a pipe", 3, "crm status")
+        .lacks(&[text])
+        .check();
     let warning = format!("warning  cluster: {text}");
-    runner.step("so does the doctor", 3, "quorate doctor").has(&[&warning]).any_status().check();
-    wait(runner, "no node gets its traffic", 1, &health("/health/web"), &["503 503 503"]);
+    runner
+        .step("quorate doctor lists the problem", 3, "quorate doctor")
+        .has(&[&warning])
+        .any_status()
+        .check();
+    wait(
+        runner,
+        "the health check of web fails on all nodes",
+        1,
+        &health("/health/web"),
+        &["503 503 503"],
+    );
     let pending = r#"ALERTS{alertname="ServiceDown", subject="web"}"#;
-    query(runner, "the rule for Prometheus matches", pending, "=> 1 @");
+    query(runner, "the Prometheus rule ServiceDown matches", pending, "=> 1 @");
     let posted = format!("/s3cret t=*,v1=* {{*\"problem\":\"resource_stopped:web\"*{says}");
-    wait(runner, "the webhook gets it", 1, "cat /run/lab/posts", &[&posted]);
-    wait(runner, "a busy webhook gets it later", 1, "cat /run/lab/posts", &["/busy *any node"]);
+    wait(runner, "the webhook receives the problem", 1, "cat /run/lab/posts", &[&posted]);
+    wait(
+        runner,
+        "a busy webhook receives the problem on a retry",
+        1,
+        "cat /run/lab/posts",
+        &["/busy *any node"],
+    );
     let subject = format!("Subject: modern: {text}");
-    wait(runner, "and the mail", 1, "cat /run/lab/mails", &[&subject, says]);
+    wait(runner, "the problem is mailed", 1, "cat /run/lab/mails", &[&subject, says]);
     let results = ["\"alert\":\"webhook-2\"*503", "\"alert\":\"webhook-2\"*any node"];
-    wait(runner, "the journal has the results", 2, "cat /var/lib/pacemaker/events/*", &results);
+    wait(
+        runner,
+        "the journal of events has the delivery results",
+        2,
+        "cat /var/lib/pacemaker/events/*",
+        &results,
+    );
 }
 
 fn lost_node(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     let patterns = ["watch pacemaker03 is offline.", "watch One more failure ends quorum"];
-    wait(runner, "a lost node is mailed", 1, "cat /run/lab/mails", &patterns);
+    wait(runner, "the loss of a node is mailed", 1, "cat /run/lab/mails", &patterns);
     runner.step("its fencing is confirmed", 1, "stonith_admin --confirm pacemaker03").check();
     let fenced = r#"max(quorate_fencing_total{target="pacemaker03", result="ok"})"#;
-    query(runner, "  and counted", fenced, "=> 1 @");
+    query(runner, "  the metrics count the fencing", fenced, "=> 1 @");
     Ok(())
 }
 
@@ -197,9 +238,9 @@ fn recovery(runner: &mut Runner) {
     let line = "crm resource param web delete fail_start_on && crm resource cleanup web";
     runner.step("web is repaired", 1, line).check();
     let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web cannot start on any node.";
-    wait(runner, "the webhook gets the end", 1, "cat /run/lab/posts", &[over]);
+    wait(runner, "the webhook receives the end of the problem", 1, "cat /run/lab/posts", &[over]);
     let line = "echo $(grep -c '^/s3cret.*is configured to fail' /run/lab/posts) in all";
-    runner.step("  and got the failure once", 1, line).has(&["1 in all"]).check();
+    runner.step("  the webhook received the failure only once", 1, line).has(&["1 in all"]).check();
     let line = "quorate alert remove webhook-2 && quorate alert list";
     runner.step("an alert is removed", 1, line).has(&["mail "]).lacks(&["webhook-2"]).check();
 }
@@ -212,8 +253,12 @@ fn stopped_cluster(runner: &mut Runner) {
         r#"quorate_daemon_up{daemon="pacemaker-based"} 0"#,
         r#"quorate_problem{kind="cluster_down",level="act",subject="pacemaker02"} 1"#,
     ];
-    wait(runner, "its metrics report that", 2, &scrape(2), &down);
-    wait(runner, "so does its health check", 1, &health("/health"), &["200 503 000"]);
+    wait(runner, "that node's metrics report the stop", 2, &scrape(2), &down);
+    wait(runner, "that node's health check fails", 1, &health("/health"), &["200 503 000"]);
     let patterns = ["The cluster does not run on pacemaker02."];
-    runner.step("and crm status", 2, "crm status problems").has(&patterns).fails().check();
+    runner
+        .step("crm status reports the stop", 2, "crm status problems")
+        .has(&patterns)
+        .fails()
+        .check();
 }

@@ -13,6 +13,7 @@ const SECTION: &str = "\nnozzle {\n    name: noz0\n    ipaddr: 192.168.50.0\n   
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if fs::OpenOptions::new().read(true).write(true).open("/dev/net/tun").is_err() {
         println!("SKIPPED: /dev/net/tun cannot be opened here, so NO nozzle device is tested");
+        println!("         (load the kernel module `tun`, and run as root)");
         return Ok(());
     }
     let conf = format!("{KNET_CONF}{SECTION}");
@@ -27,12 +28,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             .check();
     }
     runner
-        .step("scripts ran, in order", 2, "cat /var/log/nozzle-scripts")
+        .step("the scripts in pre-up.d and up.d ran in order", 2, "cat /var/log/nozzle-scripts")
         .has(&["pre-up.d state DOWN", "up.d state UNKNOWN"])
         .within(10)
         .check();
     transfer(runner, "data is transferred over the device", 1, 2);
-    transfer(runner, "and back", 2, 1);
+    transfer(runner, "data is transferred in the other direction", 2, 1);
     // Disconnect link 0 of host 2.
     runner.lab.plug_link(2, 0, false)?;
     transfer(runner, "the transfer works after one link fails", 1, 2);
@@ -81,7 +82,11 @@ fn reload(
 ) -> io::Result<()> {
     fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
     // A link failure can make the ring re-form. Meanwhile the engine rejects a reload.
-    runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).within(20).check();
+    runner
+        .step("the configuration is reloaded", 1, "corosync-cfgtool -R")
+        .has(&["Done"])
+        .within(20)
+        .check();
     runner.step(name, 1, command).has(has).any_status().within(10).check();
     Ok(())
 }
@@ -89,18 +94,24 @@ fn reload(
 fn reloads(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let (device, log) = ("ip address show noz0 2>&1", "tail -n 25 /var/log/corosync.out");
     let moved = conf.replace("192.168.50.0", "192.168.60.0");
-    reload(runner, "changes the device's address", &moved, device, &["inet 192.168.60.1/24"])?;
+    reload(
+        runner,
+        "  the reload changes the device's address",
+        &moved,
+        device,
+        &["inet 192.168.60.1/24"],
+    )?;
     let wrong = conf.replace("ipprefix: 24", "ipprefix: 31");
     let text = "error*[TOTEM ] nozzle IP address prefix must be >= 8 and <= 30 (got 31)";
-    reload(runner, "with an invalid prefix logs an error", &wrong, log, &[text])?;
-    runner.step("and changes nothing", 1, device).has(&["inet 192.168.60.1/24"]).check();
-    reload(runner, "removes the device", KNET_CONF, device, &["does not exist"])?;
+    reload(runner, "  an invalid prefix is logged as an error", &wrong, log, &[text])?;
+    runner.step("  the device keeps its address", 1, device).has(&["inet 192.168.60.1/24"]).check();
+    reload(runner, "  the reload removes the device", KNET_CONF, device, &["does not exist"])?;
     runner
-        .step("after running the down scripts", 1, "tail -n 2 /var/log/nozzle-scripts")
+        .step("  the scripts in down.d and post-down.d ran", 1, "tail -n 2 /var/log/nozzle-scripts")
         .has(&["down.d state UNKNOWN", "post-down.d state DOWN"])
         .within(10)
         .check();
-    reload(runner, "recreates the device", conf, device, &["inet 192.168.50.1/24"])?;
+    reload(runner, "  the reload recreates the device", conf, device, &["inet 192.168.50.1/24"])?;
     transfer(runner, "data is transferred again", 2, 1);
     Ok(())
 }

@@ -80,7 +80,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure property stonith-enabled=false && \
                 crm configure primitive web ocf:pacemaker:Dummy && \
                 crm configure location at-home web 10: pacemaker01 && crm_resource --wait";
-    runner.step("a cluster with a resource", 1, line).check();
+    runner.step("a resource is started", 1, line).check();
     for (page, text) in PAGES {
         for example in examples(text) {
             let prepare = match tested(page, &example.command) {
@@ -90,7 +90,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                     continue;
                 }
                 None => {
-                    runner.verdict(&example.command, Err(format!("{page}: tested nowhere")));
+                    runner.verdict(
+                        &example.command,
+                        Err(format!(
+                            "{page}: no test covers this example; add a row to TESTED in {}",
+                            file!()
+                        )),
+                    );
                     continue;
                 }
             };

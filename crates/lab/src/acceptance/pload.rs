@@ -21,7 +21,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.start_engine(n)?;
     }
     runner
-        .step("three nodes form", 1, "corosync-quorumtool -s")
+        .step("three nodes form a ring", 1, "corosync-quorumtool -s")
         .has(&["Nodes:*3"])
         .any_status()
         .within(30)
@@ -40,7 +40,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["runtime.services.pload.0.tx (u64) = 0", "runtime.services.pload.1.rx (u64) = 0"])
         .check();
     runner
-        .step("the confirmation phrase starts it", 1, &set("start", &format!("str {PHRASE}")))
+        .step("the confirmation phrase starts pload", 1, &set("start", &format!("str {PHRASE}")))
         .any_status()
         .check();
     for n in 1..=3 {

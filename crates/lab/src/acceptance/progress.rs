@@ -39,24 +39,28 @@ fn failed_notification(runner: &mut Runner) {
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.
 fn nothing_to_wait_for(runner: &mut Runner) {
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s";
-    runner.step("a resource under shutdown-lock", 1, line).check();
+    runner.step("a resource is configured under shutdown-lock", 1, line).check();
     runner
-        .step("  starts without delay", 1, "crm_mon -1")
+        .step("  the resource starts without delay", 1, "crm_mon -1")
         .has(&["a*Started pacemaker0"])
         .within(30)
         .check();
     let line = "crm configure primitive late ocf:pacemaker:Dummy \
                 op monitor interval=10s start-delay=6min timeout=20s";
-    runner.step("a monitor that begins in six minutes", 1, line).check();
+    runner.step("a monitor with start-delay=6min is configured", 1, line).check();
     runner
-        .step("  does not block the DC", 1, "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')")
+        .step(
+            "  the monitor does not block the DC",
+            1,
+            "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')",
+        )
         .has(&["S_IDLE"])
         .within(30)
         .check();
     let line = "crm configure primitive next ocf:pacemaker:Dummy";
-    runner.step("  the next resource", 1, line).check();
+    runner.step("  another resource is configured", 1, line).check();
     runner
-        .step("  starts, too", 1, "crm_mon -1")
+        .step("  both resources start", 1, "crm_mon -1")
         .has(&["late*Started pacemaker0", "next*Started pacemaker0"])
         .within(30)
         .check();
@@ -81,7 +85,7 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
         .within(90)
         .check();
     runner
-        .step("  its XML, too", 1, "crm_mon --output-as=xml")
+        .step("  the XML output of crm_mon reports it too", 1, "crm_mon --output-as=xml")
         .has(&[&format!("<error>{WARNING}")])
         .within(20)
         .check();
@@ -92,7 +96,7 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
     std::thread::sleep(Duration::from_secs(8));
     let n = count(runner)? - before;
     let few = if n <= 6 { Ok(()) } else { Err(format!("{n} transitions in 8 seconds")) };
-    runner.verdict("  few transitions", few);
+    runner.verdict("  at most 6 transitions run in 8 s", few);
     let line = format!("grep -c '{WARNING}' /var/log/pacemaker/pacemaker.log");
     runner
         .step("  the retry delay is logged once", dc, &line)
@@ -101,14 +105,14 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
         .check();
 
     let line = "crm configure primitive other ocf:pacemaker:Dummy";
-    runner.step("meanwhile another resource", 1, line).check();
+    runner.step("another resource is configured during the retry delay", 1, line).check();
     runner
-        .step("  starts at once", 1, "crm_mon -1")
+        .step("  that resource starts at once", 1, "crm_mon -1")
         .has(&["other*Started pacemaker0"])
         .within(20)
         .check();
     let line = "crm_resource -r broken -p fail_start_on -v no-such-node";
-    runner.step("the cause is removed", 1, line).check();
+    runner.step("the cause of the failures is removed", 1, line).check();
     runner
         .step("  the resource starts, and the retry delay is reset", 1, "crm_mon -1")
         .has(&["broken*Started pacemaker02"])

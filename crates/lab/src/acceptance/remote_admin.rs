@@ -38,7 +38,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.start_cluster(n)?;
     }
     runner.start_all()?;
-    runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
+    runner.step("fencing is disabled", 1, "crm configure property stonith-enabled=false").check();
     for (what, port) in [("TLS", 4001), ("clear text", 4000)] {
         access(runner, what, port);
     }
@@ -61,7 +61,10 @@ fn accounts(runner: &mut Runner, n: usize) {
          printf 'ann:x:7001:7001::/:/bin/sh\\nbob:x:7002:7002::/:/bin/sh\\n' >>/etc/passwd && \
          sed -i '/^haclient:/s/:\\([^:]*\\)$/:ann,\\1/' /etc/group && grep ^haclient: /etc/group"
     );
-    runner.step(&format!("accounts on {}", name(n)), n, &line).has(&["haclient:*ann*"]).check();
+    runner
+        .step(&format!("test users are created on {}", name(n)), n, &line)
+        .has(&["haclient:*ann*"])
+        .check();
 }
 
 /// Creates a CA, two certificates signed by it, and a self-signed certificate.
@@ -78,7 +81,10 @@ fn certificates(runner: &mut Runner) {
          for what in ca_file=ca.pem cert_file=node.pem key_file=node.key; do \
          echo PCMK_${{what%=*}}=/run/lab/tls/${{what#*=}}; done | tee /etc/default/pacemaker"
     );
-    runner.step("certificates", X509_SERVER, &line).has(&["PCMK_key_file=*node.key"]).check();
+    runner
+        .step("certificates are created", X509_SERVER, &line)
+        .has(&["PCMK_key_file=*node.key"])
+        .check();
 }
 
 /// Both client and server must present a certificate signed by the CA. The test reads the option
@@ -130,7 +136,7 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         .check();
     let open = format!("cibadmin -M -X '<cib {attribute}=\"{port}\"/>'");
     runner.step(&format!("{what}: the port is configured"), 2, &open).check();
-    runner.step("  and open", CLIENT, &line).has(&[&name(2)]).within(20).check();
+    runner.step("  the port is open", CLIENT, &line).has(&[&name(2)]).within(20).check();
     let line = on_client(
         port,
         "hacluster",
@@ -183,13 +189,13 @@ fn acls(runner: &mut Runner) {
     let line = "crm configure property enable-acl=true && cibadmin -C -o configuration -X \
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
-    runner.step("ann has read access", 1, line).check();
+    runner.step("the user ann is given read access", 1, line).check();
     let line = on_client(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
-    runner.step("  and does", CLIENT, &line).has(&["*value=4000"]).within(30).check();
+    runner.step("  ann can read an option", CLIENT, &line).has(&["*value=4000"]).within(30).check();
     for words in ["-n x -v anns", "-n x -D"] {
         let line = on_client(4001, "ann", ANN_PASSWORD, &format!("crm_attribute {words}"));
         runner
-            .step(&format!("  not more: crm_attribute {words}"), CLIENT, &line)
+            .step(&format!("  ann may not run crm_attribute {words}"), CLIENT, &line)
             .fails()
             .has(&["*Permission denied*"])
             .within(30)
@@ -213,7 +219,7 @@ fn unauthenticated_clients(runner: &mut Runner) {
         "for port in 4000 4001; do for n in 1 2 3 4 5 6 7 8; do \
          timeout 20 bash -c 'head -c 50000 /dev/urandom >/dev/tcp/{server}/'$port; done; done; true"
     );
-    runner.step("random bytes at both ports", CLIENT, &noise).check();
+    runner.step("random bytes are sent to both ports", CLIENT, &noise).check();
     let line = on_client(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
     // Retry: the last of those connections may still count towards the server's connection limit.
     runner
@@ -222,7 +228,7 @@ fn unauthenticated_clients(runner: &mut Runner) {
         .within(60)
         .check();
     let line = "cibadmin -M -X '<cib remote-clear-port=\"4002\"/>'";
-    runner.step("another port", 1, line).check();
+    runner.step("remote-clear-port is changed", 1, line).check();
     let line = on_client(4000, "hacluster", PASSWORD, "cibadmin -Q");
     runner
         .step("  the old port is closed", CLIENT, &line)

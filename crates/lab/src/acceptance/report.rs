@@ -17,7 +17,7 @@ const OLD: &str = "hush-of-yesterday";
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     ssh(runner)?;
-    runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
+    runner.step("fencing is disabled", 1, "crm configure property stonith-enabled=false").check();
     secrets(runner);
     logs(runner);
     report(runner);
@@ -29,7 +29,7 @@ pub(super) fn ssh(runner: &mut Runner) -> io::Result<()> {
     let line = "mkdir -p /run/lab/bin && cd /run/lab/bin && for name in ssh scp; do \
                 printf '#!/bin/sh\\nexec quorate lab-%s \"$@\"\\n' $name >$name; chmod 755 $name; done";
     for n in 1..=3 {
-        runner.step("stand-ins for ssh and scp", n, line).check();
+        runner.step("stand-ins for ssh and scp are installed", n, line).check();
     }
     for n in 1..=3 {
         let line = format!("{PATH} exec quorate lab-sshd");
@@ -37,7 +37,11 @@ pub(super) fn ssh(runner: &mut Runner) -> io::Result<()> {
     }
     for n in 2..=3 {
         let line = format!("{PATH} ssh {} -- uname -n", name(n));
-        runner.step("  they reach the other hosts", 1, &line).has(&[&name(n)]).within(10).check();
+        runner
+            .step("  the ssh stand-in reaches another host", 1, &line)
+            .has(&[&name(n)])
+            .within(10)
+            .check();
     }
     Ok(())
 }
@@ -46,7 +50,7 @@ fn secrets(runner: &mut Runner) {
     // The agent records its parameters.
     let line = "crm configure primitive keen ocf:pacemaker:Dummy params passwd=plain-to-see \
                 envfile=/run/lab/keen meta target-role=Stopped && crm_resource --wait";
-    runner.step("a resource with a password", 1, line).within(20).check();
+    runner.step("a resource with a password is configured", 1, line).within(20).check();
     let line = format!(
         "{PATH} cibsecret delete keen passwd && {PATH} cibsecret set keen passwd {IN_FILE}"
     );
@@ -59,7 +63,7 @@ fn secrets(runner: &mut Runner) {
         ])
         .check();
     runner
-        .step("  it is not in the CIB", 1, "cibadmin -Q -o resources")
+        .step("  the secret is not in the CIB", 1, "cibadmin -Q -o resources")
         .has(&["name=\"passwd\" value=\"lrm://\""])
         .lacks(&[IN_FILE])
         .check();
@@ -68,13 +72,13 @@ fn secrets(runner: &mut Runner) {
                     file=/var/lib/pacemaker/lrm/secrets/keen/passwd && \
                     test \"$(stat -c '%a %u' $file)\" = \"600 $(id -u)\"";
         let line = format!("export {PATH}; {line}");
-        runner.step(&format!("  {} has it", name(n)), n, &line).has(&[IN_FILE]).check();
+        runner.step(&format!("  {} has the secret", name(n)), n, &line).has(&[IN_FILE]).check();
     }
     let line = "crm_resource -r keen --meta -p target-role -v Started && \
                 crm_resource --move -r keen -N pacemaker03 --force && crm_resource --wait";
-    runner.step("the agent receives the secret on another node", 1, line).within(20).check();
+    runner.step("the resource is started on another node", 1, line).within(20).check();
     let line = format!("grep -x OCF_RESKEY_passwd={IN_FILE} /run/lab/keen");
-    runner.step("  byte for byte", 3, &line).within(10).check();
+    runner.step("  its agent receives the exact secret", 3, &line).within(10).check();
     for (name, commands) in [
         ("unstash and stash", "unstash keen passwd|stash keen passwd"),
         ("-C leaves the CIB alone", "-C set other key v|-C get other key|-C delete other key"),
@@ -90,7 +94,7 @@ fn secrets(runner: &mut Runner) {
     runner.step("  crm shows the same secret", 2, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} cibsecret get keen nosuch; [ $? = 78 ]");
     runner
-        .step("cibsecret: an unknown parameter", 1, &line)
+        .step("cibsecret: an unknown parameter is rejected", 1, &line)
         .has(&["ERROR: *nothing to check"])
         .check();
 }
@@ -109,7 +113,7 @@ fn logs(runner: &mut Runner) {
              echo \"$now $(uname -n) agent: connect passwd={OLD}, then -p {IN_CIB}\" >messages.1 && \
              gzip messages.1"
         );
-        runner.step(&format!("logs on {}", name(n)), n, &line).check();
+        runner.step(&format!("logs with secrets are created on {}", name(n)), n, &line).check();
     }
 }
 
@@ -128,7 +132,7 @@ fn report(runner: &mut Runner) {
                     grep -c . messages.extract.txt && cat messages.extract.txt";
         runner
             .step(
-                &format!("  {} is there", name(n)),
+                &format!("  the report has the files of {}", name(n)),
                 1,
                 &format!("cd /var/tmp/all/{} && {line}", name(n)),
             )
@@ -158,7 +162,7 @@ fn report(runner: &mut Runner) {
          crm_report {from} -S -M -d one && ls one && crm_report -S {from} -d one; [ $? = 1 ]"
     );
     runner
-        .step("an explicit node list with an unknown node", 1, &line)
+        .step("crm_report warns about an unknown node in its node list", 1, &line)
         .has(&["WARN: nowhere is not part of this report", "pacemaker02", "already exists"])
         .lacks(&["pacemaker03"])
         .check();

@@ -48,7 +48,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["webserver*(lsb:labweb):*Started pacemaker0"])
         .within(30)
         .check();
-    runner.step("group", 1, "crm configure group webservice webip webserver").check();
+    runner
+        .step("a group is configured", 1, "crm configure group webservice webip webserver")
+        .check();
     runner
         .step("the group runs", 1, "crm_mon -1")
         .has(&[
@@ -58,7 +60,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         ])
         .within(30)
         .check();
-    runner.step("location with a rule", 1, "crm configure location webip_on_node2 webservice rule 50: '#uname' eq pacemaker02 && crm configure show webip_on_node2")
+    let line = "crm configure location webip_on_node2 webservice rule 50: '#uname' eq pacemaker02 \
+                && crm configure show webip_on_node2";
+    runner
+        .step("a location constraint with a rule is configured", 1, line)
         .has(&["rule 50: #uname eq pacemaker02"])
         .check();
     runner
@@ -88,7 +93,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .within(30)
         .check();
     runner
-        .step("its resources leave", 1, "crm_mon -1")
+        .step("the resources leave the node in standby", 1, "crm_mon -1")
         .has(&["pacemaker02*standby", "webip*Started pacemaker0"])
         .lacks(&["Started pacemaker02"])
         .within(30)
@@ -126,13 +131,17 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["resource a is NOT running", "resource a is running on: pacemaker0"])
         .check();
 
-    runner.step("clone", 1, "crm configure primitive c ocf:pacemaker:Dummy op monitor interval=10s && crm configure clone c-clone c").check();
+    let line = "crm configure primitive c ocf:pacemaker:Dummy op monitor interval=10s && crm \
+                configure clone c-clone c";
+    runner.step("a clone is configured", 1, line).check();
     runner
         .step("the clone runs everywhere", 1, "crm_mon -1")
         .has(&["Clone Set: c-clone [c]", "Started: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(30)
         .check();
-    runner.step("ms", 1, "crm configure primitive s ocf:pacemaker:Stateful op monitor interval=10s role=Master op monitor interval=11s role=Slave && crm configure ms s-ms s").check();
+    let line = "crm configure primitive s ocf:pacemaker:Stateful op monitor interval=10s \
+                role=Master op monitor interval=11s role=Slave && crm configure ms s-ms s";
+    runner.step("a promotable clone is configured with `ms`", 1, line).check();
     runner
         .step("one instance is promoted", 1, "crm_mon -1")
         .has(&[
@@ -150,14 +159,19 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["group webservice webip webserver", "resource a is running on: pacemaker0"])
         .check();
-    runner.step("edit", 1, "EDITOR=\"sed -i s/interval=10s/interval=15s/\" crm configure edit webip && crm configure show webip").has(&["interval=15s timeout=20s"]).check();
-    runner.step("verify and commit", 1, "printf 'configure\\nprimitive e ocf:pacemaker:Dummy\\nverify\\ncommit\\n' | crm && crm configure show e").has(&["primitive e ocf:pacemaker:Dummy"]).check();
-    runner.step("attributes", 1, "crm_attribute -N pacemaker01 -n rack -v 7 && crm_attribute -N pacemaker01 -n rack -G -q && crm_attribute -N pacemaker01 -n rack -D")
-        .has(&["7"])
+    let line = "EDITOR=\"sed -i s/interval=10s/interval=15s/\" crm configure edit webip && crm \
+                configure show webip";
+    runner
+        .step("crm configure edit changes a resource", 1, line)
+        .has(&["interval=15s timeout=20s"])
         .check();
+    runner.step("verify and commit", 1, "printf 'configure\\nprimitive e ocf:pacemaker:Dummy\\nverify\\ncommit\\n' | crm && crm configure show e").has(&["primitive e ocf:pacemaker:Dummy"]).check();
+    let line = "crm_attribute -N pacemaker01 -n rack -v 7 && crm_attribute -N pacemaker01 -n rack \
+                -G -q && crm_attribute -N pacemaker01 -n rack -D";
+    runner.step("a permanent attribute is set, read and deleted", 1, line).has(&["7"]).check();
     runner
         .step(
-            "transient attributes",
+            "a transient attribute is set and read",
             1,
             "attrd_updater -n lab-a -U 5 && sleep 1 && attrd_updater -n lab-a -Q -A",
         )

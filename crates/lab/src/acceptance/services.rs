@@ -59,7 +59,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     misbehaving_clients(runner)?;
     killed_daemon(runner)?;
     frozen_daemon(runner)?;
-    if runner.can("a partition of the services", FAILING_NETWORK) {
+    if runner.can("services: a partition", FAILING_NETWORK) {
         partition(runner)?;
     }
     power_cut(runner)
@@ -75,9 +75,13 @@ fn compile(folder: &Path, tree: &Path) -> io::Result<()> {
         cc.current_dir(folder)
             .args(["-Wall", "-Wextra", "-Werror", "-pthread", "-o", program, &source]);
         cc.arg("-I").arg(&headers).arg("-L").arg(&libraries).arg(library);
-        let output = cc.arg(format!("-Wl,-rpath,{}", libraries.display())).output()?;
+        let output = cc
+            .arg(format!("-Wl,-rpath,{}", libraries.display()))
+            .output()
+            .map_err(|error| io::Error::other(format!("cannot run cc: {error}; install gcc")))?;
         if !output.status.success() {
-            return Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned()));
+            let why = String::from_utf8_lossy(&output.stderr);
+            return Err(io::Error::other(format!("cannot compile {source}:\n{why}")));
         }
     }
     Ok(())
@@ -130,12 +134,12 @@ fn joining(runner: &mut Runner) -> io::Result<()> {
         &["enable --now", "status 102"],
     );
     (1..=2).try_for_each(|n| start_daemon(runner, n))?;
-    eventually(runner, "two daemons store 3 MB", 1, "/run/lab/ckpt write", &["passed"]);
+    eventually(runner, "two quorate-ais daemons store 3 MB", 1, "/run/lab/ckpt write", &["passed"]);
     spawn(runner, 1, "members", "/run/lab/clm track")?;
     prints(runner, "  both are members", 1, "members", &["pacemaker02 192.168.100.11"]);
     start_daemon(runner, 3)?;
-    eventually(runner, "a third one receives the state", 3, "/run/lab/ckpt read", &["passed"]);
-    prints(runner, "  and is reported", 1, "members", &["joined pacemaker03"]);
+    eventually(runner, "a third daemon receives the data", 3, "/run/lab/ckpt read", &["passed"]);
+    prints(runner, "  its join is reported", 1, "members", &["joined pacemaker03"]);
     runner
         .step("a second daemon on a node is rejected", 1, "quorate-ais -f")
         .fails()
@@ -152,7 +156,13 @@ fn commands(runner: &mut Runner) -> io::Result<()> {
     }
     spawn(runner, 3, "watch", "quorate kv watch --json w/")?;
     expect(runner, "a key is stored for 2 s", 1, "quorate kv put w/a 1 --ttl 2s", &[]);
-    prints(runner, "  a watch sees it expire", 3, "watch", &["{*\"delete\"*\"w/a\"}"]);
+    prints(
+        runner,
+        "  a watch reports that the key expires",
+        3,
+        "watch",
+        &["{*\"delete\"*\"w/a\"}"],
+    );
     let line = "head -c 2000000 /dev/zero | quorate kv put big; echo status $?";
     expect(runner, "a value above the limit is rejected", 1, line, &["too large", "status 65"]);
     let line = "quorate events --channel news --publish hello --retain 1h";
@@ -166,7 +176,13 @@ fn commands(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.start(n, &["sh", "-c", &[add; 5].join("; ")], "/var/log/counter.out")?;
     }
-    eventually(runner, "three nodes count under a lock", 1, "quorate kv list n", &["n\t15"]);
+    eventually(
+        runner,
+        "three nodes increment a counter under a lock",
+        1,
+        "quorate kv list n",
+        &["n\t15"],
+    );
     Ok(())
 }
 
@@ -186,22 +202,46 @@ fn components(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "a component is configured", 1, line, &[]);
     let first = ["standby with port=80", "active after: new", "safCsi=comp has 3", "checked twice"];
     prints(runner, "  one instance becomes active", 1, "amf", &first);
-    prints(runner, "  the cluster's events show it", 2, "events", &["action*promote of comp"]);
-    let line = "crm configure location third pair role=Promoted 200: pacemaker03";
-    expect(runner, "a switchover is requested", 1, line, &[]);
-    prints(runner, "  the successor takes over in order", 3, "amf", &["active after: quiesced"]);
-    prints(runner, "  the first has finished its work", 1, "amf", &["quiescing"]);
-    // 3 is SA_AMF_COMPONENT_FAILOVER.
-    expect(runner, "an error recommends a failover", 3, "/run/lab/amf report c 3", &["passed"]);
     prints(
         runner,
-        "  the successor learns of the failure",
+        "  quorate events shows the promotion",
+        2,
+        "events",
+        &["action*promote of comp"],
+    );
+    let line = "crm configure location third pair role=Promoted 200: pacemaker03";
+    expect(runner, "a switchover is requested", 1, line, &[]);
+    prints(
+        runner,
+        "  the successor takes over after the first instance quiesced",
+        3,
+        "amf",
+        &["active after: quiesced"],
+    );
+    prints(runner, "  the first instance was asked to quiesce", 1, "amf", &["quiescing"]);
+    // 3 is SA_AMF_COMPONENT_FAILOVER.
+    expect(
+        runner,
+        "an error report recommends a failover",
+        3,
+        "/run/lab/amf report c 3",
+        &["passed"],
+    );
+    prints(
+        runner,
+        "  the successor is notified of the failure",
         1,
         "amf",
         &["active after: not quiesced"],
     );
     expect(runner, "the component is stopped", 1, "crm resource stop pair", &[]);
-    prints(runner, "  in order", 2, "amf", &["remove", "terminate", "passed"]);
+    prints(
+        runner,
+        "  its assignment is removed, and it is terminated",
+        2,
+        "amf",
+        &["remove", "terminate", "passed"],
+    );
     Ok(())
 }
 
@@ -218,19 +258,31 @@ fn proxied_component(runner: &mut Runner) {
     // 8 is SA_AMF_APPLICATION_RESTART.
     expect(
         runner,
-        "an error recommends an application restart",
+        "an error report recommends an application restart",
         2,
         "/run/lab/amf report far 8",
         &[],
     );
     prints(runner, "  both restart", 2, "proxy", &["cleanup far", "terminate safComp=near"]);
-    eventually(runner, "  and run", 2, "crm_resource --wait; crm_mon -1", &["far*Started*02"]);
+    eventually(
+        runner,
+        "  the proxied component runs again",
+        2,
+        "crm_resource --wait; crm_mon -1",
+        &["far*Started*02"],
+    );
     // 5 is SA_AMF_NODE_FAILOVER.
-    expect(runner, "an error recommends a node failover", 2, "/run/lab/amf report far 5", &[]);
+    expect(
+        runner,
+        "an error report recommends a node failover",
+        2,
+        "/run/lab/amf report far 5",
+        &[],
+    );
     eventually(runner, "  the node goes to standby", 1, "crm_mon -1", &["pacemaker02: standby"]);
     let line = "crm resource stop both && crm_attribute -N pacemaker02 -l reboot -n standby -D && \
                 crm_resource --wait";
-    expect(runner, "  they are stopped, and the standby ends", 1, line, &[]);
+    expect(runner, "  both components are stopped, and the standby ends", 1, line, &[]);
 }
 
 fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
@@ -252,22 +304,32 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
     for n in [1, 2] {
         expect(
             runner,
-            "  others are served",
+            "  other clients are served",
             n,
             "timeout 30 quorate lock a quorate kv put a b",
             &[],
         );
     }
     let growth = memory(runner)?.saturating_sub(before);
-    let result = if growth < GROWTH_KB { Ok(()) } else { Err(format!("it grew by {growth} kB")) };
+    let result = if growth < GROWTH_KB {
+        Ok(())
+    } else {
+        Err(format!("it grew by {growth} kB; expected less than {GROWTH_KB} kB"))
+    };
     runner.verdict("  the daemon's memory is bounded", result);
     ["flood", "deaf", "crowd"].into_iter().try_for_each(|job| kill(runner, 1, job))?;
     runner.step("  no member was lost", 1, "cat /var/log/members.out").lacks(&["left"]).check();
     hold(runner, 1, "dying")?;
     let line = "quorate lock -n dying true; echo status $?; quorate lock -w 100ms dying true; echo status $?";
-    expect(runner, "  it excludes other nodes", 2, line, &["status 75", "status 124"]);
+    expect(runner, "  other nodes cannot take the lock", 2, line, &["status 75", "status 124"]);
     kill(runner, 1, "dying")?;
-    expect(runner, "  until its holder dies", 2, "quorate lock -w 30s dying true", &[]);
+    expect(
+        runner,
+        "  the lock is released when its holder dies",
+        2,
+        "quorate lock -w 30s dying true",
+        &[],
+    );
     Ok(())
 }
 
@@ -275,11 +337,23 @@ fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
     spawn(runner, 3, "job", "quorate lock job sh -c 'echo running; sleep 600'")?;
     prints(runner, "a command runs under a lock", 3, "job", &["running"]);
     kill(runner, 3, "ais")?;
-    prints(runner, "  it is stopped when its daemon is killed", 3, "job", &["lost the lock"]);
+    prints(
+        runner,
+        "  the command is stopped when its node's daemon is killed",
+        3,
+        "job",
+        &["lost the lock"],
+    );
     expect(runner, "  another node gets the lock", 1, "quorate lock -w 30s job true", &[]);
     start_daemon(runner, 3)?;
-    eventually(runner, "  the new daemon has the data", 3, "/run/lab/ckpt read", &["passed"]);
-    expect(runner, "  and the retained event", 3, "timeout 30 /run/lab/evt read news", &["hello"]);
+    eventually(runner, "  the restarted daemon has the data", 3, "/run/lab/ckpt read", &["passed"]);
+    expect(
+        runner,
+        "  it also has the retained event",
+        3,
+        "timeout 30 /run/lab/evt read news",
+        &["hello"],
+    );
     Ok(())
 }
 
@@ -288,36 +362,48 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     runner.lab.sh(3, "kill -STOP $(cat /run/ais.pid)")?;
     expect(
         runner,
-        "  the others continue while its daemon hangs",
+        "  other nodes continue while the holder's daemon hangs",
         1,
         "timeout 60 quorate kv put a d",
         &[],
     );
-    expect(runner, "  its lock is kept", 1, "quorate lock -w 2s frozen true; echo $?", &["124"]);
+    expect(runner, "  the lock stays held", 1, "quorate lock -w 2s frozen true; echo $?", &["124"]);
     runner.lab.sh(3, "kill -CONT $(cat /run/ais.pid)")?;
-    prints(runner, "  the daemon exits when it wakes", 3, "ais", &["node 3 is excluded"]);
+    prints(runner, "  the daemon exits when it is resumed", 3, "ais", &["node 3 is excluded"]);
     expect(runner, "  then the lock is released", 1, "quorate lock -w 30s frozen true", &[]);
     start_daemon(runner, 3)?;
-    eventually(runner, "  the next daemon has the change", 3, "quorate kv list a", &["a\td"]);
+    eventually(runner, "  the restarted daemon has the change", 3, "quorate kv list a", &["a\td"]);
     Ok(())
 }
 
 fn partition(runner: &mut Runner) -> io::Result<()> {
     hold(runner, 3, "split")?;
     spawn(runner, 3, "cut-watch", "quorate kv watch")?;
-    prints(runner, "a watch runs there", 3, "cut-watch", &["put\tn\t15"]);
+    prints(runner, "a watch runs on pacemaker03", 3, "cut-watch", &["put\tn\t15"]);
     spawn(runner, 3, "minority", "quorate lock minority sh -c 'echo running; sleep 600'")?;
-    prints(runner, "a command runs there under a lock", 3, "minority", &["running"]);
+    prints(runner, "a command runs under a lock on pacemaker03", 3, "minority", &["running"]);
     runner.lab.partition(&[3])?;
-    prints(runner, "  it is stopped in a partition", 3, "minority", &["lost the lock*no quorum"]);
-    expect(runner, "  writes fail there", 3, "quorate kv put a c; echo status $?", &["status 106"]);
-    expect(runner, "  reads go on", 3, "/run/lab/ckpt read", &["passed"]);
+    prints(
+        runner,
+        "  the command is stopped when its node is cut off",
+        3,
+        "minority",
+        &["lost the lock*no quorum"],
+    );
+    expect(
+        runner,
+        "  writes fail on that node",
+        3,
+        "quorate kv put a c; echo status $?",
+        &["status 106"],
+    );
+    expect(runner, "  reads still work on that node", 3, "/run/lab/ckpt read", &["passed"]);
     let line = "quorate lock -w 30s split quorate kv put w/b majority";
     expect(runner, "  without fencing, the majority gets the lock", 1, line, &[]);
     runner.lab.heal()?;
     prints(
         runner,
-        "after the merge a watch catches up",
+        "after the partition heals, the watch catches up",
         3,
         "cut-watch",
         &["reset", "w/b*majority"],
@@ -336,18 +422,46 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     eventually(runner, "fencing is enabled", 1, line, &[]);
     hold(runner, 2, "fenced")?;
     runner.lab.power_off(2)?;
-    prints(runner, "  its power is cut", 1, "members", &["left pacemaker02"]);
+    prints(
+        runner,
+        "  the holder's node loses power and leaves",
+        1,
+        "members",
+        &["left pacemaker02"],
+    );
     // The fence agent creates this file, and reports success once it is removed.
     let power_request = runner.lab.shared().join("orders").join(name(2));
     let asked = wait_until(Duration::from_secs(60), || power_request.exists());
-    runner
-        .verdict("  the fence agent runs", asked.map(drop).ok_or_else(|| "it did not".to_owned()));
+    runner.verdict(
+        "  the fence agent runs",
+        asked
+            .map(drop)
+            .ok_or_else(|| "no fence agent requested the power cut within 60 s".to_owned()),
+    );
     let line = "quorate lock -w 2s fenced true; echo status $?; /run/lab/lck try other";
-    expect(runner, "  until it returns, only that lock is kept", 3, line, &["status 124", "free"]);
+    expect(
+        runner,
+        "  until fencing completes, only that lock is blocked",
+        3,
+        line,
+        &["status 124", "free"],
+    );
     std::fs::remove_file(&power_request)?;
-    expect(runner, "  afterwards it is released", 3, "quorate lock -w 40s fenced true", &[]);
+    expect(
+        runner,
+        "  the lock is released after fencing",
+        3,
+        "quorate lock -w 40s fenced true",
+        &[],
+    );
     expect(runner, "  the data remains", 1, "/run/lab/ckpt read", &["passed"]);
     spawn(runner, 1, "server", "/run/lab/msg serve")?;
-    eventually(runner, "  another node takes over its queue", 3, "/run/lab/msg ask", &["pong"]);
+    eventually(
+        runner,
+        "  another node takes over the lost node's message queue",
+        3,
+        "/run/lab/msg ask",
+        &["pong"],
+    );
     Ok(())
 }

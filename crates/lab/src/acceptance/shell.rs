@@ -39,7 +39,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "mkdir -p /run/lab/bin && cat >/run/lab/bin/systemctl <<'END'\n{SYSTEMCTL}END\n\
              chmod 755 /run/lab/bin/systemctl"
         );
-        runner.step("a stand-in for systemctl", n, &line).check();
+        runner.step("a stand-in for systemctl is installed", n, &line).check();
     }
     ssh(runner)?;
     services(runner);
@@ -75,7 +75,7 @@ fn services(runner: &mut Runner) {
         .within(20)
         .check();
     runner
-        .step("crm cluster stop --all, from there", 3, &crm("cluster stop --all"))
+        .step("crm cluster stop --all, from the stopped node", 3, &crm("cluster stop --all"))
         .has(&[
             "INFO: Cluster services already stopped on pacemaker03",
             "INFO: Cluster services stopped on pacemaker01",
@@ -84,7 +84,7 @@ fn services(runner: &mut Runner) {
         .check();
     runner.step("  no daemon is left", 1, "! pidof corosync pacemakerd pacemaker-based").check();
     runner
-        .step("crm cluster wait_for_startup gives up", 1, &crm("cluster wait_for_startup 1"))
+        .step("crm cluster wait_for_startup times out", 1, &crm("cluster wait_for_startup 1"))
         .has(&["was not online within 1 s"])
         .fails()
         .check();
@@ -99,7 +99,7 @@ fn services(runner: &mut Runner) {
         .has(&["INFO: Cluster services started on pacemaker03", "Node List:"])
         .check();
     runner
-        .step("  they are back", 1, "crm_mon -1")
+        .step("  all nodes are online again", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(60)
         .check();
@@ -158,7 +158,7 @@ fn configuration(runner: &mut Runner) {
     let line = format!("chmod 640 {conf} && {}", crm("corosync set totem.token 2500"));
     runner.step("crm corosync set", 1, &line).check();
     runner
-        .step("  the rest of the file stays", 1, &format!("stat -c %a {conf}; cat {conf}"))
+        .step("  the rest of the file is unchanged", 1, &format!("stat -c %a {conf}; cat {conf}"))
         .has(&["640", "    token: 2500", "        ring0_addr: 192.168.100.12"])
         .check();
     let line = format!("{} && {}", crm("corosync push"), crm("corosync reload"));
@@ -178,7 +178,7 @@ fn configuration(runner: &mut Runner) {
         .check();
     runner.step("crm corosync pull", 1, &crm("corosync pull pacemaker02")).check();
     runner
-        .step("  restores the previous file", 1, &format!("grep -c 192.168.100.13 {conf}"))
+        .step("  the previous file is restored", 1, &format!("grep -c 192.168.100.13 {conf}"))
         .has(&["0"])
         .fails()
         .check();

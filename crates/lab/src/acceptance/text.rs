@@ -41,9 +41,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     old_document(runner)?;
     runner.start_all()?;
-    runner
-        .step("fencing is off for this one", 1, "crm configure property stonith-enabled=false")
-        .check();
+    runner.step("fencing is disabled", 1, "crm configure property stonith-enabled=false").check();
     values(runner);
     agents(runner);
     error_causes(runner);
@@ -66,7 +64,7 @@ fn old_document(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.lab.start_cluster(1)?;
     runner
-        .step("it is read, and escaped", 1, "crm_attribute -n old -G -q")
+        .step("the old CIB is read, and the character is escaped", 1, "crm_attribute -n old -G -q")
         .has(&["\\033[31mred"])
         .within(60)
         .check();
@@ -97,7 +95,7 @@ fn values(runner: &mut Runner) {
             "attrd_updater -n shade -Q",
         ),
         (
-            "a description",
+            "a value in XML input",
             "printf '<tags><tag id=\"t\"><obj_ref id=\"\\033[31mred\"/></tag></tags>' | \
              cibadmin -C -o configuration -p; \
              printf '<cluster_property_set id=\"cib-bootstrap-options\"><nvpair id=\"raw\" name=\"raw\" \
@@ -105,15 +103,22 @@ fn values(runner: &mut Runner) {
             "crm_attribute -n raw -G -q",
         ),
     ] {
-        runner.step(&format!("{what} with a control character"), 1, set).any_status().check();
         runner
-            .step(&format!("{what} has it as an octal escape"), 1, get)
+            .step(&format!("{what} is set with a control character"), 1, set)
+            .any_status()
+            .check();
+        runner
+            .step(&format!("{what} shows the character as an octal escape"), 1, get)
             .has(&["*\\033[31mred*"])
             .within(20)
             .check();
     }
     runner
-        .step("line ends survive", 1, "crm_attribute -n two -v \"$(printf 'a\\nb\\tc')\"")
+        .step(
+            "a value with a newline and a tab is set",
+            1,
+            "crm_attribute -n two -v \"$(printf 'a\\nb\\tc')\"",
+        )
         .check();
     runner
         .step("output for scripts has the stored value", 2, "crm_attribute -n two -G -q")
@@ -145,7 +150,11 @@ fn agents(runner: &mut Runner) {
         .within(60)
         .check();
     runner
-        .step("60 MB of metadata", 1, "crm_resource --show-metadata ocf:lab:talker")
+        .step(
+            "60 MB of agent metadata are rejected",
+            1,
+            "crm_resource --show-metadata ocf:lab:talker",
+        )
         .fails()
         .has(&["*too long*"])
         .check();
@@ -168,7 +177,7 @@ fn full_disk(runner: &mut Runner) {
 
 /// Error messages include the underlying cause.
 fn error_causes(runner: &mut Runner) {
-    if runner.can("text: a full disk", "mounts") {
+    if runner.can("text: a full disk", "the right to mount file systems") {
         full_disk(runner);
     }
     runner.step(

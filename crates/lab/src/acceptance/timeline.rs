@@ -40,14 +40,15 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     fencing::agents_everywhere(runner)?;
     runner.start_all()?;
-    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
+    let dc =
+        runner.dc(1).ok_or_else(|| io::Error::other("`crmadmin -D` on pacemaker01 names no DC"))?;
     let (other, third) = (dc % 3 + 1, (dc + 1) % 3 + 1);
     configure(runner, dc, other);
     failures(runner, other, third);
     // Disconnect link 1 of that host.
     runner.lab.plug_link(third, 1, false)?;
     runner
-        .step("a lost link", dc, "quorate timeline --kind link")
+        .step("the timeline shows a lost link", dc, "quorate timeline --kind link")
         .has(&[&format!("Link 1 from {} to {} is down.", name(other), name(third))])
         .within(LIMIT)
         .check();
@@ -62,8 +63,9 @@ fn in_order(runner: &mut Runner, step: &str, n: usize, patterns: &[&str]) {
     let text = runner.step(step, n, "quorate timeline").has(patterns).within(LIMIT).check();
     let mut lines = text.lines();
     let misplaced = patterns.iter().find(|pattern| !lines.any(|line| matches(line, pattern)));
-    let result = misplaced.map_or(Ok(()), |pattern| Err(format!("too early: {pattern}\n{text}")));
-    runner.verdict("  in causal order", result);
+    let result = misplaced
+        .map_or(Ok(()), |pattern| Err(format!("missing or out of order: {pattern}\n{text}")));
+    runner.verdict("  the events are in causal order", result);
 }
 
 fn configure(runner: &mut Runner, dc: usize, other: usize) {
@@ -73,17 +75,21 @@ fn configure(runner: &mut Runner, dc: usize, other: usize) {
          'primitive web ocf:pacemaker:Dummy' 'location home web 100: {}' | crm configure",
         name(dc)
     );
-    runner.step("a fence device and a service", other, &line).check();
+    runner.step("a fence device and a service are configured", other, &line).check();
     let patterns = [
         &format!("{} is the DC.", name(dc)),
         "change *Change *: root changed *web* with crm.",
         &format!("decision *start web on {}", name(dc)),
         &format!("action *The start of web on {} succeeded.", name(dc)),
     ];
-    in_order(runner, "a change and its effects", other, &patterns);
+    in_order(runner, "the timeline shows a change and its effects", other, &patterns);
     let joined: Vec<String> = (1..=3).map(|n| format!("{} joined the cluster.", name(n))).collect();
     runner
-        .step("  after the nodes joined", dc, "quorate timeline --kind node,quorum")
+        .step(
+            "  the timeline shows that the nodes joined",
+            dc,
+            "quorate timeline --kind node,quorum",
+        )
         .has(&[&joined[0], &joined[1], &joined[2], "has quorum."])
         .lacks(&["is lost", "left the cluster", "Change"])
         .within(LIMIT)
@@ -99,7 +105,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
              'location only-{id} {id} rule -inf: #uname ne {node}' | crm -F configure"
         )
     };
-    runner.step("a resource that cannot start", n, &broken("shop", "")).check();
+    runner.step("a resource that cannot start is configured", n, &broken("shop", "")).check();
     let patterns = [
         &format!("decision *start shop on {node}"),
         &format!("The start of shop on {node} failed."),
@@ -109,7 +115,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
     ];
     in_order(runner, "  the failure has the exit reason", asked, &patterns);
     let line = broken("db", "params hang=1 password=hunter2 op start timeout=8s");
-    runner.step("a resource whose start hangs", n, &line).check();
+    runner.step("a resource whose start hangs is configured", n, &line).check();
     let reason = "Resource agent did not complete within 8s: in sleep, waiting";
     runner
         .step("  the failure has a reason", asked, "crm_mon -1")
@@ -127,7 +133,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
         .within(LIMIT)
         .check();
     runner
-        .step("  and so has the log", n, "grep 'db start' /var/log/pacemaker/pacemaker.log")
+        .step("  the log has the details", n, "grep 'db start' /var/log/pacemaker/pacemaker.log")
         .has(&["db start timed out in sleep, waiting"])
         .has(&details)
         .check();
@@ -162,13 +168,17 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
         in_order(runner, &format!("  {} lists the recovery", name(n)), n, &patterns);
     }
     runner
-        .step("  with the device and the missing node", third, "quorate timeline --since -1H")
+        .step(
+            "  the timeline names the fence device and the offline node",
+            third,
+            "quorate timeline --since -1H",
+        )
         .has(&[&format!("power completed 'reboot' for {lost}.")])
         .has(&[&format!("The journal of {lost} was not read: it is offline")])
         .within(LIMIT)
         .check();
     runner
-        .step("  as JSON", other, "quorate timeline --json --kind fencing")
+        .step("  the JSON output names both too", other, "quorate timeline --json --kind fencing")
         .has(&[&format!(r#""unreachable":[{{"node":"{lost}","why":"it is offline"}}]"#)])
         .has(&[&format!(
             r#""kind":"fencing","target":"{lost}","action":"reboot","device":"power""#
@@ -183,7 +193,7 @@ fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     let tear = format!(r#"for last in {FOLDER}/*; do :; done; printf '{{"id":"0' >>"$last""#);
     runner
         .step(
-            "without a cluster, a torn journal is read",
+            "a journal with an incomplete record is read without a cluster",
             lost,
             &format!("{tear}; quorate timeline"),
         )
@@ -193,7 +203,12 @@ fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     runner.lab.start_cluster(lost)?;
     let (fenced, joined) = (format!("{} was fenced", name(lost)), format!("{} joined", name(lost)));
     let home = format!("move web from * to {}", name(lost));
-    in_order(runner, "the node gets what it missed", lost, &[&fenced, &joined, &home]);
+    in_order(
+        runner,
+        "the rejoined node lists the events that it missed",
+        lost,
+        &[&fenced, &joined, &home],
+    );
     let list =
         "crm_resource --wait && quorate timeline --kind node,dc,decision,action,fencing,change";
     let theirs = runner
@@ -205,7 +220,11 @@ fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     let is_wrong = later.contains(&format!("{} joined", name(other)));
     runner.verdict("  only that node joined", if is_wrong { Err(theirs.clone()) } else { Ok(()) });
     let theirs: Vec<&str> = theirs.lines().collect();
-    runner.step("  and all nodes list the same", lost, list).has(&theirs).within(LIMIT).check();
+    runner
+        .step("  another node lists the same events", lost, list)
+        .has(&theirs)
+        .within(LIMIT)
+        .check();
     Ok(())
 }
 
@@ -218,7 +237,7 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
     runner.step("  the cluster works", other, stop).within(LIMIT).check();
     let log = "grep 'journal of events' /var/log/pacemaker/pacemaker.log";
     runner
-        .step("  the log says so", n, log)
+        .step("  the log reports the full disk", n, log)
         .has(&["No space left on device"])
         .within(LIMIT)
         .check();
@@ -229,12 +248,15 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
         .check();
     let line = format!("rm {FOLDER}/ballast && crm resource start web");
     runner.step("  there is space again", n, &line).check();
-    runner.step("  and the journal continues", n, log).has(&["has resumed"]).within(LIMIT).check();
+    runner.step("  the journal resumes", n, log).has(&["has resumed"]).within(LIMIT).check();
 }
 
 fn mixed(runner: &mut Runner) -> io::Result<()> {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
-        runner.score.skipped.push("timeline: a mixed cluster needs Debian's pacemaker".into());
+        runner
+            .score
+            .skipped
+            .push("timeline: a mixed cluster needs Debian's package pacemaker".into());
         return Ok(());
     }
     let Some(debian) = super::mixed::debian_tree(runner)? else { return Ok(()) };
@@ -257,9 +279,9 @@ fn with_debian_node(runner: &mut Runner) {
     runner.step("Debian's node changes the configuration", 1, line).check();
     let patterns =
         ["root changed all with cibadmin.", "The start of web on pacemaker01 succeeded."];
-    in_order(runner, "  our nodes record that, and its results", 2, &patterns);
+    in_order(runner, "  our nodes record the change and its results", 2, &patterns);
     runner
-        .step("  it is named as a node without a journal", 3, "quorate timeline")
+        .step("  Debian's node is listed as having no journal", 3, "quorate timeline")
         .has(&["The journal of pacemaker01 was not read"])
         .check();
 }

@@ -85,21 +85,24 @@ fn senders(record: &Record) -> Vec<String> {
             Event::Message(id) => {
                 let known = highest.get(&(id.node, id.incarnation)).copied();
                 let why = match present.get(&id.node).map(|(_, expect)| *expect) {
-                    None => Some("from no member".to_owned()),
-                    Some(Expect::First) if id.count != 0 => Some("is its first".to_owned()),
-                    Some(Expect::First | Expect::Any) => {
-                        known.filter(|known| id.count <= *known).map(|k| format!("after {k}"))
+                    None => Some("was delivered, but its sender is not a member".to_owned()),
+                    Some(Expect::First) if id.count != 0 => {
+                        Some("is the first from a new sender; expected message 0".to_owned())
                     }
+                    Some(Expect::First | Expect::Any) => known
+                        .filter(|known| id.count <= *known)
+                        .map(|k| format!("was delivered after message {k}")),
                     Some(Expect::After(last)) => {
                         let next = MessageId { count: last.count.wrapping_add(1), ..last };
                         let is_tolerated = || {
                             known.is_none_or(|known| id.count > known) && may_omit_leave(record, at)
                         };
-                        (*id != next && !is_tolerated()).then(|| format!("after {last:?}"))
+                        (*id != next && !is_tolerated())
+                            .then(|| format!("is out of sequence after {last}"))
                     }
                 };
                 if let Some(why) = why {
-                    found.push(format!("{record}: {id:?} {why}"));
+                    found.push(format!("{record}: {id} {why}"));
                 }
                 present.entry(id.node).and_modify(|(_, expect)| *expect = Expect::After(*id));
                 highest
@@ -139,7 +142,7 @@ fn own(record: &Record) -> Option<String> {
         .filter(|id| (id.node, id.incarnation) == (record.node, record.incarnation));
     let delivered = own.count();
     (delivered != sent as usize)
-        .then(|| format!("{record}: sent {sent}, delivered {delivered} of them"))
+        .then(|| format!("{record}: sent {sent} messages, but received {delivered} of them"))
 }
 
 fn order(records: &[Record]) -> Vec<String> {
@@ -154,7 +157,7 @@ fn order(records: &[Record]) -> Vec<String> {
             for (id, at) in record.messages().filter_map(|id| Some((id, *places.get(&id)?))) {
                 if last.is_some_and(|last| at < last) {
                     found.push(format!(
-                        "{record} and {other}: {id:?} is delivered in a different order"
+                        "{record} and {other}: {id} is delivered in a different order"
                     ));
                     break;
                 }
@@ -173,7 +176,9 @@ fn memberships(records: &[Record]) -> Vec<String> {
             let Event::Ring { ring, members } = event else { continue };
             let (who, expected) = known.entry(*ring).or_insert((record, members));
             if *expected != *members {
-                found.push(format!("{record}: {ring:?} has {members:?}, {who} says {expected:?}"));
+                found.push(format!(
+                    "{record}: {ring} has the members {members:?}, but {who} recorded {expected:?}"
+                ));
             }
         }
     }
@@ -194,6 +199,15 @@ enum Delivery {
     Message(MessageId),
     Joined { node: u32, pid: u32 },
     Left { node: u32 },
+}
+
+fn describe(delivery: Option<&Delivery>) -> String {
+    match delivery {
+        Some(Delivery::Message(id)) => id.to_string(),
+        Some(Delivery::Joined { node, pid }) => format!("process {pid} of node {node} joins"),
+        Some(Delivery::Left { node }) => format!("the process of node {node} leaves"),
+        None => "no event".to_owned(),
+    }
 }
 
 /// What one client delivered between two consecutive memberships.
@@ -297,16 +311,16 @@ fn synchrony(records: &[Record]) -> Vec<String> {
                 }
                 let place = mine.iter().zip(&theirs).take_while(|(a, b)| a == b).count();
                 found.push(format!(
-                    "{} and {} from {:?} to {:?}: {} and {} events, the first that differs is \
-                     number {place}: {:?}, {:?}",
+                    "{} and {} received {} and {} events between {} and {}; the first that \
+                     differs is number {place}: {} instead of {}",
                     one.record,
                     other.record,
-                    view_change.from,
-                    view_change.to,
                     mine.len(),
                     theirs.len(),
-                    mine.get(place),
-                    theirs.get(place)
+                    view_change.from,
+                    view_change.to,
+                    describe(mine.get(place)),
+                    describe(theirs.get(place))
                 ));
             }
         }
@@ -371,7 +385,7 @@ fn too_many_missed(
     let missed: Vec<MessageId> = missed.filter(|id| is_ours(id) && has_sent(id)).collect();
     (missed.len() > MISSED_MAX).then(|| {
         let (record, count) = (other.record, missed.len());
-        format!("{record}: joined during a message and lacks {count}, from {:?}", missed[0])
+        format!("{record}: lacks {count} messages after its join, starting with {}", missed[0])
     })
 }
 
@@ -405,15 +419,15 @@ mod tests {
     #[test]
     fn every_violation_is_reported() {
         let cases = [
-            ("m 2 0 1, ", "", "Message"),                                // a gap
+            ("m 2 0 1, ", "", "out of sequence"), // a gap
             ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "different order"), // reordered
-            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"),                // a duplicate
-            ("m 2 0 1, ", "m 2 0 1, m 1 0 2, ", "from no member"),
-            ("m 1 0 5", "m 1 0 1", "after 1"), // an old message after a rejoin
+            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"), // a duplicate
+            ("m 2 0 1, ", "m 2 0 1, m 1 0 2, ", "is not a member"),
+            ("m 1 0 5", "m 1 0 1", "after message 1"), // an old message after a rejoin
             ("m 1 0 0, ", "bad 1, ", "is corrupted"),
-            ("end 3", "end 4", "sent 4, delivered 3"),
-            ("r 1 12 1 2", "r 1 12 1 2 3", "says [1, 2]"),
-            ("m 2 0 2, l 3", "l 3", "from Ring"), // same view change, one message missing
+            ("end 3", "end 4", "sent 4 messages, but received 3"),
+            ("r 1 12 1 2", "r 1 12 1 2 3", "recorded [1, 2]"),
+            ("m 2 0 2, l 3", "l 3", "between ring"), // same view change, one message missing
         ];
         for (from, to, what) in cases {
             let found = two(|line| {
@@ -440,7 +454,7 @@ mod tests {
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 7 1, end 0";
         let found = check(&[record(1, 0, one)]);
         assert_eq!(found.len(), 1, "{found:?}");
-        assert!(found[0].contains("is its first"), "{found:?}");
+        assert!(found[0].contains("expected message 0"), "{found:?}");
     }
 
     #[test]

@@ -103,7 +103,12 @@ fn rings(runner: &mut Runner, settings: &Settings, ours: &Path, debian: &Path) -
     let mut cases: Vec<(String, &Transport, &[usize], Case)> = Vec::new();
     for transport in &TRANSPORTS {
         for nodes in [&[2][..], &[1, 3]] {
-            let name = format!("{}, {} of ours + {}", transport.name, nodes.len(), 3 - nodes.len());
+            let name = format!(
+                "{}, {} of ours + {} upstream",
+                transport.name,
+                nodes.len(),
+                3 - nodes.len()
+            );
             cases.push((name, transport, nodes, power_cuts_and_partition));
         }
     }
@@ -192,12 +197,12 @@ impl<'a> Ring<'a> {
                 ["quorate", "lab-talk", "/run/lab/talk", &incarnation, &burst, &members, RATE];
             lab.start(n, &words, "/var/log/talk.out")
         })()
-        .map_err(|error: io::Error| format!("powering on host {n}: {error}"))
+        .map_err(|error: io::Error| format!("cannot power on host {n}: {error}"))
     }
 
     pub fn power_off(&mut self, n: usize) -> Result<(), String> {
         let off = self.runner.lab.power_off(n);
-        off.map_err(|error| format!("powering off host {n}: {error}"))?;
+        off.map_err(|error| format!("cannot power off host {n}: {error}"))?;
         // Remove the stale status file.
         match fs::remove_file(self.dir.join(format!("status.{n}"))) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.to_string()),
@@ -209,14 +214,18 @@ impl<'a> Ring<'a> {
     pub fn partition(&mut self, n: usize) -> Result<(), String> {
         let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, false) } else { Ok(()) };
-        second.and_then(|()| lab.partition(&[n])).map_err(|error| format!("partition: {error}"))
+        second
+            .and_then(|()| lab.partition(&[n]))
+            .map_err(|error| format!("cannot cut off host {n}: {error}"))
     }
 
     /// Heals the partition.
     pub fn merge(&mut self, n: usize) -> Result<(), String> {
         let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, true) } else { Ok(()) };
-        second.and_then(|()| lab.heal()).map_err(|error| format!("heal: {error}"))
+        second
+            .and_then(|()| lab.heal())
+            .map_err(|error| format!("cannot reconnect host {n}: {error}"))
     }
 
     fn status(&self, n: usize) -> Option<Status> {
@@ -239,10 +248,13 @@ impl<'a> Ring<'a> {
                 .iter()
                 .map(|n| {
                     self.status(*n)
-                        .map_or("nothing".into(), |status| format!("{} members", status.members))
+                        .map_or("no status".into(), |status| format!("{} members", status.members))
                 })
                 .collect();
-            format!("{what}: hosts {hosts:?} should see {members} members, see {}", seen.join(", "))
+            format!(
+                "{what}: expected {members} members on hosts {hosts:?}, found {}",
+                seen.join(", ")
+            )
         })
     }
 
@@ -262,7 +274,8 @@ impl<'a> Ring<'a> {
             let sum = (1..=3).map(own).sum();
             if sum <= last {
                 return Err(format!(
-                    "{burst} messages from each: progress stopped after {sum} in total"
+                    "delivery stopped after {sum} messages in total; expected {burst} from \
+                     each host"
                 ));
             }
             last = sum;
@@ -284,7 +297,9 @@ impl<'a> Ring<'a> {
         let (ended, nodes) = (ended.clone().count(), ended.map(|r| r.node).collect::<Vec<_>>());
         if ended != 3 {
             let found = found.join("\n");
-            return Err(format!("clients that exited cleanly: {nodes:?}, not all three\n{found}"));
+            return Err(format!(
+                "only the clients on nodes {nodes:?} exited cleanly; expected all three\n{found}"
+            ));
         }
         if !found.is_empty() {
             return Err(found.join("\n"));
@@ -296,7 +311,7 @@ impl<'a> Ring<'a> {
         all.sort_unstable();
         all.dedup();
         Ok(format!(
-            "{} messages, {} deliveries and {} memberships seen in {} incarnations",
+            "{} messages, {} deliveries and {} memberships seen in {} client connections",
             all.len(),
             count(|event| matches!(event, Event::Message(_))),
             count(|event| matches!(event, Event::Ring { .. })),
@@ -353,7 +368,7 @@ impl<'a> Ring<'a> {
         };
         match copy() {
             Ok(()) => format!("records and logs are in {}\n", dir.display()),
-            Err(error) => format!("records and logs: {error}\n"),
+            Err(error) => format!("cannot save records and logs in {}: {error}\n", dir.display()),
         }
     }
 }

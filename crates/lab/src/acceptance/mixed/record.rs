@@ -20,11 +20,24 @@ pub(crate) struct MessageId {
     pub count: u32,
 }
 
+impl fmt::Display for MessageId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "message {} of node {} (connection {})", self.count, self.node, self.incarnation)
+    }
+}
+
 /// A ring ID, which identifies a membership.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Ring {
     pub node: u32,
     pub seq: u64,
+}
+
+impl fmt::Display for Ring {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // As the engine logs it.
+        write!(f, "ring {:x}.{:x}", self.node, self.seq)
+    }
 }
 
 /// Why a process joined or left the group.
@@ -81,7 +94,7 @@ pub(crate) struct Record {
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {} life {}", self.node, self.incarnation)
+        write!(f, "the client on node {} (connection {})", self.node, self.incarnation)
     }
 }
 
@@ -90,7 +103,7 @@ impl Record {
         let mut record = Record::default();
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);
         for (number, line) in whole.lines().enumerate() {
-            record.line(line).ok_or_else(|| format!("line {}: `{line}`", number + 1))?;
+            record.line(line).ok_or_else(|| format!("line {} is invalid: `{line}`", number + 1))?;
         }
         Ok(record)
     }

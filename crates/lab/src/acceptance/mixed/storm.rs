@@ -23,6 +23,19 @@ enum Fault {
     Impairment(u32, u32),
 }
 
+fn describe(faults: &[Fault]) -> String {
+    let one = |fault: &Fault| match fault {
+        Fault::Power(n) => format!("power cut of host {n}"),
+        Fault::Kill(n) => format!("killed engine on host {n}"),
+        Fault::Pause(n) => format!("paused engine on host {n}"),
+        Fault::Partition(n) => format!("partition of host {n}"),
+        Fault::Impairment(loss, delay) => {
+            format!("loss of {loss} in 1000 frames with up to {delay} ms of delay")
+        }
+    };
+    faults.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
 struct Rng(Xorshift);
 
 impl Rng {
@@ -59,15 +72,16 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
         faults.push(fault);
         let duration = rng.millis(100, 3000);
         let result = inject(ring, &impairment, fault, duration);
-        result.map_err(|error| format!("{fault:?}: {error}"))?;
+        result
+            .map_err(|error| format!("cannot inject a fault ({}): {error}", describe(&[fault])))?;
         sleep(rng.millis(0, 2000));
     }
     ring.wait_for_members("after the random faults", &[1, 2, 3], 3)
-        .map_err(|why| format!("{why}\nafter {faults:?}"))?;
+        .map_err(|why| format!("{why}\nthe faults were: {}", describe(&faults)))?;
     println!(
-        "     {} faults, the last ones {:?}",
+        "     {} faults, the last ones: {}",
         faults.len(),
-        &faults[faults.len().saturating_sub(4)..]
+        describe(&faults[faults.len().saturating_sub(4)..])
     );
     Ok(())
 }

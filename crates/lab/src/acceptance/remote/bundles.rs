@@ -41,6 +41,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     let Some(podman) = std::env::var_os("QUORATE_PODMAN").filter(|path| Path::new(path).exists())
     else {
         println!("SKIPPED: QUORATE_PODMAN names no stand-in for podman, so NO bundle is tested");
+        println!("         (set it to the path of a program that emulates podman)");
         return Ok(());
     };
     if !Path::new(AGENT).exists() {
@@ -66,7 +67,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
             println!(
                 "SKIPPED: Debian's pacemaker or its remote daemon ({theirs}) is not here, so bundles"
             );
-            println!("         are NOT compared with it");
+            println!("         are NOT compared with it (`make test-clusters` installs both)");
             return Ok(());
         }
     };
@@ -120,7 +121,7 @@ fn lifecycle(
         )?;
     }
     runner
-        .step("a cluster of two", 1, "crm_mon -1")
+        .step("two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(90)
         .check();
@@ -134,23 +135,32 @@ fn lifecycle(
          <op id='app-u' name='monitor' interval='6s' role='Unpromoted'/></operations></primitive>\
          </bundle>\""
     );
-    runner.step("a bundle with a promotable service", 1, &line).check();
+    runner.step("a bundle with a promotable service is configured", 1, &line).check();
     let healthy = ["b-0*Promoted*pacemaker0", "b-1*Unpromoted*pacemaker0"];
-    runner.step("it runs in containers on both", 1, "crm_mon -1").has(&healthy).within(90).check();
+    runner
+        .step("the service runs in containers on both nodes", 1, "crm_mon -1")
+        .has(&healthy)
+        .within(90)
+        .check();
     let mut snapshots = vec![("that runs", snapshot(runner)?)];
 
     let line =
         "PATH=/run/lab/bin:$PATH podman kill b-podman-1 || PATH=/run/lab/bin:$PATH podman ps";
     let Some(place) = runner.host_of(1, "b-podman-1") else {
-        runner.verdict("the second container runs", Err("it runs nowhere".to_owned()));
+        runner
+            .verdict("the second container runs", Err("no host is running b-podman-1".to_owned()));
         return Ok(snapshots);
     };
     runner.step("a container dies", place, line).check();
     let line = "crm_mon -1rf";
-    runner.step("the cluster notices", 1, line).has(&["b-1: *fail-count=1"]).within(90).check();
+    runner
+        .step("the cluster counts the failure", 1, line)
+        .has(&["b-1: *fail-count=1"])
+        .within(90)
+        .check();
     let line = "crm_resource --wait --timeout=60; crm_resource --cleanup; crm_resource --wait \
                 --timeout=60; crm_mon -1";
-    runner.step("it is started again", 1, line).has(&healthy).check();
+    runner.step("the container is started again", 1, line).has(&healthy).check();
     snapshots.push(("that has lost a container", snapshot(runner)?));
     Ok(snapshots)
 }

@@ -17,6 +17,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         println!(
             "SKIPPED: Debian's pacemaker is not installed here, so NO remote node is tested with it"
         );
+        println!("         (apt-get install pacemaker)");
         return Ok(());
     }
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
@@ -29,7 +30,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         run_with_trees(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
     } else {
         println!("SKIPPED: there is no {theirs}, so NO remote node of Debian's is tested");
-        println!("         (`make test` fetches it; its package conflicts with pacemaker)");
+        println!(
+            "         (`make test-clusters` fetches it; its package conflicts with pacemaker)"
+        );
     }
     println!("   our remote daemon");
     run_with_trees(runner, [&debian, &ours, &ours], DAEMON)
@@ -61,7 +64,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner.lab.start_cluster(1)?;
     let online = "RemoteOnline: [ rem ]";
     runner
-        .step("Debian's cluster of one", 1, "crm_mon -1")
+        .step("Debian's node forms a cluster alone", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 ]"])
         .within(90)
         .check();
@@ -72,9 +75,13 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
                 </operations></primitive>'; cibadmin -C -o resources -X '<primitive \
                 id=\"far\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>'; cibadmin -C -o \
                 constraints -X '<rsc_location id=\"l\" rsc=\"far\" node=\"rem\" score=\"INFINITY\"/>'";
-    runner.step("with a remote node", 1, line).check();
+    runner.step("a remote node is configured", 1, line).check();
     let healthy = [online, "far*Started rem"];
-    runner.step("a resource runs there", 1, "crm_mon -1").has(&healthy).within(60).check();
+    runner
+        .step("a resource runs on the remote node", 1, "crm_mon -1")
+        .has(&healthy)
+        .within(60)
+        .check();
     runner
         .step("tools on the remote node report its name", REMOTE_HOST, "crm_node -n")
         .has(&["rem"])
@@ -82,7 +89,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner.lab.start_cluster(2)?;
     let both = ["Online: [ pacemaker01 pacemaker02 ]", online, "far*Started rem"];
     runner.step("a node of ours joins", 2, "crm_mon -1").has(&both).within(60).check();
-    expect_idle(runner, "and changes nothing");
+    expect_idle(runner, "the cluster stays idle after the join");
     for node in ["pacemaker02", "pacemaker01"] {
         let line = format!(
             "crm_resource --move -r rem -N {node} && crm_resource --wait --timeout=40 && \
@@ -114,7 +121,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
         .has(&healthy)
         .check();
     runner
-        .step("tools there still work", REMOTE_HOST, "crm_node -n")
+        .step("tools on the remote node still work", REMOTE_HOST, "crm_node -n")
         .has(&["rem"])
         .within(10)
         .check();

@@ -22,7 +22,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.start_cluster(n)?;
     }
     runner
-        .step("a cluster of two with fencing", 1, "crm_mon -1")
+        .step("two nodes form a cluster with fencing", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
@@ -39,7 +39,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
          property stonith-enabled=true"
     );
     let line = format!("printf '%s\\n' '{lines}' | crm configure load update -");
-    runner.step("a remote node, an unfencing device and a power device", 1, &line).check();
+    runner.step("a remote node and two fence devices are configured", 1, &line).check();
     runner
         .step("the remote node runs its service", 1, "crm_mon -1")
         .has(&HEALTHY)
@@ -75,7 +75,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
         .has(&HEALTHY)
         .within(90)
         .check();
-    runner.step("it was unfenced again", 1, TAKE_FENCE_LOG).has(&["on far by power"]).check();
+    runner.step("the node was unfenced again", 1, TAKE_FENCE_LOG).has(&["on far by power"]).check();
     Ok(())
 }
 
@@ -83,8 +83,10 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
 /// Remote connections are exempt.
 fn locked(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner
-            .verdict("a node hosts the connection", Err("no node hosts the connection".to_owned()));
+        runner.verdict(
+            "a node hosts the connection",
+            Err("no host is running the resource far".to_owned()),
+        );
         return Ok(());
     };
     let other = 3 - holder;
@@ -93,7 +95,9 @@ fn locked(runner: &mut Runner) -> io::Result<()> {
          ocf:pacemaker:Dummy; crm configure location likes home 100: {}; crm_resource --wait",
         name(holder)
     );
-    runner.step("shutdown-lock, and a resource on the same node", other, &line).check();
+    runner
+        .step("shutdown-lock is set, and a resource runs on the connection's node", other, &line)
+        .check();
     let line = "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done";
     runner
         .step("the node with the connection and the resource shuts down", holder, line)
@@ -101,7 +105,11 @@ fn locked(runner: &mut Runner) -> io::Result<()> {
         .check();
     let connection = format!("far*Started {}", name(other));
     runner
-        .step("the resource stays locked to it, and the connection moves", other, "crm_mon -1r")
+        .step(
+            "the resource stays locked to that node, and the connection moves",
+            other,
+            "crm_mon -1r",
+        )
         .has(&["home*Stopped*LOCKED", &connection])
         .has(&HEALTHY)
         .within(60)

@@ -20,7 +20,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.start_cluster(n)?;
     }
     runner
-        .step("a cluster of two", 1, "crm_mon -1")
+        .step("two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
@@ -68,7 +68,7 @@ fn joins(runner: &mut Runner) {
     runner.step("a remote node and a service for it are configured", 1, line).check();
     let healthy = [ONLINE, RUNS];
     runner
-        .step("it is online and runs the service", 1, "crm_mon -1")
+        .step("the remote node is online and runs the service", 1, "crm_mon -1")
         .has(&healthy)
         .within(30)
         .check();
@@ -80,25 +80,25 @@ fn joins(runner: &mut Runner) {
 /// Tests the tools that users and agents run on a remote node.
 fn tools(runner: &mut Runner) {
     for (name, line, has) in [
-        ("its name", "crm_node -n", "far"),
-        ("the cluster status", "crm_mon -1", RUNS),
-        ("the shell", "crm status", RUNS),
-        ("where a resource runs", "crm_resource -W -r svc", "is running on: far"),
-        ("the configuration", "cibadmin -Q -o resources", "id=\"svc\""),
+        ("crm_node prints the node's name", "crm_node -n", "far"),
+        ("crm_mon shows the status", "crm_mon -1", RUNS),
+        ("crm shows the status", "crm status", RUNS),
+        ("crm_resource locates a resource", "crm_resource -W -r svc", "is running on: far"),
+        ("cibadmin reads the configuration", "cibadmin -Q -o resources", "id=\"svc\""),
         (
-            "a transient attribute",
+            "a transient attribute is set",
             "attrd_updater -n mood -U good && sleep 1 && attrd_updater -n mood -Q",
             "host=\"far\" value=\"good\"",
         ),
         (
-            "a permanent attribute",
+            "a permanent attribute is set",
             "crm_attribute -N far -n rack -v 7 && crm_attribute -N far -n rack -G",
             "value=7",
         ),
-        ("the DC", "crmadmin -D", "pacemaker0"),
-        ("the fencer", "stonith_admin -L", "0 fence devices found"),
+        ("crmadmin names the DC", "crmadmin -D", "pacemaker0"),
+        ("stonith_admin reaches the fencer", "stonith_admin -L", "0 fence devices found"),
         (
-            "a change of the configuration",
+            "crm_resource changes the configuration",
             "crm_resource -r svc -m -p priority -v 3 && crm_resource -r svc -m -g priority",
             "3",
         ),
@@ -110,7 +110,10 @@ fn tools(runner: &mut Runner) {
             .check();
     }
     let both = "crm_attribute -N far -n rack -G; attrd_updater -n mood -Q -N far";
-    runner.step("cluster nodes see the same", 1, both).has(&["value=7", "value=\"good\""]).check();
+    runner
+        .step("cluster nodes see both attributes", 1, both)
+        .has(&["value=7", "value=\"good\""])
+        .check();
 }
 
 /// Checks that the service was never stopped on the remote node.
@@ -121,8 +124,10 @@ fn never_stopped(runner: &mut Runner, name: &str) {
 
 fn failures(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner
-            .verdict("a node hosts the connection", Err("no node hosts the connection".to_owned()));
+        runner.verdict(
+            "a node hosts the connection",
+            Err("no host is running the resource far".to_owned()),
+        );
         return Ok(());
     };
     let other = 3 - holder;
@@ -166,10 +171,16 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         .within(10)
         .check();
 
-    runner.step("the daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)").check();
-    runner.step("the cluster notices", 1, "crm_mon -1").has(&[OFFLINE]).within(90).check();
+    runner
+        .step("pacemaker-remoted is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
+        .check();
+    runner
+        .step("the cluster reports the remote node as offline", 1, "crm_mon -1")
+        .has(&[OFFLINE])
+        .within(90)
+        .check();
     start_remoted(runner, DAEMON)?;
-    runner.step("it is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
+    runner.step("the remote node rejoins", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
     Ok(())
 }
 
@@ -195,7 +206,11 @@ fn leaves(runner: &mut Runner) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     // Otherwise the cluster would reconnect only at the next recheck or CIB change.
     runner
-        .step("it restarts, and the connection is refreshed", 1, "crm_resource --refresh -r far")
+        .step(
+            "the daemon restarts, and the connection is refreshed",
+            1,
+            "crm_resource --refresh -r far",
+        )
         .check();
     runner
         .step("the remote node is back, and the service on it", 1, "crm_mon -1")
@@ -211,7 +226,11 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
         .check();
     install_key(runner, REMOTE_HOST, "another key")?;
     runner
-        .step("with a wrong key it fails to start", 1, "crm resource start far; crm_mon -1r")
+        .step(
+            "the connection is started with a wrong key",
+            1,
+            "crm resource start far; crm_mon -1r",
+        )
         .any_status()
         .check();
     runner
@@ -221,7 +240,11 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
         .check();
     install_key(runner, REMOTE_HOST, "a key for tests, which is not a secret")?;
     runner
-        .step("with the right key, it starts after a cleanup", 1, "crm_resource -C -r far")
+        .step(
+            "the right key is restored, and the failure is cleaned up",
+            1,
+            "crm_resource -C -r far",
+        )
         .check();
     runner.step("the remote node is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(60).check();
     Ok(())
@@ -234,9 +257,13 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
                 meta remote-node=inside remote-addr=192.168.100.12; \
                 crm configure primitive app ocf:pacemaker:Dummy op monitor interval=2s; \
                 crm configure location within app inf: inside";
-    runner.step("a virtual machine with a guest node", 1, line).check();
+    runner.step("a virtual machine with a guest node is configured", 1, line).check();
     let healthy = ["GuestOnline: [ inside ]", "app*Started inside"];
-    runner.step("an application runs in it", 1, "crm_mon -1r").has(&healthy).within(60).check();
+    runner
+        .step("an application runs on the guest node", 1, "crm_mon -1r")
+        .has(&healthy)
+        .within(60)
+        .check();
     runner
         .step("tools in the guest report the guest node's name", REMOTE_HOST, "crm_node -n")
         .has(&["inside"])
@@ -247,12 +274,15 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
     let Some(place) = runner.host_of(1, "vm") else {
-        runner.verdict("the virtual machine runs", Err("it runs nowhere".to_owned()));
+        runner.verdict(
+            "the virtual machine runs",
+            Err("no host is running the resource vm".to_owned()),
+        );
         return Ok(());
     };
     runner.step("the virtual machine is restarted", place, line).within(60).check();
     runner
-        .step("the application in it is restarted", 1, "crm_mon -1r")
+        .step("the application on the guest node is restarted", 1, "crm_mon -1r")
         .has(&healthy)
         .within(60)
         .check();

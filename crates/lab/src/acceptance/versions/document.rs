@@ -59,7 +59,9 @@ pub(super) fn comparable(lab: &Lab, n: usize) -> Lines {
 
 fn read(lab: &Lab, n: usize, line: &str) -> Result<Element, String> {
     let output = lab.sh(n, line).map_err(|error| error.to_string())?;
-    xml::parse(&output.text).map_err(|error| format!("{}: {error}: {}", name(n), output.text))
+    xml::parse(&output.text).map_err(|error| {
+        format!("{}: `{line}` printed invalid XML: {error}: {}", name(n), output.text)
+    })
 }
 
 fn write(element: &Element, depth: usize, lines: &mut Vec<String>) {
@@ -80,7 +82,11 @@ pub(super) fn difference(one: &Lines, two: &Lines) -> String {
         more.map(|line| format!("{mark} {line}\n")).collect::<String>()
     };
     let text = lacks('-', one, two) + &lacks('+', two, one);
-    if text.is_empty() { "the same lines in another order".to_owned() } else { text }
+    if text.is_empty() {
+        "the CIBs have the same elements in a different order".to_owned()
+    } else {
+        text
+    }
 }
 
 /// Lists the successful starts and monitors on `hosts`, from the CIB of host `asked`. A restart or

@@ -186,7 +186,7 @@ impl Cluster<'_> {
                 .within(TIMEOUT)
                 .check();
             if self.runner.score.failed.len() > failed {
-                return Err(io::Error::other("the nodes are not one cluster"));
+                return Err(io::Error::other("the nodes did not form one cluster"));
             }
         }
         self.wait_until_idle(hosts[hosts.len() - 1]);
@@ -252,7 +252,7 @@ impl Cluster<'_> {
         let result = if lost.is_empty() {
             Ok(())
         } else {
-            Err(format!("these are not as they were: {lost:#?}\nnow: {after:#?}"))
+            Err(format!("these operations were stopped or run again: {lost:#?}\nnow: {after:#?}"))
         };
         self.runner.verdict(what, result);
     }
@@ -283,7 +283,7 @@ fn fence_by(
         .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
         .map_err(to_text)?;
     wait_until(Duration::from_secs(TIMEOUT), || power_request.exists())
-        .ok_or("no agent requested its fencing")?;
+        .ok_or("no fence agent was called for the target in time")?;
     cluster.runner.lab.power_off(target).map_err(to_text)?;
     fs::remove_file(&power_request).map_err(to_text)?;
     cluster.fenced += 1;

@@ -43,7 +43,7 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
         cluster.stop(ours)?;
         cluster.online("our node is stopped; the other release is DC again", &[first, second])?;
         old_document(cluster, ours)?;
-        cluster.online("it is back, with an old CIB on its disk", &[first, second, ours])?;
+        cluster.online("our node rejoins with an old CIB on its disk", &[first, second, ours])?;
         check_compatible(cluster, ours);
     }
     cluster.nothing_fenced();
@@ -118,7 +118,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         let has =
             |key: &str, value: u8| format!("name=\"{key}\" host=\"{}\" value=\"{value}\"", name(n));
         runner
-            .step(&format!("  {} has them", name(asked)), asked, line)
+            .step(&format!("  {} has the attributes", name(asked)), asked, line)
             .has(&[&has("now", 1), &has("late", 2), &has("private", 3)])
             .within(15)
             .check();
@@ -139,14 +139,18 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
             .step("  a utilization attribute is set", n, "attrd_updater -n slots -U 4 -z")
             .check();
         let query = "cibadmin --query --xpath //transient_attributes/utilization/nvpair";
-        runner.step("  the CIB has it", n, query).has(&["name=\"slots\""]).within(20).check();
+        runner
+            .step("  the CIB has the utilization attribute", n, query)
+            .has(&["name=\"slots\""])
+            .within(20)
+            .check();
         "attrd_updater -n slots -D -z && attrd_updater -P '^(now|late|private)$' -D"
     } else {
         "for a in now late private; do attrd_updater -n $a -D || exit; done"
     };
-    runner.step("  they are deleted", n, delete).check();
+    runner.step("  the attributes are deleted", n, delete).check();
     runner
-        .step("  also from the CIB", n, &line)
+        .step("  the CIB no longer has them", n, &line)
         .lacks(&["name=\"now\"", "name=\"late\""])
         .any_status()
         .within(20)
@@ -166,7 +170,11 @@ fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
          CIB_file={folder}/cib.xml cibadmin --replace --xml-file /tmp/old.xml && \
          chown -R hacluster:haclient {folder} && grep -c 3.16.1 {folder}/cib.xml"
     );
-    cluster.runner.step("a document of 3.16.1 is put on its disk", n, &line).has(&["1"]).check();
+    cluster
+        .runner
+        .step("a CIB with feature set 3.16.1 is put on our node's disk", n, &line)
+        .has(&["1"])
+        .check();
     cluster.runner.lab.start_cluster(n)
 }
 
@@ -180,7 +188,7 @@ fn ours_starts_first(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.start(2)?;
     cluster.online("a node of the other release joins", &[1, 2])?;
     cluster.start(3)?;
-    cluster.online("a second one joins", &[1, 2, 3])?;
+    cluster.online("a second node of the other release joins", &[1, 2, 3])?;
     cluster.configure(2)?;
     cluster.same_document(&[1, 2, 3]);
     let line =
@@ -188,7 +196,11 @@ fn ours_starts_first(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let set = cluster.runner.step("the CIB has a feature set", 2, line).check();
     let newest = newer_of(set.trim(), &cluster.system.feature_set);
     let is_good = newest == cluster.system.feature_set;
-    let result = if is_good { Ok(()) } else { Err(format!("it is {}", set.trim())) };
+    let result = if is_good {
+        Ok(())
+    } else {
+        Err(format!("the CIB has the newer feature set {}", set.trim()))
+    };
     cluster.runner.verdict("  the other release supports that set", result);
     cluster.nothing_fenced();
     Ok(())
@@ -218,7 +230,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
         let lost = name(target);
         cluster
             .runner
-            .step("  the others know that it is off", 1, "crm_mon -1")
+            .step("  the other nodes report the target as offline", 1, "crm_mon -1")
             .has(&[&format!("OFFLINE: [ {lost} ]")])
             .within(TIMEOUT)
             .check();
@@ -227,7 +239,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
         );
         cluster.runner.step("  its attributes are gone", 1, &line).fails().within(30).check();
         cluster.start(target)?;
-        cluster.online("  it is back", &[1, 2, 3])?;
+        cluster.online("  the target rejoins", &[1, 2, 3])?;
     }
     cluster.nothing_fenced();
     // The DC may also request the fencing that an administrator has begun. That request is merged,
@@ -237,7 +249,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
         cluster
             .runner
-            .step(&format!("the fencing history of {} has all four", name(n)), n, line)
+            .step(&format!("the fencing history of {} has all four operations", name(n)), n, line)
             .has(&["4"])
             .within(60)
             .check();

@@ -58,7 +58,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.online("our daemons are on one of three nodes", &[1, 2, 3])?;
     cluster.configure(1)?;
     cluster.runner.step("the cluster becomes idle", 1, "crm_resource --wait --timeout=60").check();
-    same_answers(cluster, "commands print the same on both");
+    same_answers(cluster, "commands print the same with both releases' daemons");
     let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
     cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
     // Far more than fits into one IPC message.
@@ -70,10 +70,17 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let text = format!("<cluster_property_set id=\"bulk\">{attributes}</cluster_property_set>");
     fs::write(cluster.runner.lab.shared().join("bulk.xml"), &text)?;
     let line = "cibadmin --create --scope crm_config --xml-file /run/lab/bulk.xml";
-    cluster.runner.step(&format!("a write of {} KiB arrives", text.len() / 1024), 3, line).check();
     cluster
         .runner
-        .step("  on the other daemons", 1, "cibadmin --query | grep -c 'id=\"bulk-'")
+        .step(&format!("our daemons accept a write of {} KiB", text.len() / 1024), 3, line)
+        .check();
+    cluster
+        .runner
+        .step(
+            "  the other release's daemons receive it",
+            1,
+            "cibadmin --query | grep -c 'id=\"bulk-'",
+        )
         .has(&["4000"])
         .within(30)
         .check();
@@ -106,7 +113,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) {
     cluster.runner.verdict("dlm_stonith requests fencing from our fencer", result);
     cluster
         .runner
-        .step("  and receives the result", 3, "cat /var/log/fence.out")
+        .step("  dlm_stonith receives the result", 3, "cat /var/log/fence.out")
         .has(&["status 0"])
         .within(TIMEOUT)
         .check();

@@ -66,14 +66,14 @@ fn both_ways(cluster: &mut Cluster<'_>, credentials: Credentials) -> io::Result<
     let ours = "/usr/sbin/pacemaker-remoted";
     cluster_with_remote_node(
         cluster,
-        "ours is a remote node of theirs",
+        "the other release forms a cluster for our remote node",
         Role::Theirs,
         ours,
         credentials,
     )?;
     cluster_with_remote_node(
         cluster,
-        "theirs is a remote node of ours",
+        "our nodes form a cluster for the other release's remote node",
         Role::Ours,
         THEIRS,
         credentials,
@@ -109,7 +109,7 @@ fn cluster_with_remote_node(
     cluster.online(what, &[1, 2])?;
     cluster.configure(1)?;
     let line = format!("cibadmin --create --scope resources --xml-text '{REMOTE}'");
-    cluster.runner.step("  it is configured", 1, &line).check();
+    cluster.runner.step("  the remote node is configured", 1, &line).check();
     // Pacemaker 2.1.5 neither sends nor reads the start state.
     if cluster.system.is_pacemaker_3() {
         cluster
@@ -124,7 +124,7 @@ fn cluster_with_remote_node(
     cluster.runner.step("  it is online", 1, "crm_mon -1").has(&[online]).within(TIMEOUT).check();
     cluster
         .runner
-        .step("  and runs resources", 1, "crm_mon -1")
+        .step("  it runs resources", 1, "crm_mon -1")
         .has(&["*Started: [ far pacemaker01 pacemaker02 ]"])
         .within(TIMEOUT)
         .check();

@@ -20,21 +20,24 @@ pub(super) fn replace(
     cluster.install(n, role, false)?;
     cluster.start(n)?;
     cluster.online(what, &[others[0], others[1], n])?;
-    cluster.untouched("  nothing was restarted on the others", others[0], &others, &before);
+    cluster.untouched("  nothing was restarted on the other nodes", others[0], &others, &before);
     cluster.same_document(&[1, 2, 3]);
     Ok(())
 }
 
 pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     if cluster.newest.is_none() {
-        println!("SKIPPED: the newest release is not there, so NO rolling upgrade is tested");
+        println!(
+            "SKIPPED: the newest release is missing (`.ci/systems sid` installs it), so NO \
+             rolling upgrade is tested"
+        );
         return Ok(());
     }
     for n in 1..=3 {
         cluster.install(n, Role::Theirs, true)?;
         cluster.start(n)?;
     }
-    cluster.online("a cluster of the old release", &[1, 2, 3])?;
+    cluster.online("three nodes of the old release form a cluster", &[1, 2, 3])?;
     cluster.configure(1)?;
     for (what, role) in [
         ("a node is replaced with ours", Role::Ours),
@@ -48,7 +51,11 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
                 let set = format!("crm_feature_set=\"{}\"", cluster.system.feature_set);
                 cluster
                     .runner
-                    .step("  the old release could still return", n, "cibadmin --query | head -n 1")
+                    .step(
+                        "  the CIB is still compatible with the old release",
+                        n,
+                        "cibadmin --query | head -n 1",
+                    )
                     .has(&[&set, "pacemaker-3.9"])
                     .check();
             }
@@ -74,7 +81,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let set = cluster.newest.map_or("", |newest| newest.feature_set.as_str());
     cluster
         .runner
-        .step("  and has the newest feature set", 1, "cibadmin --query | head -n 1")
+        .step("  the CIB has the newest feature set", 1, "cibadmin --query | head -n 1")
         .has(&[&format!("crm_feature_set=\"{set}\"")])
         .within(TIMEOUT)
         .check();

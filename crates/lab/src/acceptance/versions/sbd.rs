@@ -36,6 +36,6 @@ pub(super) fn watch(cluster: &mut Cluster<'_>, host: usize) -> io::Result<()> {
         "sbd finds our engine and our resource manager healthy",
         healthy.map(drop).ok_or(log),
     );
-    runner.step("  it is stopped", host, "cat /var/log/sbd.out; pkill -KILL -x sbd").check();
+    runner.step("  sbd is stopped", host, "cat /var/log/sbd.out; pkill -KILL -x sbd").check();
     Ok(())
 }

@@ -71,15 +71,26 @@ pub(super) fn locate(folder: &Path, name: &str) -> Found {
         let program = path.join("usr/bin/quorate");
         (Kind::Earlier, Command::new(program).args(["pacemakerd", "--features"]).output())
     } else {
-        return Found::Missing(format!("there is no {} (.ci/systems makes it)", path.display()));
+        return Found::Missing(format!(
+            "{} is missing; create it with `.ci/systems {name}`",
+            path.display()
+        ));
     };
     let text = match output {
         Ok(output) => String::from_utf8_lossy(&output.stdout).into_owned(),
-        Err(error) => return Found::Missing(format!("its pacemakerd cannot be run: {error}")),
+        Err(error) => {
+            return Found::Missing(format!(
+                "cannot run the pacemakerd in {}: {error}",
+                path.display()
+            ));
+        }
     };
     match feature_set(&text) {
         Some(feature_set) => Found::System(System { path, kind, feature_set }),
-        None => Found::Missing(format!("its pacemakerd names no feature set: {text:?}")),
+        None => Found::Missing(format!(
+            "`pacemakerd --features` in {} printed no feature set: {text:?}",
+            path.display()
+        )),
     }
 }
 

@@ -33,32 +33,40 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
 fn tls(runner: &mut Runner, web: &Web) {
     for n in 1..=3 {
         let line = "quorate web ca | cmp - /run/lab/web-ca.pem";
-        runner.step(&format!("{} has the same authority", name(n)), n, line).check();
+        runner.step(&format!("{} has the same certificate authority", name(n)), n, line).check();
         let line = format!(
             "openssl s_client -brief -x509_strict -verify_return_error -verify_hostname {} \
              -CAfile /run/lab/web-ca.pem -connect {}:7630",
             name(n),
             address(n)
         );
-        runner.step("its certificate has its name", 1, &line).has(&["Verification: OK"]).check();
+        runner
+            .step("that node's certificate is valid for its name", 1, &line)
+            .has(&["Verification: OK"])
+            .check();
     }
     let headers = ["default-src 'none'", "nosniff", "cache-control: no-store", "problem+json"];
     for (option, version) in [("--http1.1", "HTTP/1.1"), ("--http2", "HTTP/2")] {
         let response = web.get(2, "/api/v1/status").flag(option).send();
-        let name = format!("{version}: no token, no status");
+        let name = format!("{version}: a request without a token is rejected");
         response.check(runner, &name, 401, &[&headers[..], &[version]].concat());
     }
     let plain = Request::new("GET", &format!("http://{}:7630/timeline", address(1)));
     let target = super::url(1, "/timeline");
     plain.send().check(runner, "plain HTTP is redirected", 307, &[&target]);
-    plain.token("x").send().check(runner, "but not with a token", 400, &["unencrypted"]);
+    plain.token("x").send().check(
+        runner,
+        "plain HTTP with a token is rejected",
+        400,
+        &["unencrypted"],
+    );
     let request = web.get(1, "/api/v1/openapi.json").flag("--compressed");
     request.send().check(runner, "responses are compressed", 200, &["encoding: gzip", "/plans"]);
     let long = format!("X-Long: {}", "x".repeat(40_000));
     let request = web.get(1, "/login").flag("--http1.1").header(&long);
-    request.send().check(runner, "headers are limited", 431, &[]);
+    request.send().check(runner, "oversized headers are rejected", 431, &[]);
     let request = web.post(1, "/login").flag("--http1.1").field("user", &"x".repeat(9000));
-    request.send().check(runner, "bodies are limited", 413, &["8 KiB"]);
+    request.send().check(runner, "oversized bodies are rejected", 413, &["8 KiB"]);
 }
 
 fn privileges(runner: &mut Runner) {
@@ -73,7 +81,7 @@ fn privileges(runner: &mut Runner) {
         .has(&["cannot read the cluster key*as root"])
         .check();
     runner
-        .step("a second server names the port", 1, "quorate web")
+        .step("a second server reports that the port is in use", 1, "quorate web")
         .fails()
         .has(&["cannot listen on port 7630*--listen"])
         .check();
@@ -92,16 +100,21 @@ fn own_certificate(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let usual = web.get(3, "/api/v1/status");
     let request = usual.clone().option("--cacert", &own.to_string_lossy());
     let response = request.until(60, |response| response.status != 0);
-    response.check(runner, "an own certificate is used without a restart", 401, &[]);
+    response.check(runner, "a custom certificate is used without a restart", 401, &[]);
     output(runner, 3, "echo x >/etc/quorate/web/key.pem")?;
     runner
         .step("an invalid key is logged", 3, &format!("cat {LOG}"))
         .has(&["Cannot use*not an unencrypted private key"])
         .within(60)
         .check();
-    request.send().check(runner, "and the certificate stays", 401, &[]);
+    request.send().check(runner, "the previous certificate stays in use", 401, &[]);
     output(runner, 3, "rm /etc/quorate/web/*.pem")?;
     let response = usual.until(60, |response| response.status != 0);
-    response.check(runner, "without the files, the cluster's is used again", 401, &[]);
+    response.check(
+        runner,
+        "the cluster's certificate is used again once the files are removed",
+        401,
+        &[],
+    );
     Ok(())
 }

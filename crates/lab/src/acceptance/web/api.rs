@@ -67,7 +67,9 @@ impl Stream {
         let has_all = within(60, || texts.iter().all(|text| read().contains(text)));
         runner.verdict(
             name,
-            has_all.then_some(()).ok_or_else(|| format!("{texts:?} in:\n{}", read())),
+            has_all
+                .then_some(())
+                .ok_or_else(|| format!("expected {texts:?} in the stream, got:\n{}", read())),
         );
     }
 }
@@ -117,7 +119,12 @@ fn changes(runner: &mut Runner, api: &Api<'_>) {
     );
     let done = ["\"at_rest\":true", "\"errors\":[]", "\"not_running\":[]"];
     let runs_on = |n| format!("\"instances\":[{{\"node\":\"{}\"", name(n));
-    api.change(&json!([{"op": "configure", "text": text}])).check(runner, "configure", 200, &done);
+    api.change(&json!([{"op": "configure", "text": text}])).check(
+        runner,
+        "resources are configured",
+        200,
+        &done,
+    );
     let shown = [&runs_on(2), "\"passwd\":\"******\""];
     api.get("/resources/web").send().check(
         runner,
@@ -126,7 +133,7 @@ fn changes(runner: &mut Runner, api: &Api<'_>) {
         &shown,
     );
     let moved = api.change(&json!([{"op": "move", "resource": "web", "to": name(1)}]));
-    api.get("/resources/web").send().check(runner, "move", 200, &[&runs_on(1)]);
+    api.get("/resources/web").send().check(runner, "a resource is moved", 200, &[&runs_on(1)]);
     let number = moved.json()["number"].take();
     let line = format!("{number}  *web/token:administer by hacluster on {}", name(1));
     runner
@@ -135,28 +142,48 @@ fn changes(runner: &mut Runner, api: &Api<'_>) {
         .within(30)
         .check();
     let undone = api.change(&json!([{"op": "undo", "change": number}]));
-    undone.check(runner, "undo", 200, &[&format!("\"undoes\":{number}")]);
+    undone.check(runner, "the move is undone", 200, &[&format!("\"undoes\":{number}")]);
     api.get("/resources/web").send().check(runner, "the resource is back", 200, &[&runs_on(2)]);
-    api.change(&json!([{"op": "restart", "resource": "web"}])).check(runner, "restart", 200, &done);
+    api.change(&json!([{"op": "restart", "resource": "web"}])).check(
+        runner,
+        "a resource is restarted",
+        200,
+        &done,
+    );
     let standby = format!("crm node standby {} reboot", name(3));
-    runner.step("a temporary standby", 1, &standby).check();
+    runner.step("a node is put in standby until its reboot", 1, &standby).check();
     let path = format!("/nodes/{}", name(3));
-    api.shows(runner, "is shown", &path, &["\"standby\":true"]);
-    api.change(&json!([{"op": "online", "node": name(3)}])).check(runner, "online", 200, &done);
-    api.shows(runner, "ends it", &path, &["\"standby\":false"]);
-    api.shows(runner, "agent metadata", "/agents/ocf:pacemaker:Dummy", &["\"name\":\"state\""]);
+    api.shows(runner, "the API shows the standby", &path, &["\"standby\":true"]);
+    api.change(&json!([{"op": "online", "node": name(3)}])).check(
+        runner,
+        "the node is set online",
+        200,
+        &done,
+    );
+    api.shows(runner, "the API shows that the standby has ended", &path, &["\"standby\":false"]);
+    api.shows(
+        runner,
+        "the API returns an agent's metadata",
+        "/agents/ocf:pacemaker:Dummy",
+        &["\"name\":\"state\""],
+    );
     let token = r#"{"name":"short","role":"read","lifetime_s":600}"#;
     api.post("/tokens").json(token).send().check(runner, "a token is created", 201, &["quorate_"]);
     let remove = api.0.request(1, "DELETE", "/api/v1/tokens/short").token(&api.0.administer);
-    remove.send().check(runner, "and removed", 204, &[]);
+    remove.send().check(runner, "the token is removed", 204, &[]);
 }
 
 fn failure(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     output(runner, 1, &format!("crm_resource --fail -r web -N {}", name(2)))?;
-    api.shows(runner, "a failure is a problem", "/problems", &["resource_failed:web"]);
+    api.shows(runner, "a failure is listed as a problem", "/problems", &["resource_failed:web"]);
     let cleanup = api.change(&json!([{"op": "cleanup", "resource": "web"}]));
-    cleanup.check(runner, "cleanup", 200, &["\"errors\":[]"]);
-    api.shows(runner, "clears the failure", "/resources/web", &["\"failures\":[]", "\"running\""]);
+    cleanup.check(runner, "the resource is cleaned up", 200, &["\"errors\":[]"]);
+    api.shows(
+        runner,
+        "the cleanup has cleared the failure",
+        "/resources/web",
+        &["\"failures\":[]", "\"running\""],
+    );
     Ok(())
 }
 
@@ -165,7 +192,10 @@ fn failure(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
 fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let program = std::env::var_os("QUORATE_SCHEMATHESIS").filter(|path| Path::new(path).exists());
     let Some(program) = program else {
-        runner.score.skipped.push("random requests need QUORATE_SCHEMATHESIS".into());
+        runner.score.skipped.push(
+            "random requests need the path of the schemathesis program in QUORATE_SCHEMATHESIS"
+                .into(),
+        );
         return Ok(());
     };
     let checks = "not_a_server_error,status_code_conformance,content_type_conformance,\
@@ -190,7 +220,7 @@ fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
         text.lines().filter(|line| line.contains("generated") || line.contains("Tested:"));
     summary.for_each(|line| println!("     schemathesis: {}", line.trim()));
     let verdict = if result.status.success() { Ok(()) } else { Err(text.into_owned()) };
-    runner.verdict("random requests get no 5xx, and responses match the description", verdict);
+    runner.verdict("random requests get no 5xx, and responses match openapi.json", verdict);
     runner.step("the server did not panic", 1, &format!("cat {LOG}")).lacks(&["panicked"]).check();
     Ok(())
 }
@@ -204,17 +234,20 @@ fn access_control(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let stop = change(post, &json!([{"op": "stop", "resource": "web"}]));
     stop.check(runner, "an operator stops a resource", 200, &["\"by\":\"olga\""]);
     runner
-        .step("quorate changes names her", 1, "quorate changes")
+        .step("quorate changes names the operator", 1, "quorate changes")
         .has(&["web by olga"])
         .within(30)
         .check();
     let fence = change(post, &json!([{"op": "fence", "node": name(3), "sure": name(3)}]));
-    fence.check(runner, "but may not fence", 403, &[]);
+    fence.check(runner, "an operator may not fence", 403, &[]);
     for path in ["resources", "configuration", "changes", "events", "survive"] {
         let response = web.get(1, &format!("/api/v1/{path}")).session(&nina).send();
         let is_clean = !response.body.contains(SECRET) && !response.body.contains("hidden");
         let verdict = (response.is(200, &["web"]) && is_clean).then_some(());
-        runner.verdict(&format!("{path}: no secret, nothing hidden"), verdict.ok_or(response.body));
+        runner.verdict(
+            &format!("{path}: no secret or hidden resource is shown"),
+            verdict.ok_or(response.body),
+        );
     }
     Ok(())
 }
@@ -230,9 +263,11 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
             runner.lab.power_off(3)?;
             fs::remove_file(&power_request)?;
         }
-        request.join().map_err(|_| io::Error::other("the request's thread panicked"))
+        request.join().map_err(|_| {
+            io::Error::other("the thread of the fence request panicked; please report this bug")
+        })
     })?;
-    fenced.check(runner, "fence", 200, &["\"errors\":[]"]);
+    fenced.check(runner, "a node is fenced", 200, &["\"errors\":[]"]);
     let path = format!("/nodes/{}", name(3));
     api.shows(runner, "the node is off", &path, &["\"state\":\"offline\"", "\"state\":\"done\""]);
     runner.lab.power_off(2)?;
@@ -246,10 +281,10 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     api.post("/plans").json(&start).send().check(runner, "plans are refused", 503, &["no-quorum"]);
     output(runner, 1, "pacemakerd --shutdown")?;
     api.shows(runner, "the cluster is down", "/problems", &["cluster_down"]);
-    api.shows(runner, "the last state remains", "/resources/web", &["quorate-as-of"]);
+    api.shows(runner, "the last known state is still served", "/resources/web", &["quorate-as-of"]);
     runner.step("the engine stops too", 1, "corosync-cfgtool -H").within(60).check();
     api.shows(runner, "the votes are unknown", "/status", &["\"votes\":null"]);
-    runner.step("it has exited", 1, "! pgrep -x corosync").within(60).check();
+    runner.step("the engine has exited", 1, "! pgrep -x corosync").within(60).check();
     runner.lab.start_cluster(1)?;
     runner.start_all()?;
     api.shows(runner, "the server reconnects", "/status", &["\"live\":true"]);

@@ -115,7 +115,7 @@ impl Response {
 
     /// Records the result of [`is`](Self::is) as a test step.
     pub(crate) fn check(&self, runner: &mut Runner, name: &str, status: u16, texts: &[&str]) {
-        let failure = || format!("expected {status} with {texts:?}, got:\n{self}");
+        let failure = || format!("expected status {status} with {texts:?}, got:\n{self}");
         runner.verdict(name, self.is(status, texts).then_some(()).ok_or_else(failure));
     }
 }

@@ -112,7 +112,7 @@ pub(super) fn output(runner: &Runner, n: usize, line: &str) -> io::Result<String
     if output.is_ok() {
         Ok(output.text.trim().to_owned())
     } else {
-        Err(io::Error::other(format!("{}# {line}\n{}", name(n), output.text)))
+        Err(io::Error::other(format!("a command failed:\n{}# {line}\n{}", name(n), output.text)))
     }
 }
 

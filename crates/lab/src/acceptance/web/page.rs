@@ -52,10 +52,15 @@ impl Tools {
         };
         let modules = target.join("browser/node_modules");
         if !["playwright-core", "axe-core"].iter().all(|module| modules.join(module).is_dir()) {
-            return Err("playwright-core and axe-core in target/browser");
+            return Err("playwright-core and axe-core in target/browser (`make test-clusters` \
+                 installs them)");
         }
         let (node, chromium) = (on_path("node"), on_path("chromium"));
-        Ok(Tools { node: node.ok_or("Node.js")?, chromium: chromium.ok_or("Chromium")?, modules })
+        Ok(Tools {
+            node: node.ok_or("Node.js (`node` in PATH)")?,
+            chromium: chromium.ok_or("Chromium (`chromium` in PATH)")?,
+            modules,
+        })
     }
 }
 
@@ -102,7 +107,9 @@ fn browse(runner: &mut Runner, tools: &Tools, screenshots: &Path) -> io::Result<
         .stdout(Stdio::piped())
         .spawn()?;
     let pipes = browser.stdin.take().zip(browser.stdout.take());
-    let (mut replies, lines) = pipes.ok_or_else(|| io::Error::other("node has no pipes"))?;
+    let (mut replies, lines) = pipes.ok_or_else(|| {
+        io::Error::other("cannot open the pipes to Node.js; please report this bug")
+    })?;
     for line in BufReader::new(lines).lines() {
         match line?.split('\t').collect::<Vec<_>>()[..] {
             ["ok", step] => runner.verdict(step, Ok(())),
@@ -114,7 +121,8 @@ fn browse(runner: &mut Runner, tools: &Tools, screenshots: &Path) -> io::Result<
         }
     }
     let status = browser.wait()?;
-    let result = if status.success() { Ok(()) } else { Err(format!("journey.js: {status}")) };
+    let result =
+        if status.success() { Ok(()) } else { Err(format!("journey.js ended with {status}")) };
     runner.verdict("the browser test ran to its end", result);
     Ok(())
 }
@@ -129,6 +137,6 @@ fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
         ["power-off", n] => runner.lab.power_off(host(n)?).map(|()| String::new()),
         // Each host has its own PID namespace, so `pgrep` finds only this host's engine.
         ["end-cluster", n] => output(runner, host(n)?, "kill -9 $(pgrep -o -x corosync)"),
-        _ => Err(io::Error::other(format!("unknown request: {request:?}"))),
+        _ => Err(io::Error::other(format!("unknown request from journey.js: {request:?}"))),
     }
 }

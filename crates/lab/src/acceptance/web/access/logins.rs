@@ -11,26 +11,41 @@ const ME: &str = "/api/v1/me";
 
 pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let page = web.get(1, "/timeline").send();
-    page.check(runner, "a page leads to the login", 303, &["location: /login?next=/timeline"]);
+    page.check(runner, "a page redirects to the login", 303, &["location: /login?next=/timeline"]);
     let flags = ["__Host-quorate=", "Secure", "HttpOnly", "SameSite=Strict"];
-    web.try_login(1, "alice", PASSWORD).check(runner, "a member logs in", 303, &flags);
+    web.try_login(1, "alice", PASSWORD).check(runner, "a member of haclient logs in", 303, &flags);
     output(runner, 1, "sed -i 's/^nina:[^:]*:/nina::/' /etc/shadow")?;
     for (name, user, password) in [
         ("a wrong password is rejected", "alice", "wrong"),
-        ("so is a user outside haclient", "eve", PASSWORD),
-        ("and an account without a password", "nina", "any"),
+        ("a user outside haclient is rejected", "eve", PASSWORD),
+        ("an account without a password is rejected", "nina", "any"),
     ] {
         web.try_login(1, user, password).check(runner, name, 401, &["password is wrong"]);
     }
     let cookie = web.login(1, "alice")?;
     let me = web.get(1, ME).session(&cookie);
-    me.send().check(runner, "without ACLs, a member administers", 200, &[r#""role":"administer""#]);
-    web.get(2, ME).session(&cookie).send().check(runner, "a session is for one node", 401, &[]);
+    me.send().check(
+        runner,
+        "without ACLs, a member of haclient is an administrator",
+        200,
+        &[r#""role":"administer""#],
+    );
+    web.get(2, ME).session(&cookie).send().check(
+        runner,
+        "a session is valid on only one node",
+        401,
+        &[],
+    );
     cross_site(runner, web, &cookie);
     let stream = Stream::open(web.get(1, "/live?view=/").session(&cookie))?;
-    web.post(1, "/logout").session(&cookie).send().check(runner, "logout", 303, &["Max-Age=0"]);
-    me.send().check(runner, "ends the session", 401, &["session has ended"]);
-    stream.ends(runner, "and its event stream");
+    web.post(1, "/logout").session(&cookie).send().check(
+        runner,
+        "a user logs out",
+        303,
+        &["Max-Age=0"],
+    );
+    me.send().check(runner, "the logout ends the session", 401, &["session has ended"]);
+    stream.ends(runner, "the logout ends the session's event stream");
     let me = web.get(1, ME).session(&web.login(1, "olga")?);
     output(runner, 1, "sed -i '/^haclient:/s/olga,//' /etc/group")?;
     let response = me.until(60, |response| response.status != 200);
@@ -55,7 +70,7 @@ fn cross_site(runner: &mut Runner, web: &Web, cookie: &str) {
         ("Sec-Fetch-Site: same-origin", 201),
         (&own_origin, 201),
     ] {
-        let name = format!("with `{header}`: {status}");
+        let name = format!("a request with `{header}` gets status {status}");
         plan.clone().header(header).send().check(runner, &name, status, &[]);
     }
 }
@@ -64,11 +79,13 @@ fn cross_site(runner: &mut Runner, web: &Web, cookie: &str) {
 pub fn rate_limit(runner: &mut Runner, web: &Web) {
     // Empty passwords count as failed logins, and are rejected at once even on a busy machine.
     let statuses = [(); 5].map(|()| web.try_login(3, "alice", "").status);
-    let result = (statuses == [401; 5]).then_some(()).ok_or_else(|| format!("{statuses:?}"));
+    let result = (statuses == [401; 5])
+        .then_some(())
+        .ok_or_else(|| format!("expected status 401 five times, got {statuses:?}"));
     runner.verdict("five logins fail", result);
     web.try_login(3, "alice", PASSWORD).check(
         runner,
-        "the sixth must wait",
+        "the sixth login must wait",
         429,
         &["Try again in"],
     );
@@ -85,7 +102,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     me(2).send().check(runner, "a new token works on another node", 200, &[r#""role":"operate""#]);
     runner
         .step(
-            "it is listed without its secret",
+            "the token is listed without its secret",
             2,
             "quorate token list; cibadmin -Q; crm configure verify",
         )
@@ -102,15 +119,20 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
         runner.step(&format!("`{line}` is rejected"), 1, &line).fails().has(&[message]).check();
     }
     let exchange = |token| web.post(2, "/login/token").field("token", token).send();
-    exchange(&token).check(runner, "it does not open the page", 400, &["must have the role"]);
+    exchange(&token).check(
+        runner,
+        "an operate token cannot log in to the page",
+        400,
+        &["must have the role"],
+    );
     let events = web.get(2, "/api/v1/events").header("Accept: text/event-stream");
     let stream = Stream::open(events.token(&token))?;
     output(runner, 3, "quorate token remove ci")?;
-    stream.ends(runner, "removing it ends its event stream");
+    stream.ends(runner, "removing a token ends its event stream");
     add(runner, "ci --role operate")?;
     for n in 1..=3 {
         let response = me(n).until(60, |response| response.status != 200);
-        response.check(runner, "it is invalid, although its name is used again", 401, &[]);
+        response.check(runner, "a removed token stays invalid when its name is reused", 401, &[]);
     }
     let link = add(runner, "wall --role read --link")?;
     let wall = link.strip_prefix("https://pacemaker01:7630/login#token=").unwrap_or_default();
@@ -118,7 +140,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     web.get(2, "/").session(&cookie).send().check(runner, "a link opens the page", 200, &[]);
     // A node whose cluster daemons are down validates tokens against the CIB on its disk.
     runner
-        .step("node 3 has stored the list", 3, "cat /var/lib/pacemaker/cib/cib.xml")
+        .step("node 3 has stored the token list", 3, "cat /var/lib/pacemaker/cib/cib.xml")
         .has(&["token-wall"])
         .within(60)
         .check();
@@ -129,11 +151,11 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let status = web.get(3, "/api/v1/status").token(&later).send();
     status.check(
         runner,
-        "without its cluster, it accepts a newer token",
+        "without its cluster, node 3 accepts a newer token",
         200,
         &[r#""live":false"#],
     );
-    me(3).send().check(runner, "but not the removed one", 401, &[]);
+    me(3).send().check(runner, "node 3 still rejects the removed token", 401, &[]);
     Ok(())
 }
 
@@ -163,7 +185,8 @@ impl Stream {
         let _ = self.curl.kill();
         let result = match self.curl.wait() {
             Ok(status) if status.success() => Ok(()),
-            other => Err(format!("curl: {other:?}")),
+            Ok(status) => Err(format!("the server did not end the stream; curl: {status}")),
+            Err(error) => Err(format!("cannot wait for curl: {error}")),
         };
         runner.verdict(name, result);
     }

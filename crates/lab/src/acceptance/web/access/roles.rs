@@ -111,14 +111,16 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
         findings.extend(unlisted_links(&all));
         // Otherwise empty responses would pass.
         if !all.contains("******") || all.contains(HIDDEN) == secrets.contains(&HIDDEN) {
-            findings.push("the responses lack the masked secrets, or the wrong resources".into());
+            findings.push(
+                "the responses have no masked secret, or show the wrong set of resources".into(),
+            );
         }
         no_findings(runner, &format!("{who} sees no secret and may change nothing"), &findings);
     }
     let is_same = output(runner, NODE, "cibadmin -Q -o configuration")? == before;
     runner.verdict(
         "the configuration is unchanged",
-        is_same.then_some(()).ok_or("it differs".into()),
+        is_same.then_some(()).ok_or("the readers' requests changed it".into()),
     );
     let line = format!(
         "curl -fsS --noproxy '*' http://127.0.0.1:9664/metrics | grep -e site- -e {SECRET}"
@@ -153,7 +155,7 @@ fn routes(web: &Web, number: &str, plan: &str) -> io::Result<Vec<Route>> {
     }
     routes.retain(|(_, path, _)| !path.ends_with("openapi.json"));
     if routes.len() < 20 {
-        return Err(io::Error::other(format!("the description has only {routes:?}")));
+        return Err(io::Error::other(format!("openapi.json has fewer than 20 routes: {routes:?}")));
     }
     let route =
         |method: &str, path: &str, format: &str| (method.into(), path.into(), format.into());
@@ -187,7 +189,10 @@ fn unlisted_links(html: &str) -> Vec<String> {
     paths.retain(|it| it.starts_with('/') && !it.starts_with("/assets/") && !known.contains(it));
     paths.sort();
     paths.dedup();
-    paths.into_iter().map(|path| format!("{path} is not in PAGES")).collect()
+    paths
+        .into_iter()
+        .map(|path| format!("the link to {path} is not tested; add it to PAGES in {}", file!()))
+        .collect()
 }
 
 fn operators(runner: &mut Runner, web: &Web) -> io::Result<()> {
@@ -201,12 +206,20 @@ fn operators(runner: &mut Runner, web: &Web) -> io::Result<()> {
             plan(r#""op":"ban","resource":"db""#).session(&olga),
             201,
         ),
-        ("but not standby", plan(r#""op":"standby","node":"pacemaker03""#).session(&olga), 403),
-        ("nor fencing", plan(fence).session(&olga), 403),
-        ("an administrator's allow fencing", plan(fence).session(&alice), 201),
-        ("so does an operate token", plan(fence).token(&web.operate), 201),
-        ("which cannot configure", plan(set).token(&web.operate), 403),
-        ("nor list tokens", web.get(NODE, "/api/v1/tokens").token(&web.operate), 403),
+        (
+            "an operator's ACLs deny standby",
+            plan(r#""op":"standby","node":"pacemaker03""#).session(&olga),
+            403,
+        ),
+        ("an operator's ACLs deny fencing", plan(fence).session(&olga), 403),
+        ("an administrator's ACLs allow fencing", plan(fence).session(&alice), 201),
+        ("an operate token may fence", plan(fence).token(&web.operate), 201),
+        ("an operate token may not configure", plan(set).token(&web.operate), 403),
+        (
+            "an operate token may not list tokens",
+            web.get(NODE, "/api/v1/tokens").token(&web.operate),
+            403,
+        ),
     ] {
         request.send().check(runner, name, status, &[]);
     }
@@ -214,10 +227,15 @@ fn operators(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let new = new.json(r#"{"name":"hers","role":"administer","lifetime_s":3600}"#).send();
     new.check(runner, "a user creates a token", 201, &[r#""by":"alice""#]);
     let me = web.get(NODE, "/api/v1/me").token(new.json()["token"].as_str().unwrap_or_default());
-    me.send().check(runner, "it administers", 200, &[r#""role":"administer""#]);
+    me.send().check(runner, "that token has the role administer", 200, &[r#""role":"administer""#]);
     let demote = "cibadmin -R -X '<acl_target id=\"alice\"><role id=\"reads\"/></acl_target>'";
     output(runner, 1, demote)?;
     let response = me.until(60, |response| !response.body.contains("administer"));
-    response.check(runner, "until its user may only read", 200, &[r#""role":"read""#]);
+    response.check(
+        runner,
+        "the token is limited to reading when its user is",
+        200,
+        &[r#""role":"read""#],
+    );
     Ok(())
 }
