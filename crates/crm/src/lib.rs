@@ -190,6 +190,15 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 take();
             }
             "--compgen" => return compgen(&location, rest.as_slice()),
+            // The executable removes `--plan` if it comes first. Ignoring a later one would turn the
+            // preview into a real change.
+            "--plan" if !is_dry_run => {
+                console::error(
+                    "nothing was done: --plan must be the first option, as in `crm --plan -F \
+                     resource stop web`",
+                );
+                return 2;
+            }
             _ if arg.starts_with("--") => {}
             _ => {
                 words.push(arg.clone());

@@ -128,3 +128,13 @@ fn unfencing_is_not_explained_as_fencing() {
     let (_, text) = run(&cib("unfencing", "3.16.1", device, ""), "explain -x FILE stonith-n1-on");
     assert!(text.contains("must be unfenced") && !text.contains("must be fenced"), "{text}");
 }
+
+#[test]
+fn crm_changes_nothing_if_plan_is_not_the_first_option() {
+    let web = "<primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/>";
+    let file = cib("late-plan", "3.16.1", web, "");
+    let before = std::fs::read(&file).unwrap();
+    let (status, text) = run(&file, "crm -F --plan resource stop web");
+    assert!(status == 2 && text.contains("--plan must be the first option"), "{text}");
+    assert_eq!(std::fs::read(&file).unwrap(), before);
+}
