@@ -41,12 +41,10 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
             location.shadow = None;
             Ok(None)
         }
-        (Cmd::Use, [name] | [name, "withstatus"]) => shadow::read(location, name)
-            .map_err(|_| format!("{name}: no such shadow CIB"))
-            .map(|_| {
-                location.shadow = Some((*name).to_owned());
-                None
-            }),
+        (Cmd::Use, [name] | [name, "withstatus"]) => read(location, name).map(|_| {
+            location.shadow = Some((*name).to_owned());
+            None
+        }),
         (Cmd::Commit, [] | [_]) => commit(location, words.first().copied()),
         (Cmd::Diff, []) => {
             // Status 1 only means that there are differences.
@@ -55,13 +53,9 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
                 0 | 1
             ));
         }
-        (Cmd::Reset, [name]) => {
-            let existing =
-                shadow::read(location, name).map_err(|_| format!("{name}: no such shadow CIB"));
-            existing
-                .and_then(|_| copy(location, name))
-                .map(|()| Some(format!("copied live CIB to {name}")))
-        }
+        (Cmd::Reset, [name]) => read(location, name)
+            .and_then(|_| copy(location, name))
+            .map(|()| Some(format!("copied live CIB to {name}"))),
         (Cmd::Delete, [name]) if location.shadow.as_deref() == Some(*name) => {
             Err(format!("{name} shadow CIB is in use"))
         }
@@ -88,6 +82,15 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
             Outcome::Failed
         }
     }
+}
+
+fn read(location: &CibLocation, name: &str) -> Result<xml::Element, String> {
+    shadow::read(location, name).map_err(|error| match error {
+        shadow::ShadowError::ReadFailed(_, cib::ResultCode::ENOENT) => {
+            format!("{name}: no such shadow CIB")
+        }
+        error => error.to_string(),
+    })
 }
 
 /// On success, the message to print, if any.

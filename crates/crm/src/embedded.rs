@@ -119,7 +119,8 @@ pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<Strin
         checks::semantic(&session, &agents) && stops.is_empty()
     });
     if !is_valid {
-        return Err(messages.errors);
+        // A violation of a parameter's uniqueness fails the check, but is printed as a warning.
+        return Err(if messages.errors.is_empty() { messages.warnings } else { messages.errors });
     }
     messages.warnings.append(&mut messages.errors);
     Ok(messages.warnings)

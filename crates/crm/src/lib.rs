@@ -171,7 +171,15 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 console::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
                 return 0;
             }
-            "-f" | "--file" => file = take(),
+            "-f" | "--file" => {
+                file = take();
+                if file.is_none() {
+                    console::error(&format!(
+                        "{name} requires a file name, or - for standard input"
+                    ));
+                    return 2;
+                }
+            }
             "-c" | "--cib" => match take() {
                 Some(_) if is_cib_chosen => {}
                 Some(cib) => {
@@ -199,7 +207,11 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 );
                 return 2;
             }
-            _ if arg.starts_with("--") => {}
+            "--plan" => {}
+            // crmsh 4 accepts unknown long options, too.
+            _ if arg.starts_with("--") => console::warning(&format!(
+                "ignoring the unknown option {name}; `crm --help` lists the options"
+            )),
             _ => {
                 words.push(arg.clone());
                 words.extend(rest.by_ref().cloned());

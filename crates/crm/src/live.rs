@@ -11,14 +11,14 @@ use crate::console;
 use crate::session::{Note, Session};
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
-    location.open("crm", mode).map_err(|rc| match &location.file {
-        Some(file) if location.shadow.is_none() => {
-            format!("cannot read the CIB in {file}: {rc}")
+    location.open("crm", mode).map_err(|rc| match (&location.shadow, &location.file) {
+        (Some(name), _) => {
+            format!("cannot read the shadow CIB {name}: {rc}; `crm cib list` lists the shadow CIBs")
         }
-        _ => format!(
+        (None, Some(file)) => format!("cannot read the CIB in {file}: {rc}"),
+        (None, None) => format!(
             "cannot read the CIB: could not connect to the cluster: {rc}; Pacemaker must be \
-             running (`crm cluster start`), and you must be root or in the group haclient. \
-             With -c, the shadow CIB must exist (`crm cib list`)"
+             running (`crm cluster start`), and you must be root or in the group haclient"
         ),
     })
 }

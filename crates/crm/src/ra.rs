@@ -72,7 +72,10 @@ impl InstalledAgents {
             Ok(metadata) => Some(metadata),
             Err(error) => {
                 console::error(&format!("{name}: got no meta-data, does this RA exist?"));
-                base::debug!("{name}: {error}");
+                // The line above is crmsh's, and explains only a missing agent.
+                if self.places.exists(name) {
+                    console::info(&error.to_string());
+                }
                 None
             }
         }

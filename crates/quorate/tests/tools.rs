@@ -138,3 +138,16 @@ fn crm_changes_nothing_if_plan_is_not_the_first_option() {
     assert!(status == 2 && text.contains("--plan must be the first option"), "{text}");
     assert_eq!(std::fs::read(&file).unwrap(), before);
 }
+
+#[test]
+fn crm_names_the_cause_of_a_failure() {
+    let file = cib("causes", "3.16.1", "", "");
+    for (line, expected_status, cause) in [
+        ("crm --colour configure show", 0, "ignoring the unknown option --colour"),
+        ("crm -f", 2, "-f requires a file name"),
+        ("crm -c absent configure show", 1, "cannot read the shadow CIB absent"),
+    ] {
+        let (status, text) = run(&file, line);
+        assert!(status == expected_status && text.contains(cause), "{line}: {status} {text}");
+    }
+}

@@ -41,7 +41,7 @@ impl History {
             (["update"], Some(name)) => self.save_session(&name)?,
             (["load", name], _) => self.load_session(name)?,
             (["delete", name], _) => {
-                std::fs::remove_file(file(name)?).map_err(|_| no_such(name))?;
+                std::fs::remove_file(file(name)?).map_err(|error| access_error(name, &error))?;
                 self.session = self.session.take().filter(|current| current != name);
             }
             (["pack"], Some(name)) => self.pack(&name)?,
@@ -81,7 +81,8 @@ impl History {
     }
 
     fn load_session(&mut self, name: &str) -> Result<(), String> {
-        let text = std::fs::read_to_string(file(name)?).map_err(|_| no_such(name))?;
+        let text =
+            std::fs::read_to_string(file(name)?).map_err(|error| access_error(name, &error))?;
         let mut loaded = History { session: Some(name.to_owned()), ..History::default() };
         for line in text.lines() {
             let (key, value) = line.split_once(' ').unwrap_or((line, ""));
@@ -123,6 +124,9 @@ impl History {
     }
 }
 
-fn no_such(name: &str) -> String {
-    format!("there is no session {name}; see `session list`")
+fn access_error(name: &str, error: &std::io::Error) -> String {
+    match error.kind() {
+        std::io::ErrorKind::NotFound => format!("there is no session {name}; see `session list`"),
+        _ => format!("cannot access the file of session {name}: {error}"),
+    }
 }
