@@ -93,10 +93,20 @@ pub fn out_escaped(text: &str) {
     out(&base::text::escape_lines(text));
 }
 
+static ASSUME_NO: AtomicBool = AtomicBool::new(false);
+
+/// Makes [`confirm`] answer no instead of prompting.
+pub fn set_assume_no(assume_no: bool) {
+    ASSUME_NO.store(assume_no, Ordering::Relaxed);
+}
+
 /// Asks a yes/no question. Returns `default` if stdin is not a terminal or is closed.
 pub fn confirm(question: &str, default: bool) -> bool {
     if !std::io::stdin().is_terminal() {
         return default;
+    }
+    if ASSUME_NO.load(Ordering::Relaxed) {
+        return false;
     }
     loop {
         out(&format!("{question} (y/n)? "));

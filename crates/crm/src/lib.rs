@@ -218,6 +218,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             }
         }
     }
+    console::set_assume_no(options.assume_no);
     let is_configure = |word: &String| {
         matches!(levels::find(&levels::ROOT, word), Some(levels::Found::Level(level))
             if level.name == "configure")

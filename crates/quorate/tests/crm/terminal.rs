@@ -21,7 +21,12 @@ struct Terminal {
 
 impl Terminal {
     fn new(fixture: &Fixture) -> Terminal {
-        let line = format!("stty cols 120 rows 50; exec {}", fixture.0.join("crm").display());
+        Terminal::with_options(fixture, "")
+    }
+
+    fn with_options(fixture: &Fixture, options: &str) -> Terminal {
+        let crm = fixture.0.join("crm");
+        let line = format!("stty cols 120 rows 50; exec {} {options}", crm.display());
         let mut child = Command::new("script")
             .args(["-qfec", &line, "/dev/null"])
             .env("CIB_file", fixture.0.join("cib.xml"))
@@ -183,4 +188,12 @@ fn concurrent_changes_merge_or_conflict() {
     terminal.send("show type:property\n").wait_for("batch-limit=7");
     terminal.send("quit\n");
     assert_eq!(terminal.exit_code(), Some(0));
+}
+
+#[test]
+fn the_option_no_answers_every_question() {
+    let fixture = Fixture::new("answer-no");
+    let mut terminal = Terminal::with_options(&fixture, "-n");
+    let shown = terminal.send("node fence n1\n").wait_for("not confirmed");
+    assert!(!shown.contains("(y/n)"), "{shown}");
 }
