@@ -1,5 +1,8 @@
 //! Generates the output of `help` and `ls`.
 
+use base::options::{Arg, Opt};
+
+use crate::commands::{Action, RootCmd};
 use crate::examples;
 use crate::levels::{self, COMMON, Command, Found, Level};
 
@@ -59,6 +62,15 @@ pub fn topic(level: &'static Level, words: &[String]) -> Option<String> {
     Some(overview(level))
 }
 
+fn option_row(option: &Opt) -> String {
+    let short = option.short.map_or("    ".to_owned(), |letter| format!("-{letter}, "));
+    let value = match option.arg {
+        Arg::None => String::new(),
+        Arg::Required(name) | Arg::Optional(name) => format!("={name}"),
+    };
+    format!("    {:<27} {}\n", format!("{short}--{}{value}", option.long), option.help)
+}
+
 fn command_help(command: &Command, path: &str) -> String {
     let mut text = format!("{}\n\nUsage:\n\n    {}", command.help, command.name);
     if !command.usage.is_empty() {
@@ -66,6 +78,15 @@ fn command_help(command: &Command, path: &str) -> String {
         text.push_str(command.usage);
     }
     text.push('\n');
+    let options = match command.action {
+        Action::Root(RootCmd::Report) => crate::report::OPTIONS,
+        Action::Cluster(cmd) => crate::cluster::options_of(cmd),
+        _ => &[],
+    };
+    if !options.is_empty() {
+        text.push_str("\nOptions:\n\n");
+        text.extend(options.iter().filter(|option| option.group.is_empty()).map(option_row));
+    }
     let names: Vec<&str> = command.aliases.iter().chain(command.deprecated).copied().collect();
     if !names.is_empty() {
         text.push_str(&format!("\nAlso accepted: {}\n", names.join(", ")));

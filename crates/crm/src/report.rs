@@ -16,22 +16,22 @@ const DEFAULT_FROM: &str = "-12H";
 
 /// The options of `crm report`, with crmsh's short names. An option that is passed on to
 /// `crm_report` has the long name that `crm_report` uses.
-const OPTIONS: &[Opt] = &[
-    value("from", 'f', "TIME", "", ""),
-    value("to", 't', "TIME", "", ""),
-    value("nodes", 'n', "NODES", "", ""),
-    value("user", 'u', "USER", "", ""),
-    value("ssh-options", 'X', "OPTIONS", "", ""),
-    value("logfile", 'l', "FILE", "", ""),
-    value("logfile", 'E', "FILE", "", ""),
-    value("mask", 'p', "REGEX", "", ""),
-    value("log-pattern", 'L', "REGEX", "", ""),
-    flag("single-node", 'S', "", ""),
-    flag("no-search", 'M', "", ""),
-    flag("as-directory", 'd', "", ""),
-    flag("quick", 'Q', "", ""),
-    flag("overwrite", 'Z', "", ""),
-    flag("help", 'h', "", ""),
+pub(crate) const OPTIONS: &[Opt] = &[
+    value("from", 'f', "TIME", "", "start of the period (default: 12 hours ago)"),
+    value("to", 't', "TIME", "", "end of the period (default: now)"),
+    value("nodes", 'n', "NODES", "", "collect from these nodes (default: all)"),
+    value("user", 'u', "USER", "", "log in to the other nodes as this user"),
+    value("ssh-options", 'X', "OPTIONS", "", "pass these options to ssh"),
+    value("logfile", 'l', "FILE", "", "also collect this log file"),
+    value("logfile", 'E', "FILE", "", "the same as -l"),
+    value("mask", 'p', "REGEX", "", "also mask the values of parameters whose names match"),
+    value("log-pattern", 'L', "REGEX", "", "also list matching log lines in the report's analysis"),
+    flag("single-node", 'S', "", "collect from this node only"),
+    flag("no-search", 'M', "", "do not search for log files"),
+    flag("as-directory", 'd', "", "leave a directory instead of an archive"),
+    flag("quick", 'Q', "", "collect only logs, configuration and scheduler inputs"),
+    flag("overwrite", 'Z', "", "replace DEST if it exists"),
+    flag("help", 'h', "", "print this help"),
     // Ignored: the report's description can be edited in the finished report instead.
     hidden_alias("editor", 'e', "ignored", Arg::Required("")),
     // Ignored: secrets are always masked, there are no prompts, and there is only one cluster

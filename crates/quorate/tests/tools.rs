@@ -151,3 +151,17 @@ fn crm_names_the_cause_of_a_failure() {
         assert!(status == expected_status && text.contains(cause), "{line}: {status} {text}");
     }
 }
+
+#[test]
+fn crm_help_explains_each_option() {
+    let file = cib("option-help", "3.16.1", "", "");
+    for (line, option) in [
+        ("crm help report", "-Z, --overwrite"),
+        ("crm help cluster init", "-S, --enable-sbd"),
+        ("crm cluster crash_test --help", "    --fence-node=NODE"),
+    ] {
+        let (_, text) = run(&file, line);
+        let explanation = text.lines().find_map(|line| line.split_once(option));
+        assert!(explanation.is_some_and(|(_, rest)| rest.trim().len() > 10), "{line}: {text}");
+    }
+}

@@ -59,30 +59,41 @@ const FILE_SYSTEM_ADVICE: &str =
 
 const REMOVE_QDEVICE_ADVICE: &str = "remove the quorum.device section with `crm corosync edit`";
 
-// In these tables, a short name of ' ' means that the option has none. The two empty strings are
-// the help group and help text, which are not used: the help comes from `crate::levels`.
-const YES: Opt = flag("yes", 'y', "", "");
-const QUIET: Opt = flag("quiet", 'q', "", "");
-const HOST: Opt = value("cluster-node", 'c', "HOST", "", "");
-const INTERFACE: Opt = value("interface", 'i', "INTERFACE", "", "");
-const WATCHDOG: Opt = value("watchdog", 'w', "DEVICE", "", "");
-const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "");
+// In these tables, a short name of ' ' means that the option has none. The empty string is the
+// help group: `crm help` lists only the options without one.
+const YES: Opt = flag("yes", 'y', "", "ask no questions");
+const QUIET: Opt = flag("quiet", 'q', "", "print no progress messages");
+const HOST: Opt = value("cluster-node", 'c', "HOST", "", "a node of the existing cluster");
+const INTERFACE: Opt = value(
+    "interface",
+    'i',
+    "INTERFACE",
+    "",
+    "use this interface or address for the cluster's traffic",
+);
+const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "all sites, as 'NAME=IP NAME=IP'");
 
 pub(super) const INIT: &[Opt] = &[
     YES,
     QUIET,
-    value("name", 'n', "NAME", "", ""),
-    value("node", 'N', "NODE", "", ""),
+    value("name", 'n', "NAME", "", "the cluster's name"),
+    value("node", 'N', "NODE", "", "also add this node, over ssh"),
     hidden_alias("nodes", ' ', "node", Arg::Required("")),
     INTERFACE,
-    flag("multi-heartbeats", 'M', "", ""),
-    flag("multicast", 'U', "", ""),
-    value("transport", 't', "TRANSPORT", "", ""),
-    flag("ipv6", 'I', "", ""),
-    value("admin-ip", 'A', "IP", "", ""),
-    value("sbd-device", 's', "DISK", "", ""),
-    flag("enable-sbd", 'S', "", ""),
-    WATCHDOG,
+    flag("multi-heartbeats", 'M', "", "use more than one link between the nodes"),
+    flag("multicast", 'U', "", "the same as -t udp"),
+    value("transport", 't', "TRANSPORT", "", "knet (default), udpu or udp"),
+    flag("ipv6", 'I', "", "use IPv6 addresses"),
+    value("admin-ip", 'A', "IP", "", "add a virtual IP address for administration"),
+    value(
+        "sbd-device",
+        's',
+        "DISK",
+        "",
+        "fence with sbd on this shared disk, which is overwritten",
+    ),
+    flag("enable-sbd", 'S', "", "fence with sbd and the watchdog, without a disk"),
+    value("watchdog", 'w', "DEVICE", "", "sbd's watchdog device"),
     unsupported("ocfs2-device", 'o', FILE_SYSTEM_ADVICE),
     unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
     unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
@@ -108,7 +119,7 @@ pub(super) const JOIN: &[Opt] = &[
     QUIET,
     HOST,
     INTERFACE,
-    WATCHDOG,
+    value("watchdog", 'w', "DEVICE", "", "accepted and ignored"),
     ignored("use-ssh-agent", ' '),
     ignored("no-use-ssh-agent", ' '),
 ];
@@ -116,7 +127,7 @@ pub(super) const JOIN: &[Opt] = &[
 pub(super) const REMOVE: &[Opt] = &[
     YES,
     QUIET,
-    flag("force", 'F', "", ""),
+    flag("force", 'F', "", "also remove this node, or one that may still be running"),
     HOST,
     unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
 ];
@@ -124,9 +135,9 @@ pub(super) const REMOVE: &[Opt] = &[
 pub(super) const GEO_INIT: &[Opt] = &[
     YES,
     QUIET,
-    value("arbitrator", 'a', "IP", "", ""),
+    value("arbitrator", 'a', "IP", "", "the arbitrator's address"),
     CLUSTERS,
-    value("tickets", 't', "TICKETS", "", ""),
+    value("tickets", 't', "TICKETS", "", "create these tickets, separated by spaces"),
 ];
 
 pub(super) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
@@ -134,14 +145,14 @@ pub(super) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
 pub(super) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST];
 
 pub(super) const CRASH_TEST: &[Opt] = &[
-    flag("kill-sbd", ' ', "", ""),
-    flag("kill-corosync", ' ', "", ""),
-    flag("kill-pacemakerd", ' ', "", ""),
-    value("fence-node", ' ', "NODE", "", ""),
-    flag("split-brain-iptables", ' ', "", ""),
-    flag("kill-loop", 'l', "", ""),
+    flag("kill-sbd", ' ', "", "kill sbd on this node"),
+    flag("kill-corosync", ' ', "", "kill corosync on this node"),
+    flag("kill-pacemakerd", ' ', "", "kill pacemakerd on this node"),
+    value("fence-node", ' ', "NODE", "", "fence NODE"),
+    flag("split-brain-iptables", ' ', "", "block the cluster's traffic of this node"),
+    flag("kill-loop", 'l', "", "kill the daemon again each time it restarts"),
     hidden_alias("loop", ' ', "kill-loop", Arg::None),
-    flag("force", 'f', "", ""),
+    flag("force", 'f', "", "do not ask for confirmation"),
 ];
 
 /// The parsed command line.
