@@ -165,3 +165,10 @@ fn crm_help_explains_each_option() {
         assert!(explanation.is_some_and(|(_, rest)| rest.trim().len() > 10), "{line}: {text}");
     }
 }
+
+#[test]
+fn crmadmin_accepts_an_iso_8601_timeout() {
+    let file = cib("iso-timeout", "3.16.1", "", "");
+    assert_eq!(run(&file, "crmadmin -t PT5S -N"), (0, "cluster node: n1 (1)\n".to_owned()));
+    assert_eq!(run(&file, "crmadmin -t Pause -N").0, 64);
+}

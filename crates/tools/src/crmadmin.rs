@@ -33,7 +33,7 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("debug_inc", ' ', "verbose", Arg::Required("")),
     ],
     formats: &["text", "xml"],
-    notes: "TIMESPEC is a number of seconds, or a number with a unit (ms, us, s, sec, m, min, h, hr).",
+    notes: "TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -64,6 +64,9 @@ fn open(out: &mut Out) -> Result<Controld, Fail> {
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = match parsed.value("timeout") {
         None => Duration::from_secs(30),
+        Some(text) if text.starts_with('P') && base::value::parse_interval(Some(text)) > 0 => {
+            Duration::from_millis(base::value::parse_interval(Some(text)).into())
+        }
         Some(text) => base::interval::parse(text).map_err(|_| {
             Fail::usage(format!(
                 "Invalid value '{text}' for --timeout: expected a number with an optional unit, \

@@ -41,6 +41,7 @@ fn values(table: &Table, option: &Opt) -> Values {
         ("crm_resource", "list-options") => Values::Words(vec!["primitive", "fencing"]),
         ("crm_attribute", "list-options") => Values::Words(vec!["cluster"]),
         ("cibadmin", "show-access") => Values::Words(vec!["color", "text", "namespace", "auto"]),
+        ("crm_resource", "lifetime") => Values::Any,
         (_, "lifetime") => Values::Words(vec!["forever", "reboot"]),
         (_, "node" | "node-up" | "node-down" | "node-fail") => Values::Command(NODES),
         ("stonith_admin", "fence" | "unfence" | "reboot" | "confirm" | "history" | "list") => {
