@@ -172,3 +172,12 @@ fn crmadmin_accepts_an_iso_8601_timeout() {
     assert_eq!(run(&file, "crmadmin -t PT5S -N"), (0, "cluster node: n1 (1)\n".to_owned()));
     assert_eq!(run(&file, "crmadmin -t Pause -N").0, 64);
 }
+
+#[test]
+fn benchmark_tools_name_an_invalid_value() {
+    let file = cib("invalid-value", "3.16.1", "", "");
+    for line in ["cpg-load -d soon", "ipc-storm -d soon cmap", "bare-ring -d soon"] {
+        let (status, text) = run(&file, line);
+        assert!(status == 64 && text.contains("invalid value `soon` for -d"), "{line}: {text}");
+    }
+}

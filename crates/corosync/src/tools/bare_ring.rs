@@ -45,8 +45,8 @@ pub(super) fn run(args: &[String]) -> i32 {
         let value = value.as_deref().unwrap_or_default();
         match letter {
             'i' => value.clone_into(&mut me),
-            'r' => bad |= value.parse().map(|n| rate = n).is_err(),
-            _ => bad |= value.parse().map(|n| seconds = n).is_err(),
+            'r' => bad |= !getopt::store(&mut rate, *letter, value),
+            _ => bad |= !getopt::store(&mut seconds, *letter, value),
         }
     }
     let addresses: Result<Vec<SocketAddr>, _> = parsed.words.iter().map(|w| w.parse()).collect();
@@ -98,7 +98,8 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
     if all.len() == 1 {
         client_socket.set_nonblocking(false)?;
         client_socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
-        return echo(&client_socket, &mut child);
+        echo(&client_socket, &mut child)?;
+        return check_client(&mut child);
     }
     let next = all[(me + 1) % all.len()];
     let others = || all.iter().enumerate().filter(|(n, _)| *n != me).map(|(_, address)| address);
@@ -145,7 +146,16 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
             let _ = socket.send_to(&(token + 1).to_ne_bytes(), next);
         }
     }
-    Ok(())
+    check_client(&mut child)
+}
+
+fn check_client(child: &mut Child) -> io::Result<()> {
+    match child.wait()? {
+        status if status.success() => Ok(()),
+        status => Err(io::Error::other(format!(
+            "the client ended with {status}; it needs real-time priority, so run this as root"
+        ))),
+    }
 }
 
 /// A single-node ring just echoes its client's messages.

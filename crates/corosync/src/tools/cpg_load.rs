@@ -86,11 +86,11 @@ pub(super) fn run(args: &[String]) -> i32 {
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
-            'n' => bad |= value.parse().map(|n| options.members = n).is_err(),
-            's' => bad |= value.parse().map(|n| options.size = n).is_err(),
-            'd' => bad |= value.parse().map(|n| options.seconds = n).is_err(),
-            'w' => bad |= value.parse().map(|n| options.window = n).is_err(),
-            'r' => bad |= value.parse().map(|n| options.rate = n).is_err(),
+            'n' => bad |= !getopt::store(&mut options.members, *letter, value),
+            's' => bad |= !getopt::store(&mut options.size, *letter, value),
+            'd' => bad |= !getopt::store(&mut options.seconds, *letter, value),
+            'w' => bad |= !getopt::store(&mut options.window, *letter, value),
+            'r' => bad |= !getopt::store(&mut options.rate, *letter, value),
             't' => bad |= TimeSlot::parse(value).map(|slot| options.slot = slot).is_none(),
             'g' => value.clone_into(&mut options.group),
             'l' => options.listen = true,

@@ -27,6 +27,15 @@ pub(super) struct Parsed {
     pub(super) missing: Option<char>,
 }
 
+/// Parses an option's value into `into`. Returns `false`, after printing an error, if it is invalid.
+pub(super) fn store<T: std::str::FromStr>(into: &mut T, letter: char, value: &str) -> bool {
+    let is_valid = value.parse().map(|parsed| *into = parsed).is_ok();
+    if !is_valid {
+        super::print_error(format_args!("invalid value `{value}` for -{letter}"));
+    }
+    is_valid
+}
+
 /// Reads the arguments after the program's name.
 pub(super) fn parse(args: &[String], known: &[Opt]) -> Parsed {
     let mut parsed = Parsed::default();

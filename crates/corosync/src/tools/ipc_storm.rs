@@ -32,8 +32,8 @@ pub(super) fn run(args: &[String]) -> i32 {
     for (letter, value) in &parsed.options {
         let value = value.as_deref().unwrap_or_default();
         match letter {
-            'd' => bad |= value.parse().map(|n| seconds = n).is_err(),
-            's' => bad |= value.parse().map(|n| seed = n).is_err(),
+            'd' => bad |= !getopt::store(&mut seconds, *letter, value),
+            's' => bad |= !getopt::store(&mut seed, *letter, value),
             _ => bad = true,
         }
     }
