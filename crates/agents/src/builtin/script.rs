@@ -34,7 +34,7 @@ A resource defined by a start command, a stop command and an optional status com
 <content type="string"/>
 </parameter>
 <parameter name="says">
-<longdesc lang="en">How the status command reports its result. exit: the resource is active if the exit status is 0. text: the resource is active if the output contains "OK" or "running", in any letter case, as with Heartbeat scripts.</longdesc>
+<longdesc lang="en">How the status command reports its result. exit: the resource is active if the exit status is 0. text: the resource is active if the output has the word "OK" or "running", in any letter case, as with Heartbeat scripts. "not OK" and "not running" do not count.</longdesc>
 <shortdesc lang="en">Status result format</shortdesc>
 <content type="select" default="exit"><option value="exit"/><option value="text"/></content>
 </parameter>
@@ -129,9 +129,14 @@ fn is_active(settings: &Settings, marker: &Path) -> bool {
     }
 }
 
+/// Whether the text has the word "OK" or "running", other than directly after "not".
 fn reports_active(text: &str) -> bool {
     let text = text.to_lowercase();
-    text.contains("ok") || text.contains("running")
+    let mut previous = "";
+    text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).any(|word| {
+        let is_negated = std::mem::replace(&mut previous, word) == "not";
+        matches!(word, "ok" | "okay" | "running") && !is_negated
+    })
 }
 
 fn start(settings: &Settings, marker: &Path) -> i32 {
@@ -178,7 +183,10 @@ mod tests {
     #[test]
     fn status_output_is_interpreted() {
         assert!(reports_active("httpd is Running") && reports_active("ok"));
-        assert!(!reports_active("stopped"));
+        assert!(reports_active("[  OK  ]") && reports_active("running (pid 7), not in debug mode"));
+        for text in ["stopped", "httpd is not running", "NOT OK", "broken"] {
+            assert!(!reports_active(text), "{text}");
+        }
     }
 
     #[test]
