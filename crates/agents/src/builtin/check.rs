@@ -210,6 +210,9 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     let timeout = settings.timeout.unwrap_or(interval).min(timeout_max);
     let answer =
         shell::run(&settings.command, settings.user.as_deref(), Some(timeout), Stdio::null);
+    if let Err(why) = &answer {
+        eprintln!("{why}; counting this check as failed");
+    }
     let is_good = matches!(answer, Ok(Completion::Ended(0)));
     let after = state.after(is_good, settings.fall, settings.rise);
     // If the state cannot be saved, consecutive results are not accumulated.
@@ -219,12 +222,14 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     ocf::OK
 }
 
-/// Runs `attrd_updater`. Errors are ignored, because the cluster may not be running.
+/// Runs `attrd_updater`. Its errors are only logged, because the cluster may not be running.
 fn attrd_updater(args: &[&str]) {
     let exe = std::env::current_exe().ok().filter(|path| path.exists());
     let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
     command.arg0("attrd_updater").args(args).stdin(Stdio::null()).stdout(Stdio::null());
-    let _ = command.stderr(Stdio::null()).status();
+    if let Err(error) = command.status() {
+        eprintln!("cannot run attrd_updater: {error}; the node attribute was not updated");
+    }
 }
 
 #[cfg(test)]

@@ -191,7 +191,12 @@ fn start(settings: &Settings) -> io::Result<i32> {
         }
     }
     let added = present(&mut socket, settings)?;
-    let Some(address) = added.first() else { return Ok(ocf::UNKNOWN_ERROR) };
+    let Some(address) = added.first() else {
+        return Err(io::Error::other(
+            "the address was added, but disappeared at once; check whether a network manager \
+             controls the interface",
+        ));
+    };
     let mac = interfaces
         .iter()
         .find(|interface| interface.index == address.interface)
