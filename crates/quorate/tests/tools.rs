@@ -181,3 +181,21 @@ fn benchmark_tools_name_an_invalid_value() {
         assert!(status == 64 && text.contains("invalid value `soon` for -d"), "{line}: {text}");
     }
 }
+
+#[test]
+fn agents_reject_parameters_that_they_cannot_use() {
+    let ocf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../share/usr/lib/ocf");
+    let validate = |agent: &str, name: &str, value: &str| {
+        let mut command = Command::new(ocf.join("resource.d/pacemaker").join(agent));
+        command.arg("validate-all").env("OCF_ROOT", &ocf).env("OCF_RESKEY_host_list", "a");
+        command.env(format!("OCF_RESKEY_{name}"), value).output().unwrap().status.code()
+    };
+    assert_eq!(validate("ping", "attempts", "1"), Some(0));
+    assert_eq!(validate("ping", "attempts", "0"), Some(6));
+    for size in ["", "2", "20G"] {
+        assert_eq!(validate("SysInfo", "min_disk_free", size), Some(0), "{size}");
+    }
+    for size in ["1.5G", "G", "1GG"] {
+        assert_eq!(validate("SysInfo", "min_disk_free", size), Some(6), "{size}");
+    }
+}
