@@ -149,7 +149,7 @@ pub static PACKAGES: &[Package] = &[
             "pacemaker-resource-agents",
             "libgnutls30t64 | libgnutls30",
         ],
-        recommends: &["fence-agents", "pacemaker-cli-utils", "dbus"],
+        recommends: &["fence-agents", "pacemaker-cli-utils", "dbus", "psmisc"],
         suggests: &["crmsh | pcs", "sbd", "cluster-glue"],
         conflicts: &["pacemaker-remote"],
         service: Some(Service { name: "pacemaker", starts_on_install: true }),

@@ -65,6 +65,20 @@ can_write_beside() {
     [ -d "$dir" ] && [ -w "$dir" ] && [ -x "$dir" ]
 }
 
+# Creates the file that marks the resource as active.
+create_state_file() {
+    touch "$1" && return
+    ocf_exit_reason "cannot create $1; its directory must be writable and have free space"
+    return "$OCF_ERR_GENERIC"
+}
+
+# Without killall, a running daemon would look dead.
+require_killall() {
+    have_binary killall && return
+    ocf_exit_reason "killall is not installed; install the package psmisc"
+    return "$OCF_ERR_INSTALLED"
+}
+
 # ---- metadata ----------------------------------------------------------------------------------
 
 # md_begin NAME VERSION SHORT LONG [API]
