@@ -566,3 +566,18 @@ fn corosync_1_is_stopped_before_the_installation() {
     let text = made(&[("corosync.conf", conf)]).replace('\n', " ");
     assert!(text.find("stop pacemaker").unwrap() < text.find("install Quorate").unwrap(), "{text}");
 }
+
+#[test]
+fn the_report_claims_only_what_was_converted() {
+    let cib = r#"<cib validate-with="pacemaker-1.2" admin_epoch="0" epoch="1" num_updates="0">
+        <configuration><crm_config/><nodes/><resources>
+        <primitive id="disk" class="heartbeat" type="drbddisk"><instance_attributes id="a">
+        <nvpair id="b" name="1" value="r0"/></instance_attributes></primitive>
+        </resources><constraints/></configuration><status/></cib>"#;
+    check(
+        "a CIB",
+        &[("ha.cf", &format!("{HA}crm yes\ninitdead 120\n")), ("cib.xml", cib)],
+        &["crm configure property dc-deadtime=", "no agent replaces the Heartbeat script"],
+        &["an agent replaces"],
+    );
+}

@@ -295,9 +295,17 @@ fn directive(
         "keepalive" => {
             ledger.not_needed(id, "the token circulates continuously and replaces heartbeats")
         }
+        "initdead" if has_cib && time(file, line)? != DC_DEADTIME => {
+            let wait = rules::interval(time(file, line)?);
+            let what = format!(
+                "the imported CIB's options take precedence. To keep this value, run `crm \
+                 configure property dc-deadtime={wait}`"
+            );
+            ledger.by_hand(id, Risk::Low, what);
+        }
         "initdead" => {
             let wait = time(file, line)?;
-            if wait != DC_DEADTIME && !has_cib {
+            if wait != DC_DEADTIME {
                 cluster.resources.properties.push(pair("dc-deadtime", rules::interval(wait)));
             }
             let wait = rules::interval(wait);

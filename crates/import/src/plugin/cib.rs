@@ -198,6 +198,11 @@ pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, pa
         "master" => ledger.carried(id, "a promotable clone"),
         "node" => ledger
             .carried(id, "the node's attributes are kept; node ids now come from corosync.conf"),
+        _ if part.descendants().any(has_no_replacement) => ledger.different(
+            id,
+            Risk::Low,
+            "no agent replaces the Heartbeat script; see the top of this report",
+        ),
         _ if has("heartbeat", "") => {
             ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
         }
@@ -394,8 +399,8 @@ fn promotable(part: &mut Element) {
     }
 }
 
-/// Replaces a resource of class `heartbeat`, a script with numbered parameters, with an agent.
-fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) {
+/// The name and arguments of a resource of class `heartbeat`, a script with numbered parameters.
+fn script_words(part: &Element) -> Vec<String> {
     let mut args: Vec<(u32, String)> = part
         .children_named("instance_attributes")
         .flat_map(|set| set.descendants().filter(|pair| pair.name() == "nvpair"))
@@ -404,7 +409,17 @@ fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) 
     args.sort();
     let words = std::iter::once(part.get("type").unwrap_or("").to_owned())
         .chain(args.into_iter().map(|(_, value)| value));
-    let words: Vec<String> = words.collect();
+    words.collect()
+}
+
+/// Whether this is a resource of class `heartbeat` for whose script no agent exists.
+fn has_no_replacement(part: &Element) -> bool {
+    part.get("class") == Some("heartbeat") && matches!(script(&script_words(part)), Script::None)
+}
+
+/// Replaces a resource of class `heartbeat` with an agent.
+fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) {
+    let words = script_words(part);
     let id = part.id().unwrap_or("").to_owned();
     let agent = match script(&words) {
         Script::Agent(agent, note) => {
