@@ -168,6 +168,18 @@ pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     Ok(options)
 }
 
+/// The log line for an error that ends a daemon. An error of the system without any context comes
+/// from the event loop, the signal handling or a new thread.
+pub fn fatal_error(error: &std::io::Error) -> String {
+    match error.raw_os_error() {
+        Some(_) => format!(
+            "Exiting because a system call failed: {error}. Check that the node has enough memory, \
+             threads and file descriptors"
+        ),
+        None => format!("Exiting after a fatal error: {error}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

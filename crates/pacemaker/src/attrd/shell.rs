@@ -63,7 +63,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("Exiting after a fatal error: {error}");
+            base::error!("{}", crate::daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }
@@ -137,7 +137,7 @@ fn run() -> io::Result<CrmExit> {
     };
     let (mut wire, group) = Wire::connect("attrd", true).map_err(|error| {
         io::Error::other(format!(
-            "cannot connect to corosync: {error}; check `systemctl status corosync`"
+            "cannot connect to Corosync: {error}; check `systemctl status corosync`"
         ))
     })?;
     let own = group.own_name().to_owned();

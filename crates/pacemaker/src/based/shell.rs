@@ -112,7 +112,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(&args) {
         Ok(exit) => exit,
         Err(error) => {
-            base::crit!("Exiting after a fatal error: {error}");
+            base::crit!("{}", crate::daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }
@@ -184,7 +184,7 @@ fn run(args: &Args) -> io::Result<i32> {
         let connected = Wire::connect("cib", true);
         Some(connected.map_err(|error| {
             io::Error::other(format!(
-                "cannot connect to corosync: {error}; check `systemctl status corosync`"
+                "cannot connect to Corosync: {error}; check `systemctl status corosync`"
             ))
         })?)
     };
@@ -352,7 +352,7 @@ impl Shell {
             Ok(events) => events,
             Err(error) => {
                 base::error!(
-                    "Connection to corosync failed: {error}; check `systemctl status corosync`"
+                    "Connection to Corosync failed: {error}; check `systemctl status corosync`"
                 );
                 return;
             }

@@ -96,7 +96,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("Exiting after a fatal error: {error}");
+            base::error!("{}", crate::daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }
@@ -301,7 +301,10 @@ impl Shell {
                 }
                 GroupEvent::Membership { .. } => peers = true,
                 GroupEvent::Refused { from, why } => {
-                    base::warning!("Ignoring a message from node {from}: {why}");
+                    base::warning!(
+                        "Dropped a message from node ID {from}: {why}. If this repeats, report it \
+                         as a bug with the logs of both nodes"
+                    );
                 }
                 GroupEvent::Evicted => self.wire.evicted(),
             }
@@ -352,6 +355,7 @@ impl Shell {
 
     fn read_metadata(&mut self, agent: String) {
         let Some(program) = self.agent_dirs.fence_program(&agent) else {
+            base::info!("Fence agent {agent} is not installed on this node");
             return self
                 .core
                 .handle_input(now(), Input::MetadataRead { agent, capabilities: None });
@@ -418,6 +422,10 @@ impl Shell {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);
                 let meta = if good { Metadata::parse(&stdout).ok() } else { None };
+                if meta.is_none() {
+                    let why = if good { "printed invalid XML" } else { "failed or timed out" };
+                    base::info!("The metadata action of fence agent {agent} {why}");
+                }
                 Input::MetadataRead { agent, capabilities: meta.as_ref().map(Capabilities::of) }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },

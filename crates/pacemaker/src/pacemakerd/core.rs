@@ -123,6 +123,8 @@ pub enum Event {
     Busy(Daemon, Report),
     /// The daemon is unresponsive and makes no progress, so it is being killed.
     Hung(Daemon, Report),
+    /// An untrusted process serves the daemon's IPC endpoint, so pacemakerd exits.
+    Untrusted(Daemon),
     Stopping(Daemon),
     StillStopping(Daemon),
     AllStopped,
@@ -388,7 +390,10 @@ impl Core {
                 // A daemon that is starting or busy still counts as healthy.
                 self.last_good = Some(now);
             }
-            HealthCheck::Untrusted => self.outputs.push_back(Output::Exit(CrmExit::Fatal)),
+            HealthCheck::Untrusted => {
+                self.event(Event::Untrusted(daemon));
+                self.outputs.push_back(Output::Exit(CrmExit::Fatal));
+            }
         }
     }
 

@@ -60,11 +60,11 @@ fn in_container() -> bool {
 }
 
 /// Resets the host. If this process survives, returns the status that it should exit with.
-pub fn panic(action: Action) -> CrmExit {
+pub fn panic(action: Action, cause: &str) -> CrmExit {
     if let Some(pid) = watchdog::sbd_pid().and_then(|pid| i32::try_from(pid).ok())
         && let Some(pid) = Pid::from_raw(pid)
     {
-        base::crit!("Killing sbd to have the watchdog reset this host");
+        base::crit!("Killing sbd to have the watchdog reset this host, because {cause}");
         // The watchdog fires once sbd no longer feeds it.
         if kill_process(pid, Signal::KILL).is_ok() {
             return CrmExit::Panic;
@@ -75,10 +75,7 @@ pub fn panic(action: Action) -> CrmExit {
         ResetMode::Off => "power off",
         ResetMode::Crash => "kernel crash",
     };
-    base::crit!(
-        "Resetting this host ({mode}) after a daemon panicked, a daemon failed with PCMK_fail_fast \
-         set, or pacemakerd received SIGQUIT"
-    );
+    base::crit!("Resetting this host ({mode}), because {cause}");
     // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::power_off();
     if action.sync {

@@ -292,7 +292,8 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     shell.connect_cfg();
     let adopted = shell.adopt();
     shell.input(Input::Begin { adopted, wait_for_sbd });
-    let exit = shell.run().map_err(fail(CrmExit::Oserr, "Fatal error"))?;
+    let exit =
+        shell.run().map_err(fail(CrmExit::Oserr, "Exiting because the event loop failed"))?;
     if let Some(delay) = env::option(&shell.env, "shutdown_delay")
         && let Ok(delay) = base::interval::parse(delay)
     {
@@ -390,7 +391,9 @@ impl Shell {
                 Output::StopCluster => stop_engine(),
                 Output::Panic => {
                     let action = Action::parse(env::option(&self.env, "panic_action"));
-                    self.exit = Some(panic::panic(action));
+                    let cause = "a daemon requested it or failed with PCMK_fail_fast set; see the \
+                                 preceding log lines";
+                    self.exit = Some(panic::panic(action, cause));
                 }
                 Output::Exit(exit) => self.exit = Some(exit),
                 Output::Event(event) => log(event),
@@ -481,7 +484,7 @@ impl Shell {
                 }
                 libc::SIGQUIT => {
                     let action = Action::parse(env::option(&self.env, "panic_action"));
-                    self.exit = Some(panic::panic(action));
+                    self.exit = Some(panic::panic(action, "pacemakerd received SIGQUIT"));
                 }
                 _ => {}
             }
@@ -593,6 +596,11 @@ fn log(event: Event) {
         Event::Hung(daemon, report) => {
             base::error!("{} is unresponsive to ipc, killing it: {report}", daemon.name());
         }
+        Event::Untrusted(daemon) => base::crit!(
+            "Exiting because a process that runs as neither root nor hacluster serves the IPC \
+             endpoint of {}. Find it with `ss -xlp` and stop it",
+            daemon.name()
+        ),
         Event::Stopping(daemon) => base::notice!("Stopping {}", daemon.name()),
         Event::StillStopping(daemon) => {
             base::notice!("Still waiting for {} to terminate", daemon.name());
