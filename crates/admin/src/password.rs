@@ -34,11 +34,16 @@ impl Drop for EchoGuard {
 
 /// Returns `None` if stdin is not a terminal or nothing was typed.
 pub fn ask() -> Option<Password> {
+    ask_for("Password")
+}
+
+/// Like [`ask`], with this prompt.
+pub fn ask_for(prompt: &str) -> Option<Password> {
     if !io::stdin().is_terminal() {
         return None;
     }
     let quiet = EchoGuard::new().ok()?;
-    eprint!("Password: ");
+    eprint!("{prompt}: ");
     io::stderr().flush().ok()?;
     let mut line = String::new();
     let read = io::Read::take(io::stdin().lock(), LEN_MAX).read_line(&mut line);

@@ -10,7 +10,16 @@ use crate::scratch::TempFile;
 pub use base::paths::COROSYNC_CONF as PATH;
 
 pub fn read() -> Result<Vec<u8>, String> {
-    std::fs::read(&PATH).map_err(|error| format!("cannot read {PATH}: {error}"))
+    std::fs::read(&PATH).map_err(|error| format!("cannot read {PATH}: {error}{}", remedy(&error)))
+}
+
+/// What to do about an error, to be appended to its message.
+fn remedy(error: &io::Error) -> &'static str {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => "; run this as root",
+        io::ErrorKind::NotFound => "; `quorate cluster create` or `join` creates the file",
+        _ => "",
+    }
 }
 
 /// Writes `text` to a temporary file in the same directory. If `check` accepts that file, it
@@ -27,7 +36,8 @@ fn replace_at(
     text: &[u8],
     check: impl Fn(&Path) -> Result<(), String>,
 ) -> Result<(), String> {
-    let describe = |error: io::Error| format!("cannot write {}: {error}", path.display());
+    let describe =
+        |error: io::Error| format!("cannot write {}: {error}{}", path.display(), remedy(&error));
     // Replace the target of a symlink, not the link.
     let target = match path.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => PathBuf::from(path),

@@ -57,6 +57,8 @@ struct Interface {
     link: u8,
     /// The legacy `ringnumber`, if the section has no `linknumber`.
     ring: Option<u8>,
+    /// The line on which the section begins.
+    line: usize,
     keys: BTreeMap<&'static str, Value>,
     members: Vec<Vec<u8>>,
 }
@@ -174,6 +176,7 @@ impl<'a> Parser<'a> {
     /// second ring, whose settings must not replace those of the first.
     fn store_legacy_rings(&mut self) -> Result<(), ParseError> {
         for mut interface in std::mem::take(&mut self.rings) {
+            self.line = interface.line;
             if let Some(ring) = interface.ring
                 && self.nodes == 0
             {
@@ -211,7 +214,9 @@ impl<'a> Parser<'a> {
             return Err(self.error("Start of section makes total cmap path too long"));
         }
         let section = match path.as_str() {
-            "totem.interface" => Section::Interface(Interface::default()),
+            "totem.interface" => {
+                Section::Interface(Interface { line: self.line, ..Interface::default() })
+            }
             "totem.interface.member" => Section::Member,
             "nodelist.node" => Section::Node,
             "logging.logger_subsys" => Section::LoggerSubsys { subsys: None, items: Vec::new() },

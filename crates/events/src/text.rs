@@ -82,7 +82,7 @@ impl EventData {
                 format!("Change {number}: {author} changed {what}{with}.")
             }
             EventData::Problem { problem_kind, subject, .. } => {
-                format!("{subject} has a problem: {problem_kind}.")
+                format!("{subject} has a problem: {}.", problem_kind.replace('_', " "))
             }
             EventData::ProblemOver { subject, .. } => {
                 format!("The problem with {subject} is resolved.")

@@ -98,6 +98,9 @@ pub(crate) fn run(args: &[String]) -> i32 {
     };
     if let Some(word) = args.iter().find(|word| !is_size(word)) {
         let is_help = matches!(word.as_str(), "--help" | "-h");
+        if !is_help {
+            eprintln!("invalid size `{word}`: expected RESOURCESxNODES, such as 1000x16");
+        }
         println!("{USAGE}");
         return if is_help { 0 } else { base::CrmExit::Usage.code() };
     }

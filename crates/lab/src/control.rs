@@ -23,8 +23,13 @@ const KEPT: &str = "(lab kept)";
 
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The command that the user typed to run this task.
+fn command_name(task: &str) -> String {
+    if task == "up" { "quorate lab up".to_owned() } else { format!("quorate {task}") }
+}
+
 fn report_error(what: &str, error: &io::Error) -> i32 {
-    eprintln!("quorate {what}: {error}");
+    eprintln!("{}: {error}", command_name(what));
     1
 }
 
@@ -244,9 +249,10 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
             eprintln!(
-                "quorate {what}: cannot create namespaces ({why}). Run this command as root, \
+                "{}: cannot create namespaces ({why}). Run this command as root, \
                  outside a container or in a privileged one, or allow user namespaces (sysctl \
-                 kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0)"
+                 kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0)",
+                command_name(what)
             );
             1
         }
@@ -261,8 +267,9 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     // The host names would collide with those of the running lab.
     if keep && !find_processes("lab-director").is_empty() {
         eprintln!(
-            "quorate {what}: a lab is already running (`quorate lab hosts` lists its hosts); stop \
-             it first with `quorate lab stop`"
+            "{}: a lab is already running (`quorate lab hosts` lists its hosts); stop \
+             it first with `quorate lab stop`",
+            command_name(what)
         );
         return 1;
     }

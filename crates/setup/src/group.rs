@@ -185,7 +185,8 @@ impl Group {
         if !down.is_empty() {
             return Err(format!(
                 "cannot change corosync.conf on all nodes: {down} is not running. Run `systemctl \
-                 start pacemaker` there, or remove the node with `quorate cluster remove NODE`"
+                 start pacemaker` there. If only one node is down, `quorate cluster remove NODE` can \
+                 remove it instead"
             ));
         }
         let without_service = names(&|id| !self.has_participant(id));

@@ -201,5 +201,16 @@ fn converged(world: &World) -> Vec<Violation> {
                 state == State::Operational && members == expected && synced
             })
     });
-    if good { Vec::new() } else { vec![Violation::NotConverged(format!("{rings:?}"))] }
+    if good {
+        return Vec::new();
+    }
+    let nodes = rings.iter().zip(1..).map(|(ring, node)| match ring {
+        None => format!("node {node} is down"),
+        Some((state, ring, members, is_synced)) => {
+            let state = format!("{state:?}").to_uppercase();
+            let services = if *is_synced { "synchronized" } else { "not synchronized" };
+            format!("node {node} is {state} in ring {ring} with {members} members, {services}")
+        }
+    });
+    vec![Violation::NotConverged(nodes.collect::<Vec<_>>().join("; "))]
 }

@@ -87,3 +87,14 @@ fn entry(state: &AppState, caller: &Caller, id: &str) -> Result<Arc<Entry>> {
         false => Error::unknown("plan", id, []),
     })
 }
+
+pub fn fencing_warning(node: &str) -> String {
+    format!("Fencing stops {node} without a shutdown. Data that it has not written is lost.")
+}
+
+pub fn confirm_off_warning(node: &str) -> String {
+    format!(
+        "If {node} still runs, two nodes may write to the same data and destroy it. Check that it \
+         has no power."
+    )
+}

@@ -41,7 +41,10 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
     let mut collection = Collection::new(filter);
     let local = collection.add_journal(&Journal::local());
     let unreadable = |error: &io::Error, why: &str| {
-        format!("cannot read {}: {error}, and {why}. Run this as root", base::paths::EVENTS)
+        format!(
+            "cannot read {}: {error}, and {why}. Only root and hacluster may read it",
+            base::paths::EVENTS
+        )
     };
     let Some((manager, nodes)) = connect() else {
         local.map_err(|error| unreadable(&error, "the CIB manager is not reachable"))?;

@@ -54,7 +54,10 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::note(CHECK, "maintenance-mode is on: resources are not managed"));
     }
     if found.is_empty() {
-        let devices = cluster.fencing_devices.join(", ");
+        let devices = match &cluster.fencing_devices[..] {
+            [] => "none".to_owned(),
+            devices => devices.join(", "),
+        };
         found.push(Finding::good(CHECK, format!("devices: {devices}")));
     }
     found

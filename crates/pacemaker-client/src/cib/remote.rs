@@ -152,7 +152,10 @@ impl Remote {
     /// The same as upstream's: `ENOTCONN` if the server is unreachable, `EPERM` if TLS fails, and a
     /// protocol error if the login is rejected.
     pub fn connect(target: &Target, name: &str) -> Result<(Remote, Calls), ClientError> {
-        let stream = dial(target).map_err(|_| ClientError::Rc(cib::ResultCode::ENOTCONN))?;
+        let stream = dial(target).map_err(|error| {
+            base::error!("Cannot connect to {}: {error}", target.host);
+            ClientError::Rc(cib::ResultCode::ENOTCONN)
+        })?;
         // Send short messages without delay.
         stream.set_nodelay(true)?;
         let channel = if target.encrypted {
@@ -393,7 +396,7 @@ fn disconnected() -> ClientError {
 
 /// Connects to the first reachable address of the host.
 fn dial(target: &Target) -> io::Result<TcpStream> {
-    let port = target.port.ok_or(io::ErrorKind::InvalidInput)?;
+    let port = target.port.ok_or_else(|| io::Error::other("CIB_port is not a valid port"))?;
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     for address in (target.host.as_str(), port).to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {

@@ -59,8 +59,9 @@ pub fn propose() -> String {
 
 fn prompt_secret(name: &str) -> Result<String, String> {
     if std::io::stdin().is_terminal() {
-        let typed =
-            admin::password::ask().ok_or_else(|| format!("no value was entered for {name}"))?;
+        let prompt = if name == "password" { "Password" } else { name };
+        let typed = admin::password::ask_for(prompt)
+            .ok_or_else(|| format!("no value was entered for {name}"))?;
         return Ok(typed.reveal().to_owned());
     }
     let mut line = String::new();

@@ -106,13 +106,8 @@ impl Action {
     pub fn danger(&self) -> Option<String> {
         let node = &self.subject;
         match self.verb {
-            Verb::Fence => Some(format!(
-                "Fencing stops {node} without a shutdown. Data that it has not written is lost."
-            )),
-            Verb::ConfirmOff => Some(format!(
-                "If {node} still runs, two nodes may write to the same data and destroy it. \
-                 Check that it has no power."
-            )),
+            Verb::Fence => Some(crate::plans::fencing_warning(node)),
+            Verb::ConfirmOff => Some(crate::plans::confirm_off_warning(node)),
             _ => None,
         }
     }

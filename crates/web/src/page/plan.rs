@@ -27,6 +27,8 @@ pub fn view(
         (None, _) => "Change the configuration".into(),
     };
     let danger = action.and_then(|action| Some((action.danger()?, &action.subject)));
+    // The warning of a dangerous action is shown once, directly above the form.
+    let is_new = |warning: &&String| danger.as_ref().is_none_or(|(text, _)| text != *warning);
     let is_empty = plan.changes.is_empty() && plan.steps.is_empty() && danger.is_none();
     View::new(context, Tab::Changes, &title, |_| {
         html! {
@@ -47,7 +49,7 @@ pub fn view(
                     @if !plan.away_s.is_empty() {
                         p { "Expected downtime: " (some_of(plan.away_s.iter().map(downtime))) "." }
                     }
-                    @for warning in &plan.warnings { p.warning { (sentence(warning)) } }
+                    @for warning in plan.warnings.iter().filter(is_new) { p.warning { (sentence(warning)) } }
                     @if let Some((text, _)) = &danger { p.warning { (text) } }
                     form method="post" action="/commit" {
                         input type="hidden" name="plan" value=(plan.id);

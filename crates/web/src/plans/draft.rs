@@ -156,9 +156,7 @@ impl Draft<'_> {
             Op::Ready { node } => self.leave_mode(node, NodeMode::Maintenance),
             Op::Fence { node, action, .. } => {
                 self.caller.require_fencing(self.real, node)?;
-                self.warnings.push(format!(
-                    "Fencing stops {node} without a shutdown. Unsaved data is lost."
-                ));
+                self.warnings.push(super::fencing_warning(node));
                 let action = action.unwrap_or(FenceAction::Reboot);
                 self.effects.push(Effect::Fence { node: node.clone(), action });
                 Ok(())
@@ -166,9 +164,7 @@ impl Draft<'_> {
             Op::ConfirmOff { node, .. } => {
                 self.caller.require_fencing(self.real, node)?;
                 simulate::require_absent(self.state, node)?;
-                self.warnings.push(format!(
-                    "If {node} still runs, two nodes use the same data and can destroy it."
-                ));
+                self.warnings.push(super::confirm_off_warning(node));
                 self.effects.push(Effect::ConfirmOff { node: node.clone() });
                 Ok(())
             }

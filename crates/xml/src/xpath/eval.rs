@@ -48,8 +48,7 @@ impl<'a> Eval<'a> {
                 self.left = left;
                 Ok(())
             }
-            None => Err(XPathError::at(
-                0,
+            None => Err(XPathError::in_evaluation(
                 "the expression takes too many steps on this document; use fewer `//` or nested \
                  predicates",
             )),
@@ -96,8 +95,7 @@ impl<'a> Eval<'a> {
     pub(super) fn nodes(&mut self, expr: &Expr, context: Context) -> Result<Vec<Id>> {
         match self.expr(expr, context)? {
             Item::Nodes(nodes) => Ok(nodes),
-            _ => Err(XPathError::at(
-                0,
+            _ => Err(XPathError::in_evaluation(
                 "expected a node-set (a path) next to `|` and before `/` or `[`",
             )),
         }

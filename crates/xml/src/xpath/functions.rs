@@ -102,7 +102,9 @@ pub(super) fn call(
 fn nodes_of(item: Option<Item>) -> Result<Vec<Id>> {
     match item {
         Some(Item::Nodes(nodes)) => Ok(nodes),
-        _ => Err(XPathError::at(0, "expected a node-set (a path) as the function's argument")),
+        _ => Err(XPathError::in_evaluation(
+            "expected a node-set (a path) as the function's argument",
+        )),
     }
 }
 

@@ -27,17 +27,21 @@ use walk::Walk;
 
 /// Why an expression cannot be evaluated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("XPath, column {}: {what}", position + 1)]
+#[error("XPath{}: {what}", position.map(|at| format!(", column {}", at + 1)).unwrap_or_default())]
 pub struct XPathError {
-    /// Byte position in the expression.
-    pub position: usize,
+    /// Byte position in the expression. `None` for an error that only the evaluation finds.
+    pub position: Option<usize>,
     /// What is wrong.
     pub what: String,
 }
 
 impl XPathError {
     fn at(position: usize, what: impl Into<String>) -> XPathError {
-        XPathError { position, what: what.into() }
+        XPathError { position: Some(position), what: what.into() }
+    }
+
+    fn in_evaluation(what: &str) -> XPathError {
+        XPathError { position: None, what: what.to_owned() }
     }
 }
 
