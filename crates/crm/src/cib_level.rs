@@ -84,7 +84,7 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
     }
 }
 
-fn read(location: &CibLocation, name: &str) -> Result<xml::Element, String> {
+fn read(location: &CibLocation, name: &str) -> Result<Element, String> {
     shadow::read(location, name).map_err(|error| match error {
         shadow::ShadowError::ReadFailed(_, cib::ResultCode::ENOENT) => {
             format!("{name}: no such shadow CIB")

@@ -63,7 +63,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("{}", crate::daemon::fatal_error(&error));
+            base::error!("{}", daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }

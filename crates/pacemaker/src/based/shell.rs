@@ -112,7 +112,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(&args) {
         Ok(exit) => exit,
         Err(error) => {
-            base::crit!("{}", crate::daemon::fatal_error(&error));
+            base::crit!("{}", daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }

@@ -103,7 +103,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit,
         Err(error) => {
-            base::error!("{}", crate::daemon::fatal_error(&error));
+            base::error!("{}", daemon::fatal_error(&error));
             CrmExit::Error.code()
         }
     }

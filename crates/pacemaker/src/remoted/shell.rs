@@ -89,7 +89,7 @@ pub fn main(args: &[String]) -> i32 {
     match run(Options::read(port, |name| std::env::var(name).ok())) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::crit!("{}", crate::daemon::fatal_error(&error));
+            base::crit!("{}", daemon::fatal_error(&error));
             CrmExit::Error.code()
         }
     }

@@ -36,7 +36,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::error!("{}", crate::daemon::fatal_error(&error));
+            base::error!("{}", daemon::fatal_error(&error));
             CrmExit::Fatal.code()
         }
     }
