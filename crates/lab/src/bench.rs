@@ -38,10 +38,10 @@ pub(crate) fn show(value: Option<f64>) -> String {
 pub(crate) fn bare_tree(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     let bare = lab.shared().join("bare");
     let agents = "usr/lib/ocf/resource.d/quorate";
-    std::fs::create_dir_all(bare.join("usr/bin"))?;
-    std::fs::create_dir_all(bare.join(agents))?;
-    std::fs::copy(tree.join("usr/bin/quorate"), bare.join("usr/bin/quorate"))?;
-    for entry in std::fs::read_dir(tree.join(agents))? {
+    fs_err::create_dir_all(bare.join("usr/bin"))?;
+    fs_err::create_dir_all(bare.join(agents))?;
+    fs_err::copy(tree.join("usr/bin/quorate"), bare.join("usr/bin/quorate"))?;
+    for entry in fs_err::read_dir(tree.join(agents))? {
         let name = entry?.file_name();
         std::os::unix::fs::symlink("/usr/bin/quorate", bare.join(agents).join(name))?;
     }

@@ -13,11 +13,11 @@ mod table;
 mod web;
 
 use std::fmt;
-use std::fs;
 use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use fs_err as fs;
 use scheduler::synthetic::{State, big};
 
 use crate::bench::{Side, bare_tree};

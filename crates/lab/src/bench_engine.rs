@@ -298,7 +298,7 @@ impl Bench<'_> {
             self.lab.set_tree(n, if ours { self.tree } else { self.bare }, ours);
             self.lab.power_on(n)?;
             let key = self.lab.host(n).disk().join("etc/corosync/authkey");
-            std::fs::write(key, [7u8; 256])?;
+            fs_err::write(key, [7u8; 256])?;
         }
         let begun = Instant::now();
         for n in hosts {

@@ -154,7 +154,7 @@ fn measure(sizes: &[(usize, usize)], timeout: Duration) -> io::Result<()> {
             );
         }
     }
-    std::fs::remove_file(&file)
+    fs_err::remove_file(&file)
 }
 
 /// The ratio of Debian's cost to ours, if both are known.
@@ -199,7 +199,7 @@ fn child(resources: &str, nodes: &str, state: &str, file: &Path) -> io::Result<f
         io::Error::other(format!("unknown state `{state}`; please report this bug"))
     })?;
     let text = big(number(nodes)?, number(resources)?, state);
-    std::fs::write(file, &text)?;
+    fs_err::write(file, &text)?;
     library_call(&text)
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<()> {
     let etcd = args.iter().find(|word| word.parse::<usize>().is_err());
     let mut lab = Lab::new(3, tree, MODERN_CONF)?;
     if let Some(etcd) = etcd {
-        std::fs::copy(etcd, lab.shared().join("etcd")).map_err(|error| {
+        fs_err::copy(etcd, lab.shared().join("etcd")).map_err(|error| {
             io::Error::other(format!("cannot read the etcd executable `{etcd}`: {error}"))
         })?;
     }

@@ -5,13 +5,13 @@
 //! overlaid on each host's `/usr`) and `keep` or `end` (whether the lab outlives the task).
 #![allow(unsafe_code)]
 
-use std::fs;
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use fs_err as fs;
 use rustix::process::Signal;
 
 use crate::lab::wait_until;

@@ -7,7 +7,6 @@
 //! The switch is the bridge `br0`. During a partition, `br1` connects the isolated hosts. `br2` is
 //! an optional second network. Host N has the switch port `pN`, and `qN` on the second network.
 
-use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
@@ -16,6 +15,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use fs_err as fs;
 
 use crate::cable::{self, Impairment};
 use crate::netlink::Netlink;
@@ -121,7 +122,7 @@ impl Lab {
         };
         let shared = state.join("shared");
         fs::create_dir_all(&shared)?;
-        fs::set_permissions(&shared, fs::Permissions::from_mode(0o1777))?;
+        fs::set_permissions(&shared, std::fs::Permissions::from_mode(0o1777))?;
         let mut hosts = Vec::new();
         for number in 1..=n {
             let disk = state.join(name(number));
@@ -222,7 +223,7 @@ impl Lab {
         fs::remove_file(&ready)?;
         self.hosts[n - 1].init = Some(pid);
         let port = format!("p{n}");
-        let there = fs::File::open(format!("/proc/{pid}/ns/net"))?;
+        let there = std::fs::File::open(format!("/proc/{pid}/ns/net"))?;
         // Keep the MAC address across power cycles, because peers cache it.
         let mac = [0x52, 0x54, 0x00, 0x9b, 0xd5, n as u8];
         self.switch()?.add_veth(&port, "eth0", mac, there.as_fd())?;
@@ -250,7 +251,7 @@ impl Lab {
             self.switch()?.remove(old)?;
         }
         let Some(impairment) = self.impairment.clone() else { return Ok(()) };
-        let here = fs::File::open("/proc/self/ns/net")?;
+        let here = std::fs::File::open("/proc/self/ns/net")?;
         let mac = [0x52, 0x54, 0x00, 0x9b, 0xd7, n as u8];
         self.switch()?.add_veth(&outer, &inner, mac, here.as_fd())?;
         let (port, inner) =
@@ -282,7 +283,7 @@ impl Lab {
             self.switch()?.add_bridge("br2")?;
         }
         let port = format!("q{n}");
-        let there = fs::File::open(format!("/proc/{pid}/ns/net"))?;
+        let there = std::fs::File::open(format!("/proc/{pid}/ns/net"))?;
         let mac = [0x52, 0x54, 0x00, 0x9b, 0xd6, n as u8];
         self.switch()?.add_veth(&port, "eth1", mac, there.as_fd())?;
         let mut inside = sandbox::in_network_of(pid, Netlink::open)?;
@@ -491,7 +492,7 @@ fn populate_disk(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     if let Some((uid, gid)) = cluster_account(&etc) {
         for dir in ["lib/pacemaker", "log/pacemaker"] {
             std::os::unix::fs::chown(var.join(dir), Some(uid), Some(gid))?;
-            fs::set_permissions(var.join(dir), fs::Permissions::from_mode(0o770))?;
+            fs::set_permissions(var.join(dir), std::fs::Permissions::from_mode(0o770))?;
         }
     }
     Ok(())

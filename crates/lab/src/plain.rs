@@ -9,7 +9,7 @@
 //! and [`sweep`] removes the directory later.
 #![allow(unsafe_code)]
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt, symlink};
@@ -19,6 +19,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI32, Ordering};
 
 use base::{paths, processes};
+use fs_err as fs;
 use rustix::fs::{FlockOperation, StatVfsMountFlags, flock};
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 
@@ -166,7 +167,7 @@ pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     {
         remove(&root.join(folder))?;
         fs::create_dir_all(root.join(folder))?;
-        fs::set_permissions(root.join(folder), fs::Permissions::from_mode(mode))?;
+        fs::set_permissions(root.join(folder), std::fs::Permissions::from_mode(mode))?;
     }
     fs::create_dir_all(root.join("dev/shm"))?;
     fs::create_dir_all(root.join("run/lock"))?;
@@ -414,7 +415,7 @@ fn make_folder() -> io::Result<(PathBuf, File)> {
     let places = places();
     let place = places.iter().find(is_usable).unwrap_or(&places[1]);
     let folder = place.join(format!("{PREFIX}{}", std::process::id()));
-    fs::DirBuilder::new().mode(0o755).create(&folder)?;
+    std::fs::DirBuilder::new().mode(0o755).create(&folder)?;
     let lock = File::create(folder.join("lock"))?;
     flock(&lock, FlockOperation::NonBlockingLockExclusive)?;
     Ok((folder, lock))

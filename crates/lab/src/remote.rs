@@ -50,7 +50,7 @@ pub(crate) fn server(_: &[String]) -> i32 {
 }
 
 fn serve() -> io::Result<i32> {
-    let first = std::fs::read("/proc/1/cmdline")?;
+    let first = fs_err::read("/proc/1/cmdline")?;
     // `addresses_of` returns addresses only on a plain host.
     let (key, listener) = if let Some(own) = paths::addresses_of(&paths::host_name()).first() {
         (create_key(&paths::root().join(KEY_FILE))?, TcpListener::bind((*own, PLAIN_PORT))?)
@@ -197,7 +197,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
     let mut stream = match paths::addresses_of(name).first() {
         Some(address) => {
             let mut stream = TcpStream::connect((*address, PLAIN_PORT))?;
-            stream.write_all(&std::fs::read(paths::root().with_file_name(name).join(KEY_FILE))?)?;
+            stream.write_all(&fs_err::read(paths::root().with_file_name(name).join(KEY_FILE))?)?;
             stream
         }
         None => TcpStream::connect((name, PORT))?,

@@ -2,11 +2,11 @@
 //! the machine's `/usr`; `/etc` and `/var` get private writable overlays; everything else is
 //! created fresh.
 
-use std::fs;
 use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use fs_err as fs;
 use rustix::mount::{
     MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_bind, mount_bind_recursive,
     mount_change, unmount,
@@ -98,7 +98,7 @@ pub(crate) fn write_executable(path: &Path, text: &str) -> io::Result<()> {
         fs::create_dir_all(dir)?;
     }
     fs::write(path, text)?;
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755))
+    fs::set_permissions(path, std::fs::Permissions::from_mode(0o755))
 }
 
 /// The file on a host's disk that contains the path of an alternative root file system.
@@ -125,7 +125,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     for dir in ["usr", "etc", "var", "run", "dev", "proc", "sys", "tmp", "root", "mnt", "opt"] {
         fs::create_dir(root.join(dir))?;
     }
-    fs::set_permissions(root.join("tmp"), fs::Permissions::from_mode(0o1777))?;
+    fs::set_permissions(root.join("tmp"), std::fs::Permissions::from_mode(0o1777))?;
     for dir in ["bin", "sbin", "lib", "lib32", "lib64", "libx32"] {
         copy_top(&system, &root, dir)?;
     }
@@ -147,7 +147,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     mount("lab-run", &run, "tmpfs", MountFlags::empty(), Some(c"mode=0755"))?;
     for (dir, mode) in [("lock", 0o1777), ("lab", 0o755), ("netns", 0o755)] {
         fs::create_dir(run.join(dir))?;
-        fs::set_permissions(run.join(dir), fs::Permissions::from_mode(mode))?;
+        fs::set_permissions(run.join(dir), std::fs::Permissions::from_mode(mode))?;
     }
     mount_bind_recursive(&plan.shared, run.join("lab"))?;
     // Debian links these to /run. Create the links on other systems.

@@ -1,10 +1,11 @@
 //! Runs a lab host on another root file system (a *system*), such as one made by `debootstrap`.
 //! That directory is never modified; changes go to the host's disk.
 
-use std::fs;
 use std::io;
 use std::os::unix::fs::chown;
 use std::path::Path;
+
+use fs_err as fs;
 
 use crate::lab::Lab;
 use crate::root::SYSTEM;

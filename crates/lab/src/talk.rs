@@ -5,13 +5,14 @@
 //! its records.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use corosync_client::cpg::{Cpg, DELIVER_INITIAL_TOTEM_CONF, Event, Member, Reason};
 use corosync_client::{CsError, retry};
+use fs_err as fs;
 
 const GROUP: &[u8] = b"lab-talk";
 const MAGIC: u32 = 0x7461_6c6b;

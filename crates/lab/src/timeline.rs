@@ -1,7 +1,8 @@
 //! Builds a timeline of cluster events from the hosts' logs.
 
-use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+use fs_err as fs;
 
 use crate::lab::Lab;
 

@@ -42,7 +42,7 @@ impl Units {
         if self.state(unit) == "active" {
             return Ok(());
         }
-        let text = std::fs::read_to_string(UNITS.path().join(unit))?;
+        let text = fs_err::read_to_string(UNITS.path().join(unit))?;
         let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="));
         let line = line.ok_or_else(|| io::Error::other("the unit has no ExecStart="))?;
         let mut shell = Command::new("/bin/sh");
@@ -71,9 +71,9 @@ pub fn main(_args: &[String]) -> i32 {
 
 fn serve() -> io::Result<()> {
     if let Some(dir) = SYSTEM_BUS.path().parent() {
-        std::fs::create_dir_all(dir)?;
+        fs_err::create_dir_all(dir)?;
     }
-    let _ = std::fs::remove_file(&SYSTEM_BUS);
+    let _ = fs_err::remove_file(&SYSTEM_BUS);
     let listener = UnixListener::bind(&SYSTEM_BUS)?;
     let units = Arc::new(Mutex::new(Units::default()));
     for stream in listener.incoming() {

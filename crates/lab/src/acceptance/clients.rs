@@ -4,11 +4,12 @@
 //! is installed, the recording is verified too (`QUORATE_CLIENTS_DEBIAN=0` skips this and saves a
 //! minute). `QUORATE_CLIENTS_OUT=DIR` saves a new recording in `DIR`.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+
+use fs_err as fs;
 
 use super::Runner;
 use crate::lab::wait_until;

@@ -49,7 +49,7 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         runner.lab.power_on(n)?;
     }
     let other = conf.replace("token: 1000", "token: 3000");
-    std::fs::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
+    fs_err::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
     answer_on(runner, &[2])?;
     runner
         .step("a mismatched configuration and a silent node are reported", 1, CHECK_PEERS)

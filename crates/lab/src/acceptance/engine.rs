@@ -17,7 +17,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             runner.lab.reset(n, conf)?;
             runner.lab.power_on(n)?;
             // `secauth: on` requires a key; all hosts share one.
-            std::fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
+            fs_err::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
             runner.lab.start_engine(n)?;
         }
         runner

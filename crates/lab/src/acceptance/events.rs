@@ -75,7 +75,7 @@ const ALERTS: &str = "<alerts>\
 fn alerts(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         let dir = runner.lab.host(n).disk().join("alerts");
-        std::fs::create_dir_all(&dir)?;
+        fs_err::create_dir_all(&dir)?;
         let line = format!(
             "mkdir -p /var/lib/alerts && chmod 777 /var/lib/alerts && cd /var/lib/alerts && \
              printf '%s' '{}' >agent && printf '#!/bin/sh\\nsleep 60; touch over\\n' >slow && \

@@ -4,10 +4,11 @@
 //! This process acts as the power switch: an agent writes a request file, and the scenario powers
 //! the host off.
 
-use std::fs;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
+
+use fs_err as fs;
 
 use super::Runner;
 use super::report::{PATH, ssh};

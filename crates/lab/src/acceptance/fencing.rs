@@ -71,7 +71,7 @@ fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
             .ok_or_else(|| "no fence agent requested the power cut within 40 s".into()),
     );
     runner.lab.power_off(dc)?;
-    std::fs::remove_file(&power_request)?;
+    fs_err::remove_file(&power_request)?;
     runner
         .step("  the other nodes keep running", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])

@@ -233,7 +233,7 @@ fn move_resource(runner: &mut Runner) {
 
 /// Total time since boot during which some task was waiting for a CPU.
 fn cpu_pressure() -> Duration {
-    let text = std::fs::read_to_string("/proc/pressure/cpu").unwrap_or_default();
+    let text = fs_err::read_to_string("/proc/pressure/cpu").unwrap_or_default();
     let total = text
         .lines()
         .find_map(|line| line.strip_prefix("some ")?.rsplit_once("total=")?.1.parse().ok());

@@ -2,9 +2,10 @@
 //! configuration, then loses and regains the preferred node. The service must move as it would have
 //! under the old software.
 
-use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
+
+use fs_err as fs;
 
 use super::Runner;
 use super::knet::KEY;
@@ -200,7 +201,7 @@ fn power_on_node(runner: &mut Runner, n: usize) -> io::Result<()> {
     fs::create_dir_all(etc.join("init.d"))?;
     let script = etc.join("init.d/oldweb");
     fs::write(&script, SERVICE)?;
-    fs::set_permissions(&script, fs::Permissions::from_mode(0o755))?;
+    fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755))?;
     runner.lab.start_cluster(n)
 }
 

@@ -46,7 +46,7 @@ fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
             vec!["corosync.conf:4", "transport udpu"],
         ),
     ] {
-        std::fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
+        fs_err::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
         runner
             .step(&format!("corosync -t refuses {what}"), 1, "corosync -t")
             .fails()

@@ -1,11 +1,12 @@
 //! Tests knet on three hosts with two encrypted links: link failover without a membership change,
 //! rejection of a wrong key, and key rotation under load.
 
-use std::fs;
 use std::io;
 use std::process::Stdio;
 use std::thread::sleep;
 use std::time::Duration;
+
+use fs_err as fs;
 
 use super::{KNET_CONF, Runner};
 use crate::lab::wait_until;

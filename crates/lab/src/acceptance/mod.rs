@@ -288,7 +288,7 @@ impl Runner {
     fn keep_logs(&self, failed: &str) {
         let folder =
             self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder);
-        let _ = std::fs::create_dir_all(&folder);
+        let _ = fs_err::create_dir_all(&folder);
         for n in 1..=self.lab.hosts().len() {
             for log in ["pacemaker/pacemaker.log", "cluster/corosync.log"] {
                 let line = format!("cat /var/log/{log}");
@@ -299,7 +299,7 @@ impl Runner {
                     crate::lab::name(n),
                     log.rsplit('/').next().unwrap_or(log)
                 ));
-                let _ = std::fs::write(kept, format!("# {failed}\n{}", output.text));
+                let _ = fs_err::write(kept, format!("# {failed}\n{}", output.text));
                 if self.score.failed.len() == 1 {
                     println!(
                         "     {}: end of {log} (full logs are in {}):",

@@ -83,7 +83,7 @@ fn start(runner: &mut Runner) -> io::Result<()> {
         targets.join(", ")
     );
     runner.lab.share("prometheus.yml", &configuration)?;
-    runner.lab.share("rules.yml", &std::fs::read_to_string(runner.tree.join(RULES))?)?;
+    runner.lab.share("rules.yml", &fs_err::read_to_string(runner.tree.join(RULES))?)?;
     runner.lab.share("receivers.py", include_str!("../../agents/receivers.py"))?;
     let prometheus = [
         "prometheus",

@@ -1,17 +1,18 @@
 //! Tests the nozzle, a network device tunnelled over the knet links: its scripts, link failover,
 //! reloads, and interoperation with Debian's engine.
 
-use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+
+use fs_err as fs;
 
 use super::{KNET_CONF, Runner, knet, mixed};
 
 const SECTION: &str = "\nnozzle {\n    name: noz0\n    ipaddr: 192.168.50.0\n    ipprefix: 24\n}\n";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    if fs::OpenOptions::new().read(true).write(true).open("/dev/net/tun").is_err() {
+    if std::fs::OpenOptions::new().read(true).write(true).open("/dev/net/tun").is_err() {
         println!("SKIPPED: /dev/net/tun cannot be opened here, so NO nozzle device is tested");
         println!("         (load the kernel module `tun`, and run as root)");
         return Ok(());
@@ -59,7 +60,7 @@ fn script(dir: &Path, hook: &str) -> io::Result<()> {
     let file = dir.join("noz0");
     let command = "$(ip -o link show noz0 | grep -o 'state [A-Z]*')";
     fs::write(&file, format!("#!/bin/sh\necho {hook} {command} >> /var/log/nozzle-scripts\n"))?;
-    fs::set_permissions(file, fs::Permissions::from_mode(0o755))
+    fs::set_permissions(file, std::fs::Permissions::from_mode(0o755))
 }
 
 /// Transfers a few megabytes between two hosts over the nozzle device.

@@ -248,20 +248,17 @@ mod tests {
     #[test]
     fn every_example_is_tested() {
         let top = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-        let docs = std::fs::read_dir(format!("{top}/docs")).expect("the pages");
+        let docs = fs_err::read_dir(format!("{top}/docs")).expect("the pages");
         let mut count = 0;
         let paths = docs.map(|entry| entry.expect("a page").path());
         for path in paths.filter(|path| path.extension().is_some_and(|kind| kind == "md")) {
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-            for example in examples(&std::fs::read_to_string(&path).expect("a page")) {
+            for example in examples(&fs_err::read_to_string(&path).expect("a page")) {
                 let command = &example.command;
                 assert!(PAGES.iter().any(|(page, _)| *page == name), "{name} is not in PAGES");
                 match tested(&name, command) {
                     Some(Tested::By(file)) => {
-                        assert!(
-                            std::fs::exists(format!("{top}/{file}")).expect("a look"),
-                            "{file}"
-                        );
+                        assert!(fs_err::exists(format!("{top}/{file}")).expect("a look"), "{file}");
                     }
                     Some(Tested::Here(_)) => {}
                     None => panic!("{name}: `{command}` is tested nowhere: add it to TESTED"),

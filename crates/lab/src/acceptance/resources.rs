@@ -29,10 +29,10 @@ esac
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         let dir = runner.lab.host(n).disk().join("etc/init.d");
-        std::fs::create_dir_all(&dir)?;
-        std::fs::write(dir.join("labweb"), INIT_SCRIPT)?;
+        fs_err::create_dir_all(&dir)?;
+        fs_err::write(dir.join("labweb"), INIT_SCRIPT)?;
         use std::os::unix::fs::PermissionsExt;
-        std::fs::set_permissions(dir.join("labweb"), std::fs::Permissions::from_mode(0o755))?;
+        fs_err::set_permissions(dir.join("labweb"), std::fs::Permissions::from_mode(0o755))?;
     }
     runner.start_all()?;
     for line in [

@@ -66,11 +66,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn compile(folder: &Path, tree: &Path) -> io::Result<()> {
-    std::fs::write(folder.join("check.h"), source!("check.h"))?;
+    fs_err::write(folder.join("check.h"), source!("check.h"))?;
     let (headers, libraries) = (tree.join("usr/include/openais"), tree.join("usr/lib"));
     for (program, library, text) in PROGRAMS {
         let source = format!("{program}.c");
-        std::fs::write(folder.join(&source), text)?;
+        fs_err::write(folder.join(&source), text)?;
         let mut cc = Command::new("cc");
         cc.current_dir(folder)
             .args(["-Wall", "-Wextra", "-Werror", "-pthread", "-o", program, &source]);
@@ -446,7 +446,7 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
         line,
         &["status 124", "free"],
     );
-    std::fs::remove_file(&power_request)?;
+    fs_err::remove_file(&power_request)?;
     expect(
         runner,
         "  the lock is released after fencing",

@@ -151,7 +151,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
     if wait_until(Duration::from_secs(LIMIT), || power_request.exists()).is_none() {
         return Err(io::Error::other(format!("no device was asked to fence {lost}")));
     }
-    std::fs::remove_file(&power_request)?;
+    fs_err::remove_file(&power_request)?;
     let patterns = [
         // The lost node recorded this.
         &format!("The start of web on {lost} succeeded."),

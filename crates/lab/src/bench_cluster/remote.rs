@@ -49,7 +49,7 @@ impl Cluster<'_> {
             return Ok(OURS.to_owned());
         }
         let place = std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| OURS.to_owned());
-        std::fs::copy(&place, self.lab.shared().join("pacemaker-remoted")).map_err(|error| {
+        fs_err::copy(&place, self.lab.shared().join("pacemaker-remoted")).map_err(|error| {
             io::Error::new(
                 error.kind(),
                 format!(
@@ -63,8 +63,8 @@ impl Cluster<'_> {
 
     fn install_key(&self, n: usize) -> io::Result<()> {
         let folder = self.lab.host(n).disk().join("etc/pacemaker");
-        std::fs::create_dir_all(&folder)?;
-        std::fs::write(folder.join("authkey"), "a key for measurements, which is not a secret")
+        fs_err::create_dir_all(&folder)?;
+        fs_err::write(folder.join("authkey"), "a key for measurements, which is not a secret")
     }
 
     /// Waits until the given number of remote nodes is online.

@@ -12,10 +12,11 @@ mod check;
 mod record;
 mod storm;
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+use fs_err as fs;
 
 use self::record::{Event, Record};
 use super::Runner;

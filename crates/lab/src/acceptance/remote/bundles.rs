@@ -49,11 +49,11 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
         return Ok(());
     }
     let programs = runner.lab.shared().join("bin");
-    std::fs::create_dir_all(&programs)?;
-    std::fs::copy(podman, programs.join("stand-in"))?;
-    std::fs::write(programs.join("podman"), PODMAN)?;
+    fs_err::create_dir_all(&programs)?;
+    fs_err::copy(podman, programs.join("stand-in"))?;
+    fs_err::write(programs.join("podman"), PODMAN)?;
     for program in ["podman", "stand-in"] {
-        std::fs::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
+        fs_err::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
     }
 
     let ours = runner.lab.tree(1).to_owned();
@@ -108,8 +108,8 @@ fn lifecycle(
         install_key(runner, n, KEY)?;
         if let Some(remoted) = remoted {
             let folder = runner.lab.host(n).disk().join("var/opt");
-            std::fs::create_dir_all(&folder)?;
-            std::fs::copy(remoted, folder.join("pacemaker-remoted"))?;
+            fs_err::create_dir_all(&folder)?;
+            fs_err::copy(remoted, folder.join("pacemaker-remoted"))?;
         }
         runner.lab.power_on(n)?;
         runner.lab.start_engine(n)?;

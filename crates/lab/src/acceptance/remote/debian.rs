@@ -25,7 +25,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let theirs = remoted();
     if Path::new(&theirs).exists() {
         // Copy it to the shared directory: hosts cannot see the one in which it was unpacked.
-        std::fs::copy(theirs, runner.lab.shared().join("pacemaker-remoted"))?;
+        fs_err::copy(theirs, runner.lab.shared().join("pacemaker-remoted"))?;
         println!("   Debian's remote daemon");
         run_with_trees(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
     } else {

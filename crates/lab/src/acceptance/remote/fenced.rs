@@ -69,7 +69,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     let power_request = runner.lab.shared().join("orders/far");
     runner.lab.power_on(REMOTE_HOST)?;
     start_remoted(runner, DAEMON)?;
-    std::fs::remove_file(&power_request)?;
+    fs_err::remove_file(&power_request)?;
     runner
         .step("the node and its service are back", 1, "crm_mon -1")
         .has(&HEALTHY)

@@ -44,8 +44,8 @@ fn hosts_with_a_key(runner: &mut Runner) -> io::Result<()> {
 
 fn install_key(runner: &Runner, n: usize, key: &str) -> io::Result<()> {
     let folder = runner.lab.host(n).disk().join("etc/pacemaker");
-    std::fs::create_dir_all(&folder)?;
-    std::fs::write(folder.join("authkey"), key)
+    fs_err::create_dir_all(&folder)?;
+    fs_err::write(folder.join("authkey"), key)
 }
 
 fn start_remoted(runner: &Runner, program: &str) -> io::Result<()> {

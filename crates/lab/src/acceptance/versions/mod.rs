@@ -16,10 +16,11 @@ mod rolling;
 mod sbd;
 mod systems;
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+use fs_err as fs;
 
 use self::systems::{Found, Kind, System};
 use super::Runner;

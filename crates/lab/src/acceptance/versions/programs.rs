@@ -1,9 +1,10 @@
 //! Runs the other release's tools against our daemons. The output must match that from their own
 //! daemons.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+
+use fs_err as fs;
 
 use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
 use crate::lab::Lab;

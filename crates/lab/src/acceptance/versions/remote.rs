@@ -1,9 +1,10 @@
 //! Tests remote nodes across releases: our `pacemaker-remoted` in a cluster of the other release,
 //! and that release's daemon in our cluster.
 
-use std::fs;
 use std::io;
 use std::process::Command;
+
+use fs_err as fs;
 
 use super::{CONF, Cluster, Role, TIMEOUT};
 use crate::lab::name;

@@ -1,11 +1,12 @@
 //! Tests the HTTP API on a running cluster: plans, events, fencing, lost daemons and random
 //! requests.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
+use fs_err as fs;
 use serde_json::{Value, json};
 
 use super::http::{Request, Response};

@@ -67,7 +67,7 @@ fn start_with(runner: &mut Runner, prepare: fn(&Runner) -> io::Result<()>) -> io
     prepare(runner)?;
     for n in 1..=3 {
         runner.lab.power_on(n)?;
-        std::fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), knet::KEY)?;
+        fs_err::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), knet::KEY)?;
         output(
             runner,
             n,

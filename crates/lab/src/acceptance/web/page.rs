@@ -91,10 +91,10 @@ pub(in crate::acceptance) fn run(runner: &mut Runner) -> io::Result<()> {
 /// with fields separated by tabs.
 fn browse(runner: &mut Runner, tools: &Tools, screenshots: &Path) -> io::Result<()> {
     let folder = runner.lab.shared().join("browser");
-    std::fs::create_dir_all(&folder)?;
-    std::fs::create_dir_all(screenshots)?;
+    fs_err::create_dir_all(&folder)?;
+    fs_err::create_dir_all(screenshots)?;
     for (file, text) in SCRIPTS {
-        std::fs::write(folder.join(file), text)?;
+        fs_err::write(folder.join(file), text)?;
     }
     let mut browser = Command::new(&tools.node)
         .arg(folder.join("journey.js"))
