@@ -251,7 +251,8 @@ impl Service {
                         }
                         Err(error) => {
                             base::warning!(
-                                "Ignoring unreadable IPC message from process {}: {error}",
+                                "Ignoring unreadable IPC message from process {}: {error}. If this \
+                                 repeats, report it as a bug and name that program",
                                 connection.client.pid
                             );
                             // The header says whether the client waits for an answer.

@@ -347,7 +347,8 @@ impl Attrd {
         }
         if request.get("attr_name").is_none() {
             let Some(pattern) = request.get("attr_regex") else {
-                let text = "Ignoring a client's update that has no attribute name or pattern";
+                let text = "Ignoring a client's update that has no attribute name or pattern. \
+                            Report this as a bug in the client";
                 self.log(base::log::Priority::Warning, text.into());
                 return Vec::new();
             };

@@ -152,8 +152,9 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: 
             }
             Err(error) => {
                 base::crit!(
-                    "Cannot write {}: {error}; the configuration is in memory only, trying again in \
-                     {} seconds",
+                    "Cannot write {}: {error}; the configuration is in memory only, trying again \
+                     in {} seconds. Check that the disk has free space and that hacluster owns the \
+                     directory",
                     store.path().display(),
                     RETRY.as_secs()
                 );

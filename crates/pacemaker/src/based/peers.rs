@@ -371,7 +371,11 @@ impl Based {
         }
         if self.exit_at.is_some_and(|at| at <= now.mono) {
             self.exit_at = None;
-            self.log(Priority::Warning, "Exiting although no peer acknowledged the shutdown");
+            self.log(
+                Priority::Warning,
+                "Exiting although no peer acknowledged the shutdown in time. If other nodes are \
+                 still running, check the log of pacemaker-based there",
+            );
             self.push(Output::Exit(CrmExit::Error.code()));
         }
     }

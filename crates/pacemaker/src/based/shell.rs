@@ -173,7 +173,8 @@ fn run(args: &Args) -> io::Result<i32> {
             base::info!("Reading cluster configuration file {}", store.path().display())
         }
         Source::Backup(path) => base::warning!(
-            "Using the backup {}; it may lack the latest configuration changes",
+            "Using the backup {}; it may lack the latest configuration changes. Review the \
+             configuration with `crm configure show`",
             path.display()
         ),
         Source::Nothing => base::warning!("Continuing with an empty configuration."),

@@ -69,7 +69,7 @@ impl Controller {
                 let kind = other.unwrap_or("");
                 let text = format!(
                     "Unknown message type '{kind}' (expected request or response); ignoring the \
-                     message"
+                     message. Report this as a bug in its sender"
                 );
                 self.out.log(Priority::Error, text);
             }

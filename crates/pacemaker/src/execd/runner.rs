@@ -174,7 +174,7 @@ impl Runner {
                     if let Some(running) = self.jobs.get_mut(&job.0) {
                         let label = self.labels.get(&job.0).map_or("?", String::as_str);
                         let why = if is_late { "timed out" } else { "was cancelled" };
-                        base::warning!("{label} is being killed because the action {why}");
+                        base::warning!("Killing the agent of {label} because the action {why}");
                         running.kill(group);
                     }
                 }
@@ -241,7 +241,8 @@ impl Runner {
                         let label = self.labels.get(&number).map_or("?", String::as_str);
                         base::error!(
                             "Killing the agent of {label}: cannot add its process to the event \
-                             loop: {error}"
+                             loop: {error}. Check that the node has enough memory and file \
+                             descriptors"
                         );
                         job.kill(true);
                     }

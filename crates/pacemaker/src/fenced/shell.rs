@@ -388,7 +388,8 @@ impl Shell {
                     .try_for_each(|fd| self.lp.add(fd, token, Interest::READ));
                 if let Err(error) = watched {
                     base::error!(
-                        "Killing a fence agent: cannot add its process to the event loop: {error}"
+                        "Killing a fence agent: cannot add its process to the event loop: {error}. \
+                         Check that the node has enough memory and file descriptors"
                     );
                     run.process.kill(true);
                 }
@@ -509,7 +510,10 @@ impl Shell {
                 self.input(Input::Configured(config));
             }
             Err(failure) => {
-                base::warning!("Could not read the CIB: {}", failure.rc);
+                base::warning!(
+                    "Could not read the CIB: {}; retrying after reconnecting to the CIB manager",
+                    failure.rc
+                );
                 self.cib.close(&self.lp, Priority::Warning);
             }
         }

@@ -196,7 +196,8 @@ fn request_shutdown() -> i32 {
     let Listener::Trusted(pid) = probe::find_listener("pacemakerd") else {
         eprintln!(
             "pacemakerd: cannot request shutdown: no instance is running, or this user may not \
-             connect to it"
+             connect to it. Check `systemctl status pacemaker`; if it is active, repeat the \
+             command as root"
         );
         return CrmExit::Disconnect.code();
     };
@@ -221,8 +222,14 @@ fn request_shutdown() -> i32 {
 /// The exit status and the error message.
 type Failure = (CrmExit, String);
 
+/// The failure of a system call that fails only when the host is short of resources.
 fn fail<E: std::fmt::Display>(exit: CrmExit, what: &'static str) -> impl FnOnce(E) -> Failure {
-    move |error| (exit, format!("{what}: {error}"))
+    move |error| {
+        let text = format!(
+            "{what}: {error}. Check that the node has enough memory, threads and file descriptors"
+        );
+        (exit, text)
+    }
 }
 
 fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
@@ -259,7 +266,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     allow_cluster_group(&mut cmap, user);
     drop(cmap);
     let service = Service::bind(IpcService::Pacemakerd)
-        .map_err(fail(CrmExit::Oserr, "Cannot accept clients"))?;
+        .map_err(|error| (CrmExit::Oserr, format!("Cannot accept clients: {error}")))?;
     let prober =
         Prober::new().map_err(fail(CrmExit::Oserr, "Cannot set up the daemons' health checks"))?;
     let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;

@@ -237,7 +237,7 @@ impl ControllerConnections {
                     if let Err(error) = self.lp.add(&link, Token(client), interest) {
                         base::error!(
                             "Refusing a connection from {}: cannot add it to the event loop: \
-                             {error}",
+                             {error}. Check that the node has enough memory and file descriptors",
                             peer.ip()
                         );
                         continue;

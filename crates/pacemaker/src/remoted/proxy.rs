@@ -262,8 +262,11 @@ impl ProxySessions {
             Some(ToRemote::ShutdownAck) => return self.on_shutdown_reply(true),
             Some(ToRemote::ShutdownNack) => return self.on_shutdown_reply(false),
             None => {
-                return self
-                    .log(Priority::Warning, "Ignoring an invalid proxy message from the cluster");
+                return self.log(
+                    Priority::Warning,
+                    "Ignoring an invalid proxy message from the cluster. If this repeats, report \
+                     it as a bug",
+                );
             }
         };
         if let Some((provider, mut fetch)) =

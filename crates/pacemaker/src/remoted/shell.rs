@@ -104,7 +104,10 @@ fn run(options: Options) -> io::Result<()> {
     if let Err(error) = identity.and_then(|identity| identity.credentials(Side::Server, 0)) {
         // Not fatal: the key or certificates are read for each connection, so they can be added
         // later.
-        base::error!("Cannot accept controller connections: {error}");
+        base::error!(
+            "Cannot accept controller connections: {error}. The key or certificate files are read \
+             again at the next connection"
+        );
     }
     let port = options.port;
     let start_state = options.start_state.clone();

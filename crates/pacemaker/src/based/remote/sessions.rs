@@ -246,7 +246,7 @@ impl RemoteSessions {
                  {n_clients} clients and {n_pending} pending authentication ({n_from_there} from \
                  this address). The limits are {CLIENTS_MAX} clients, {PENDING_MAX} pending \
                  ({PENDING_PER_ADDRESS_MAX} per address) and {ACCEPTS_PER_SECOND} new connections \
-                 per second"
+                 per second. Close unused clients, or allow only trusted hosts to reach this port"
             );
             self.log_limited(now, Priority::Warning, text);
             return false;
@@ -394,7 +394,8 @@ impl RemoteSessions {
             };
             let uuid = conn.uuid.clone();
             let text = format!(
-                "Disconnecting remote CIB client {uuid} after an invalid request: {problem}"
+                "Disconnecting remote CIB client {uuid} after an invalid request: {problem}. \
+                 Report this as a bug in the client"
             );
             self.log(Priority::Warning, text);
             self.close(number);
@@ -411,7 +412,8 @@ impl RemoteSessions {
         // A single reply may exceed the limit, since it can contain the whole CIB.
         if conn.unread > UNREAD_MAX && conn.out.len() > 2 {
             let text = format!(
-                "Evicting remote CIB client {} due to {} bytes that it did not read",
+                "Evicting remote CIB client {} due to {} bytes that it did not read. Check whether \
+                 the client hangs or its network is slow",
                 conn.uuid, conn.unread
             );
             self.log(Priority::Warning, text);

@@ -102,7 +102,10 @@ impl Shell {
                     return self.on_connection_lost(Service::Cib);
                 }
                 Err(error) => {
-                    base::warning!("Ignoring an invalid message from the CIB manager: {error}")
+                    base::warning!(
+                        "Ignoring an invalid message from the CIB manager: {error}. If this \
+                         repeats, report it as a bug"
+                    )
                 }
             }
             self.drain();
@@ -119,7 +122,10 @@ impl Shell {
                     return self.on_connection_lost(Service::Executor);
                 }
                 Err(error) => {
-                    base::warning!("Ignoring an invalid message from the executor: {error}")
+                    base::warning!(
+                        "Ignoring an invalid message from the executor: {error}. If this repeats, \
+                         report it as a bug"
+                    )
                 }
             }
             self.drain();
@@ -148,7 +154,10 @@ impl Shell {
                     return self.on_connection_lost(Service::Fencer);
                 }
                 Err(error) => {
-                    base::warning!("Ignoring an invalid message from the fencer: {error}")
+                    base::warning!(
+                        "Ignoring an invalid message from the fencer: {error}. If this repeats, \
+                         report it as a bug"
+                    )
                 }
             }
             self.drain();
@@ -165,7 +174,10 @@ impl Shell {
                     return self.on_connection_lost(Service::Scheduler);
                 }
                 Err(error) => {
-                    base::warning!("Ignoring an invalid message from the scheduler: {error}")
+                    base::warning!(
+                        "Ignoring an invalid message from the scheduler: {error}. If this repeats, \
+                         report it as a bug"
+                    )
                 }
             }
             self.drain();

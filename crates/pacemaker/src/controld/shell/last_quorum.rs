@@ -22,8 +22,8 @@ pub(super) fn write(ring: Option<u64>) {
         && let Err(error) = fs::write(&path, format!("{ring}\n"))
     {
         base::warning!(
-            "Cannot write {}: {error}. Check that the disk has free space and that hacluster owns \
-             the directory",
+            "Cannot write {}: {error}. The file helps to detect an outdated CIB after a restart. \
+             Check that the disk has free space and that hacluster owns the directory",
             path.display()
         );
     }

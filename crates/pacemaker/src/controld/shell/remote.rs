@@ -290,7 +290,7 @@ impl Shell {
             }
             Err(error) => base::warning!(
                 "Ignoring an invalid message from a local daemon to a tool on a remote node: \
-                 {error}"
+                 {error}. If this repeats, report it as a bug"
             ),
         }
         true

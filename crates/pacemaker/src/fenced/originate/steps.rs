@@ -202,8 +202,9 @@ impl Core {
         let Some(op) = self.operations.get_mut(id) else { return };
         let Some(plan) = op.plan() else {
             // The relayed request got no result.
-            let outcome = Outcome::new(1, ExecStatus::Timeout)
-                .with_reason("No peer reported a result for this node's fencing");
+            let outcome = Outcome::new(1, ExecStatus::Timeout).with_reason(
+                "The peer that was asked to fence the target reported no result in time",
+            );
             return self.finish(now, id, &outcome, None);
         };
         match plan.step_state.clone() {
