@@ -197,7 +197,11 @@ impl Store {
         let entries = match self.disk.list(&self.dir) {
             Ok(entries) => entries,
             Err(error) => {
-                notes.push(format!("cannot list the backups in {}: {error}", self.dir.display()));
+                notes.push(format!(
+                    "cannot list the backups in {}: {error}. Check that the directory exists and \
+                     that hacluster owns it",
+                    self.dir.display()
+                ));
                 Vec::new()
             }
         };
