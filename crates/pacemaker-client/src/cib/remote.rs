@@ -153,7 +153,11 @@ impl Remote {
     /// protocol error if the login is rejected.
     pub fn connect(target: &Target, name: &str) -> Result<(Remote, Calls), ClientError> {
         let stream = dial(target).map_err(|error| {
-            base::error!("Cannot connect to {}: {error}", target.host);
+            base::error!(
+                "Cannot connect to {}: {error}. Check CIB_server, and that CIB_port is the \
+                 cluster's remote-tls-port or remote-clear-port",
+                target.host
+            );
             ClientError::Rc(cib::ResultCode::ENOTCONN)
         })?;
         // Send short messages without delay.
@@ -396,7 +400,8 @@ fn disconnected() -> ClientError {
 
 /// Connects to the first reachable address of the host.
 fn dial(target: &Target) -> io::Result<TcpStream> {
-    let port = target.port.ok_or_else(|| io::Error::other("CIB_port is not a valid port"))?;
+    let port =
+        target.port.ok_or_else(|| io::Error::other("CIB_port is not a valid port (1 to 65535)"))?;
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     for address in (target.host.as_str(), port).to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
