@@ -101,8 +101,9 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
             Some(_) => sleep(PAUSE),
             None if std::fs::read(format!("{DIRECTORY}/changes.xml")).is_ok() => {
                 let message = format!(
-                    "{DIRECTORY}/changes.xml is damaged: the next configuration change starts a \
-                     new journal"
+                    "{DIRECTORY}/changes.xml is damaged, so past changes cannot be listed or \
+                     undone on this node. Run the command on another node. The next configuration \
+                     change starts a new journal"
                 );
                 return Err(Fail::new(CrmExit::Noinput, message));
             }

@@ -218,8 +218,8 @@ impl Job<'_> {
     ) -> Result<store::SecretFile, CrmExit> {
         self.store.secret_file(resource, parameter).map_err(|name| {
             self.system.error(&format!(
-                "\"{name}\" is not a valid file name for a secret; check the resource and \
-                 parameter names"
+                "\"{name}\" is not a valid resource or parameter name for a secret: expected \
+                 a file name of letters, digits and \"_-.:@%+=,\" that does not start with \"-\""
             ));
             CrmExit::InvalidParam
         })

@@ -93,7 +93,10 @@ pub fn main(args: &[String]) -> i32 {
     match write_all(Path::new(dir)) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            eprintln!("quorate docs: cannot write below {dir}: {error}");
+            eprintln!(
+                "quorate docs: cannot write below {dir}: {error}; give a writable directory with \
+                 free space"
+            );
             CrmExit::Cantcreat.code()
         }
     }

@@ -66,7 +66,11 @@ impl State {
     fn from_file(path: &str) -> Result<State, Fail> {
         let cib = read_document(path)?;
         if cib.name() != "cib" {
-            let message = format!("{path}: the root element is <{}>, not <cib>", cib.name());
+            let message = format!(
+                "{path}: the root element is <{}>, not <cib>; give a complete CIB, as printed by \
+                 `cibadmin --query`",
+                cib.name()
+            );
             return Err(Fail::new(CrmExit::Dataerr, message));
         }
         Ok(State::new(cib, false))

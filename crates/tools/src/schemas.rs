@@ -45,7 +45,10 @@ pub fn main(args: &[String]) -> i32 {
     match write(Path::new(directory), newest) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            eprintln!("quorate schemas: cannot write to {directory}: {error}");
+            eprintln!(
+                "quorate schemas: cannot write to {directory}: {error}; give a writable directory \
+                 with free space"
+            );
             CrmExit::Cantcreat.code()
         }
     }

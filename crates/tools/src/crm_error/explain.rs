@@ -68,7 +68,10 @@ pub(super) fn explain(exit: CrmExit) -> &'static str {
             "An output file cannot be created. Check the directory's permissions and free space."
         }
         CrmExit::Ioerr => "Reading or writing failed. Check the disk and free space.",
-        CrmExit::Tempfail => "A temporary failure occurred. Try again.",
+        CrmExit::Tempfail => {
+            "A temporary condition, such as a lock that is in use, prevented the operation. The \
+             command's error message names the condition. Wait until that ends, then retry."
+        }
         CrmExit::Protocol => {
             "A protocol error occurred, usually because of a version mismatch. Compare pacemakerd \
              --features on both ends."
@@ -119,7 +122,10 @@ pub(super) fn explain(exit: CrmExit) -> &'static str {
             "The result cannot be determined because information is missing, such as a date in a \
              rule. See the error message."
         }
-        CrmExit::Unsatisfied => "The request is valid, but its conditions are not currently met.",
+        CrmExit::Unsatisfied => {
+            "From crm_rule: the rule's date expression does not match the date. From other tools: \
+             the object or service is busy, so repeat the command later."
+        }
         CrmExit::NoDc => {
             "No DC has been elected yet. Try again; if this persists, check the election messages \
              in pacemaker.log."

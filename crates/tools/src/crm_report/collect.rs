@@ -255,7 +255,9 @@ impl Collector {
     fn scheduler_inputs(&mut self, dir: &Path) -> io::Result<()> {
         let Ok(entries) = fs::read_dir(self.root.join("var/lib/pacemaker/pengine")) else {
             self.notes.push(
-                "no scheduler inputs in this report: cannot read the pengine directory".into(),
+                "no scheduler inputs in this report: cannot read /var/lib/pacemaker/pengine; if \
+                 it exists, run crm_report as root"
+                    .into(),
             );
             return Ok(());
         };

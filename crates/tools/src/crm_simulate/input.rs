@@ -43,7 +43,11 @@ impl Destination {
             Destination::Shadow(path) => file_cib::save(path, cib).map_err(|rc| {
                 Fail::new(
                     rc.exit(),
-                    format!("Could not write the shadow CIB {}: {rc}", path.display()),
+                    format!(
+                        "Could not write the shadow CIB {}: {rc}; check the directory's \
+                         permissions and free space",
+                        path.display()
+                    ),
                 )
             }),
         }

@@ -149,10 +149,14 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
         baseline.placement.0.len()
     ));
     if !baseline.stable {
-        lines.push("The cluster does not become idle even without a failure.".into());
+        lines.push(
+            "The cluster does not become idle even without a failure: a transition cannot be \
+             completed, or the transitions never end. `crm_simulate -LS` shows the actions."
+                .into(),
+        );
     }
     for (rsc, why) in &baseline.exempt {
-        lines.push(format!("  {rsc} is exempt: {}", why.text()));
+        lines.push(format!("  {rsc} is exempt: {}; it never counts as lost", why.text()));
         if let Some(idle) = baseline.idle.get(rsc) {
             lines.push(format!("    {idle}"));
         }
@@ -214,7 +218,7 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
         facts.push(format!("fewer instances of {names}"));
     }
     if !verdict.stable {
-        facts.push("does not become idle".into());
+        facts.push("the recovery never ends".into());
     }
     let facts = if facts.is_empty() { String::new() } else { format!(" ({})", facts.join(", ")) };
     if verdict.is_survived() {

@@ -75,7 +75,10 @@ fn parse_events(parsed: &Parsed) -> Result<Events, Fail> {
                 "cib" => document,
                 "configuration" => Element::new("cib").with_child(document),
                 other => {
-                    let message = format!("{path}: the root element is <{other}>, not <cib>");
+                    let message = format!(
+                        "{path}: the root element is <{other}>, not <cib> or <configuration>; \
+                         --cib needs a complete configuration"
+                    );
                     return Err(Fail::new(CrmExit::Dataerr, message));
                 }
             })
