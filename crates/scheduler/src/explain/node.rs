@@ -75,7 +75,9 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
             };
             summary.push(format!(
                 "It cannot be fenced: {why}. Its resources cannot be recovered until the node is \
-                 confirmed to be off."
+                 confirmed to be off. Only if you have checked that it is off, run \
+                 stonith_admin --confirm {}.",
+                n.name
             ));
         }
     }

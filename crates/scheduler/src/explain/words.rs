@@ -342,8 +342,8 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
         (true, false) if lost => "cannot run there",
         (false, false) => "prefers the node",
         (true, false) => "avoids the node",
-        (false, true) => "is anti-colocated and prefers other nodes",
-        (true, true) => "is anti-colocated and prefers this node",
+        (false, true) => "avoids this resource and prefers other nodes",
+        (true, true) => "avoids this resource and prefers this node",
     };
     term.text =
         format!("the dependent resource {dependent} {preference} ({})", colocation_name(plan, ix));
