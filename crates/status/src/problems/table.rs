@@ -83,8 +83,8 @@ impl Finding<'_> {
             }
             Finding::QuorumIgnored => {
                 row(Watch, Kind::NoQuorum, cluster(), "The partition runs resources without quorum.")
-                    .help("Make sure that no other partition runs them too: \
-                           no-quorum-policy=ignore allows that.")
+                    .help("Make sure that no other partition runs the same resources: \
+                           no-quorum-policy=ignore does not prevent that.")
             }
             Finding::QuorumAtRisk(votes) => {
                 row(Watch, Kind::QuorumAtRisk, cluster(),
@@ -244,7 +244,7 @@ impl Finding<'_> {
                 let active = |level| row(level, Kind::MultipleActive, of(resource),
                     format!("{resource} is active on {} at once.", names(nodes)));
                 if is_managed {
-                    active(Wait).now("The cluster is stopping the extra instances.")
+                    active(Wait).now("The cluster is stopping it on some or all of these nodes.")
                         .help("Make sure that only the cluster starts it: for example, disable its \
                                systemd unit.")
                 } else {
