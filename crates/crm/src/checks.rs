@@ -155,7 +155,7 @@ fn check_id_refs(session: &Session, configuration: &Element) -> bool {
                     let (kind, reference) = missing;
                     console::error(&format!(
                         "{id}: Reference not found: {reference} (expected the id of a {kind} \
-                         element, or of an object that has one)"
+                         element, or of an object that contains such an element)"
                     ));
                     valid = false;
                 }

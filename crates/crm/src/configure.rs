@@ -355,7 +355,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
             console::info(&format!("stopping {id} first"));
             if let Err(why) = running::stop(location, &mut cluster, id) {
                 console::error(&format!(
-                    "resource {id} could not be stopped, it was not deleted: {why}"
+                    "resource {id} could not be stopped, so it was not deleted: {why}"
                 ));
                 return Outcome::Failed;
             }

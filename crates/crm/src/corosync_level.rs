@@ -200,7 +200,9 @@ fn delete_node(node: &str) -> Result<bool, String> {
 
 fn log() -> Result<bool, String> {
     let Some(path) = in_file(conf()?.get("logging.logfile"))?.pop() else {
-        return Err("No corosync log file configured (logging.logfile)".into());
+        return Err("No corosync log file configured (logging.logfile); see `journalctl -u \
+                    corosync` instead"
+            .into());
     };
     if std::io::stdout().is_terminal() {
         let pager = std::env::var("PAGER").ok().filter(|pager| !pager.trim().is_empty());

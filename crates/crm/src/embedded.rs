@@ -104,7 +104,9 @@ pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<Strin
     let known = agents_with_paths(before);
     let paths = agents_with_paths(after).into_iter().filter(|agent| !known.contains(agent));
     let refused: Vec<String> = paths
-        .map(|(id, agent)| format!("{id}: invalid agent name `{agent}`: it must not be a path"))
+        .map(|(id, agent)| {
+            format!("{id}: invalid agent `{agent}`; use CLASS:[PROVIDER:]TYPE, not a path")
+        })
         .collect();
     if !refused.is_empty() {
         return Err(refused);

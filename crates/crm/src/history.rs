@@ -400,7 +400,8 @@ fn no_incident_text(data: &HistoryData) -> Vec<String> {
             clock::iso_local(first.begun / 1000)
         )],
         ([], "", None) => vec![
-            "No transitions were found in this period; `history limit` selects another.".to_owned(),
+            "No transitions were found in this period; change it with `history limit FROM [TO]`."
+                .to_owned(),
         ],
         ([], unresponsive, _) => vec![format!(
             "No failure was found, but {unresponsive} did not answer, so the history may be \
@@ -413,7 +414,7 @@ fn no_incident_text(data: &HistoryData) -> Vec<String> {
     };
     text.extend(problems.iter().take(MAX_FAILURES).map(|line| format!("  {line}")));
     if problems.len() > MAX_FAILURES {
-        text.push(format!("  and {} more: crm status lists them", problems.len() - MAX_FAILURES));
+        text.push(format!("  and {} more; `crm status` lists them", problems.len() - MAX_FAILURES));
     }
     if !problems.is_empty() && !unresponsive.is_empty() {
         text.push(format!("{unresponsive} did not answer, so the history may be incomplete."));

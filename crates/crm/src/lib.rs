@@ -124,7 +124,7 @@ pub const OPTIONS: &[(&str, &str)] = &[
     ("-H, --history=REPORT", "use this report as the source for the history level"),
     ("--scriptdir=DIRS", "look for scripts here first (separate directories with `;`)"),
     ("-d, --debug", "ignored"),
-    ("-D, --display=TYPE", "plain, color, color-always, uppercase (ignored)"),
+    ("-D, --display=TYPE", "output style, such as plain or color (ignored)"),
     ("--plan", "preview the change and its effects without applying it (must be first)"),
     ("--version", "print the version"),
 ];

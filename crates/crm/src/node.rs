@@ -212,7 +212,8 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
 
 /// Fences a node by rebooting it.
 fn fence(shell: &mut Shell, node: &str) -> Outcome {
-    let question = format!("Fencing {node} moves its resources. Do you really want to do that");
+    let question =
+        format!("Fencing reboots {node} and moves its resources. Do you really want to do that");
     if !shell.options.force && !console::confirm(&question, false) {
         console::error(&format!(
             "not confirmed, so nothing was done; use -F to skip the confirmation \

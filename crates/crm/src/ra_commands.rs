@@ -26,7 +26,8 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 && !installed.places().providers().iter().any(|known| known == provider)
             {
                 console::error(&format!(
-                    "ra.list: there is no provider {provider} for class {class}"
+                    "ra.list: there is no provider {provider} for class {class}; `crm ra classes` \
+                     lists the providers"
                 ));
                 return Outcome::Failed;
             }
@@ -46,7 +47,10 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 return Outcome::Done;
             }
             let Some(name) = installed.name(agent) else {
-                console::error(&format!("ra.info: {agent}: no such resource agent"));
+                console::error(&format!(
+                    "ra.info: {agent}: no such resource agent; `crm ra list CLASS` lists the \
+                     installed agents"
+                ));
                 return Outcome::Failed;
             };
             let Some(metadata) = installed.metadata(&name) else { return Outcome::Failed };
@@ -54,7 +58,10 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
         }
         (Cmd::Validate, Some(agent)) => {
             let Some(name) = installed.name(agent) else {
-                console::error(&format!("ra.validate: {agent}: no such resource agent"));
+                console::error(&format!(
+                    "ra.validate: {agent}: no such resource agent; `crm ra list CLASS` lists the \
+                     installed agents"
+                ));
                 return Outcome::Failed;
             };
             let pairs = args[1..].iter().map(|word| word.split_once('='));

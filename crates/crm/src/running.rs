@@ -112,7 +112,8 @@ pub(crate) fn unintended_stops(
         if let Some(successor) = new.iter().find(|new| old.is_same_service(new, agents)) {
             reasons.push(format!(
                 "cannot rename a running resource ({id}): stopping the old id would also stop \
-                 {}; stop it first (`crm resource stop {id}`)",
+                 {}, because both control the same service; stop {id} first \
+                 (`crm resource stop {id}`)",
                 successor.id
             ));
         } else if management == Management::Unmanaged {

@@ -97,7 +97,7 @@ fn start(cluster: &Nodes, nodes: &[String]) -> bool {
 /// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     console::info(&format!(
-        "Stopping pacemaker on {} (its resources are moved or stopped first)",
+        "Stopping pacemaker on {} (resources are moved or stopped first)",
         nodes.join(", ")
     ));
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
@@ -116,8 +116,9 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     if !ok {
         if !rest.is_empty() {
             console::info(&format!(
-                "corosync was left running on {}: resources may still run where pacemaker did \
-                 not stop; verify that they are stopped, then run `crm cluster stop {}`",
+                "corosync was left running on {}, because pacemaker did not stop on every node. \
+                 Verify that no resources run on the nodes that failed above, then run `crm \
+                 cluster stop {}`",
                 rest.join(", "),
                 rest.join(" ")
             ));

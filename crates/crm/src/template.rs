@@ -151,7 +151,9 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     let templates = if templates.is_empty() { &[name] } else { templates };
     let file = file(name)?;
     if file.exists() {
-        return Err(format!("form {name} already exists; remove it with `delete {name}`"));
+        return Err(format!(
+            "form {name} already exists; choose another name, or remove it with `delete {name}`"
+        ));
     }
     let mut values = Vec::new();
     for word in params {

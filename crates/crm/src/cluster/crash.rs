@@ -47,7 +47,9 @@ fn check(fault: &Fault, cluster: &Cluster, process: Option<u32>) -> Result<(), S
         ));
     }
     if !cluster.fencing_enabled {
-        return Err("Require stonith enabled: `crm configure property stonith-enabled=true`".into());
+        return Err(
+            "Require stonith enabled: run `crm configure property stonith-enabled=true`".into()
+        );
     }
     if !cluster.has_device {
         return Err(

@@ -29,7 +29,7 @@ const GROUP: &str = "g-booth";
 /// A shell script that prints `booth.conf` and the key, each preceded by a NUL. This separates them
 /// from any output of login scripts; only the key can itself contain NULs.
 const SEND_SCRIPT: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
-    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
+    echo '/etc/booth/booth.conf is missing there; crm cluster geo_init creates it' >&2; \
     exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 

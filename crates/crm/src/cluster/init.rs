@@ -35,9 +35,9 @@ fn stage(word: &str) -> Result<Stage, String> {
         "admin" => Stage::Admin,
         "sbd" | "qdevice" | "ocfs2" | "gfs2" | "vgfs" => {
             return Err(format!(
-                "the stage {word} is not supported; set up sbd with -s DISK or -S and no stage, a \
-                 quorum device as described in `man corosync-qdevice`, and cluster file systems as \
-                 resources"
+                "the stage {word} is not supported. For sbd, omit the stage and use -s DISK or -S. \
+                 For a quorum device, see `man corosync-qdevice`. Configure cluster file systems \
+                 as resources"
             ));
         }
         _ => return Err(format!("Invalid stage ({word})")),
@@ -217,7 +217,7 @@ fn admin_ip(args: &Args) -> Option<String> {
 
 fn add_admin_ip(location: &CibLocation, ip: &str) -> Result<(), String> {
     ip.parse::<std::net::IpAddr>()
-        .map_err(|_| format!("expected an unused IP address, found `{ip}`"))?;
+        .map_err(|_| format!("expected an IP address without a prefix length, found `{ip}`"))?;
     let mut ping = Command::new("ping");
     ping.args(["-c", "1", "-W", "1", ip]);
     if programs::decode("ping", programs::capture(ping, None)).is_ok() {

@@ -75,8 +75,8 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     let output = ssh(host, "quorate cluster code --quiet");
     if !output.is_ok() {
         return Err(format!(
-            "cannot get a join code from {host}: {}; without ssh, run `quorate cluster code` on \
-             that node, then run the printed command on this host",
+            "cannot get a join code from {host}: {}; to join without ssh, run `quorate cluster \
+             code` on that node, then run the printed command on this host",
             nodes::describe_failure(&output)
         ));
     }

@@ -127,7 +127,12 @@ pub(super) const JOIN: &[Opt] = &[
 pub(super) const REMOVE: &[Opt] = &[
     YES,
     QUIET,
-    flag("force", 'F', "", "also remove this node, or one that may still be running"),
+    flag(
+        "force",
+        'F',
+        "",
+        "allow removing this node, or an unfenced lost node (power it off first)",
+    ),
     HOST,
     unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
 ];
@@ -149,7 +154,7 @@ pub(super) const CRASH_TEST: &[Opt] = &[
     flag("kill-corosync", ' ', "", "kill corosync on this node"),
     flag("kill-pacemakerd", ' ', "", "kill pacemakerd on this node"),
     value("fence-node", ' ', "NODE", "", "fence NODE"),
-    flag("split-brain-iptables", ' ', "", "block the cluster's traffic of this node"),
+    flag("split-brain-iptables", ' ', "", "block this node's corosync ports"),
     flag("kill-loop", 'l', "", "kill the daemon again each time it restarts"),
     hidden_alias("loop", ' ', "kill-loop", Arg::None),
     flag("force", 'f', "", "do not ask for confirmation"),

@@ -130,7 +130,10 @@ fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf,
     for (node, part) in parts {
         match part {
             Ok(left_out) => left_out.iter().for_each(|what| {
-                notes.push_str(&format!("the history is too large; using only {what}\n"));
+                notes.push_str(&format!(
+                    "the history is too large to fetch; using only {what}. To see all of it, run \
+                     `crm history` on {node}\n"
+                ));
             }),
             Err(why) => notes.push_str(&format!("skipping {node}: {why}\n")),
         }

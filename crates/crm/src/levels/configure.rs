@@ -60,7 +60,7 @@ pub(super) const CONFIGURE: Level = Level {
         command("default-timeouts", Action::Configure(ConfigureCmd::DefaultTimeouts), "ID [ID...]", "Set the timeouts that the agents advise", &[Resource]),
         Command { aliases: &["rm"],..command("delete", Action::Configure(ConfigureCmd::Delete), "[--force] ID [ID...]", "Delete CIB objects", &[Object]) },
         command("edit", Action::Configure(ConfigureCmd::Edit), "[xml] [ID...]", "Edit CIB objects", &[Object]),
-        command("erase", Action::Configure(ConfigureCmd::Erase), "[nodes]", "Erase the configuration except its nodes; with `nodes`, only the nodes", &[Words(&["nodes"])]),
+        command("erase", Action::Configure(ConfigureCmd::Erase), "[nodes]", "Erase the configuration except its nodes; `erase nodes` erases only the nodes", &[Words(&["nodes"])]),
         Command {
             aliases: &["fencing-topology"],
             ..definition(

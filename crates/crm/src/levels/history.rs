@@ -39,7 +39,7 @@ pub const HISTORY: Level = Level {
             "session",
             Action::History(HistoryCmd::Session),
             "[{save|load|delete} NAME | pack [NAME] | update | list]",
-            "Save or restore the source and filters",
+            "Save or restore the history's source and filters",
             &[Words(&["save", "load", "delete", "pack", "update", "list"]), Nothing],
         ),
         command("setnodes", Action::History(HistoryCmd::Setnodes), "NODE [NODE...]", "Limit the history to these nodes", &[Node]),

@@ -21,7 +21,7 @@ pub(super) const NODE: Level = Level {
         command("fence", Action::Node(NodeCmd::Fence), "NODE", "Fence (reboot) a node", &[Node]),
         command("maintenance", Action::Node(NodeCmd::Maintenance), "[NODE [on|off]]", "Put node into maintenance mode", &[Node, Words(&["on", "off"])]),
         command("online", Action::Node(NodeCmd::Online), "[NODE]", "Set node online", &[Node]),
-        command("ready", Action::Node(NodeCmd::Ready), "[NODE]", "Put node into ready mode", &[Node]),
+        command("ready", Action::Node(NodeCmd::Ready), "[NODE]", "Put node into ready mode (end maintenance mode)", &[Node]),
         command("server", Action::Node(NodeCmd::Server), "[NODE...]", "Show the host names of nodes", &[Node]),
         Command { aliases: &["list", "status"],..command("show", Action::Node(NodeCmd::Show), "[NODE]", "Show node", &[Node]) },
         command("standby", Action::Node(NodeCmd::Standby), "[NODE] [LIFETIME]", "Put node into standby", &[Node, Words(&["reboot", "forever"])]),

@@ -33,8 +33,8 @@ pub fn run_all(
             ActionKind::Program(name) => {
                 return Err(format!(
                     "cannot run {name}: it requires crmsh's own library, which Quorate does not \
-                     provide. No step was run; `crm script verify` lists the steps, to do them \
-                     by hand"
+                     provide. No step was run. List the steps with `crm script verify` and run \
+                     them by hand"
                 ));
             }
             ActionKind::Call(_)

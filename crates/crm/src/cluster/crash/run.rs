@@ -45,7 +45,7 @@ pub(in crate::cluster) fn run(
 
 fn run_test(location: &CibLocation, fault: &Fault, args: &Args) -> Result<(), String> {
     if !live::is_live(location) {
-        return Err("expected a running cluster, found a CIB in a file or a shadow copy".into());
+        return Err("this test requires a running cluster, not a CIB file or shadow CIB".into());
     }
     let cluster = cluster(location)?;
     let process = if let Fault::Kill(daemon) = fault { process_of(*daemon) } else { None };
