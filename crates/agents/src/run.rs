@@ -224,7 +224,10 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
             }
             if let FenceProgram::Plugin { kind, .. } = &program {
                 return crate::plugin::metadata(kind, &ran.stdout).ok_or_else(|| {
-                    failed(format!("`stonith -t {kind} -m` printed invalid metadata"))
+                    failed(format!(
+                        "`stonith -t {kind} -m` printed invalid metadata; report this to the \
+                         plugin's author"
+                    ))
                 });
             }
             crate::fence::patched_metadata(&ran.stdout)

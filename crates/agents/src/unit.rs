@@ -88,7 +88,7 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str) -> Exit {
             Err(error) if !is_unavailable(&error) => return failure(&error),
             // The executor retries until the operation times out.
             Err(error) if matches!(action, "monitor" | "status") => {
-                return (PENDING, format!("systemd is temporarily unavailable: {error}"));
+                return (PENDING, format!("systemd is temporarily unavailable: {error}; retrying"));
             }
             Err(error) if tries == 0 => return failure(&error),
             // Start and stop are idempotent, so retrying is safe.
@@ -231,7 +231,7 @@ impl Systemd<'_> {
             self.bus = (self.connect)()?;
             self.subscribe()?;
             if !self.has_job(&job, path)? {
-                break "not received".to_owned();
+                break "unknown after a D-Bus reconnection".to_owned();
             }
         };
         if result == "timeout" {

@@ -84,14 +84,14 @@ struct Settings {
 fn settings() -> Result<Settings, String> {
     let timeout = param("timeout").map(|text| match interval::parse(&text) {
         Ok(time) if !time.is_zero() => Ok(time),
-        _ => Err(format!("the parameter timeout must be a time such as 5s, not `{text}`")),
+        _ => Err(format!("the parameter `timeout` must be a time such as 5s, not `{text}`")),
     });
     let starts_as_failed = match param("init_fail").map(|text| text.to_ascii_lowercase()).as_deref()
     {
         None | Some("false" | "no" | "off" | "n" | "0") => false,
         Some("true" | "yes" | "on" | "y" | "1") => true,
         Some(text) => {
-            return Err(format!("the parameter init_fail must be true or false, not `{text}`"));
+            return Err(format!("the parameter `init_fail` must be true or false, not `{text}`"));
         }
     };
     let user = param("user");
@@ -102,7 +102,7 @@ fn settings() -> Result<Settings, String> {
     let id = instance();
     let id = id.split(':').next().unwrap_or(&id).to_owned();
     Ok(Settings {
-        command: param("command").ok_or("the parameter command is missing")?,
+        command: param("command").ok_or("the parameter `command` is missing")?,
         attribute: param("name").unwrap_or(id),
         fall: number("fall")?,
         rise: number("rise")?,
@@ -170,7 +170,11 @@ pub(super) fn main(args: &[String]) -> i32 {
             if let Err(error) = fs::write(&file, state.text()) {
                 return failed(
                     ocf::UNKNOWN_ERROR,
-                    &format!("cannot write {}: {error}", file.display()),
+                    &format!(
+                        "cannot write the state file {}: {error}; make sure that its directory is \
+                         writable and has free space",
+                        file.display()
+                    ),
                 );
             }
             attrd_updater(&["-n", &settings.attribute, "-U", value(state)]);
@@ -181,7 +185,11 @@ pub(super) fn main(args: &[String]) -> i32 {
             match fs::remove_file(&file) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => failed(
                     ocf::UNKNOWN_ERROR,
-                    &format!("cannot remove {}: {error}", file.display()),
+                    &format!(
+                        "cannot remove the state file {}: {error}; make sure that its directory \
+                         is writable",
+                        file.display()
+                    ),
                 ),
                 _ => ocf::OK,
             }

@@ -112,9 +112,9 @@ fn remove_marker(marker: &Path) -> io::Result<i32> {
 }
 
 fn settings() -> Result<Settings, String> {
-    let ip = param("ip").ok_or("the parameter ip is missing")?;
+    let ip = param("ip").ok_or("the parameter `ip` is missing")?;
     let address: IpAddr = ip.parse().map_err(|_| {
-        format!("the parameter ip must be an IP address without a prefix length, not `{ip}`")
+        format!("the parameter `ip` must be an IP address without a prefix length, not `{ip}`")
     })?;
     let longest = if address.is_ipv4() { 32 } else { 128 };
     let prefix = match param("cidr_netmask") {
@@ -123,7 +123,7 @@ fn settings() -> Result<Settings, String> {
             Ok(prefix) if prefix <= longest => Some(prefix),
             _ => {
                 return Err(format!(
-                    "the parameter cidr_netmask must be 0 to {longest}, not `{text}`"
+                    "the parameter `cidr_netmask` must be 0 to {longest}, not `{text}`"
                 ));
             }
         },
@@ -175,9 +175,11 @@ fn start(settings: &Settings) -> io::Result<i32> {
     if !addresses.iter().any(|address| address.address == settings.address) {
         let Some((interface, prefix)) = choose_interface(settings, &interfaces, &addresses) else {
             let text = match &settings.nic {
-                Some(nic) => format!("this node has no interface {nic}; fix the parameter nic"),
+                Some(nic) => format!("this node has no interface {nic}; fix the parameter `nic`"),
                 None => {
-                    "no interface has an address in that network; set the parameter nic".to_owned()
+                    "no interface has an address in the same network; correct the parameter `ip`, \
+                     or name the interface in the parameter `nic`"
+                        .to_owned()
                 }
             };
             return Err(io::Error::new(io::ErrorKind::NotFound, text));

@@ -50,7 +50,7 @@ fn number(name: &str) -> Result<u32, String> {
     match param(name).map(|text| text.parse::<u32>()) {
         None => Ok(1),
         Some(Ok(number)) if number > 0 => Ok(number),
-        Some(_) => Err(format!("the parameter {name} must be a whole number above 0")),
+        Some(_) => Err(format!("the parameter `{name}` must be a whole number above 0")),
     }
 }
 

@@ -78,12 +78,12 @@ fn settings() -> Result<Settings, String> {
         None | Some("exit") => StatusMode::Exit,
         Some("text") => StatusMode::Text,
         Some(other) => {
-            return Err(format!("the parameter says must be exit or text, not `{other}`"));
+            return Err(format!("the parameter `says` must be exit or text, not `{other}`"));
         }
     };
     Ok(Settings {
-        start: param("start").ok_or("the parameter start is missing")?,
-        stop: param("stop").ok_or("the parameter stop is missing")?,
+        start: param("start").ok_or("the parameter `start` is missing")?,
+        stop: param("stop").ok_or("the parameter `stop` is missing")?,
         status: param("status"),
         status_mode,
         user,
@@ -145,7 +145,14 @@ fn start(settings: &Settings, marker: &Path) -> i32 {
     }
     // Write the marker first: a start that fails halfway still needs a stop.
     if let Err(error) = fs::write(marker, "") {
-        return failed(ocf::UNKNOWN_ERROR, &format!("cannot write {}: {error}", marker.display()));
+        return failed(
+            ocf::UNKNOWN_ERROR,
+            &format!(
+                "cannot write the state file {}: {error}; make sure that its directory is writable \
+                 and has free space",
+                marker.display()
+            ),
+        );
     }
     run_checked(&settings.start, settings)
 }
@@ -167,7 +174,10 @@ fn run_checked(command: &str, settings: &Settings) -> i32 {
         Ok(Completion::Ended(0)) => ocf::OK,
         Ok(Completion::Ended(code)) => failed(
             ocf::UNKNOWN_ERROR,
-            &format!("command failed with exit status {code}: `{command}`"),
+            &format!(
+                "command failed with exit status {code}: `{command}`; see its \"error output\" \
+                 lines in the node's Pacemaker log"
+            ),
         ),
         Ok(Completion::TimedOut) => {
             failed(ocf::UNKNOWN_ERROR, &format!("command timed out: `{command}`"))

@@ -22,7 +22,7 @@ pub(super) fn find_user(name: &str) -> Result<User, String> {
     match User::from_name(name) {
         Ok(Some(user)) => Ok(user),
         Ok(None) => Err(format!(
-            "user `{name}` does not exist on this node; create it, or fix the parameter user"
+            "user `{name}` does not exist on this node; create it, or fix the parameter `user`"
         )),
         Err(error) => Err(format!("cannot look up the user `{name}`: {error}")),
     }

@@ -77,13 +77,13 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some(_) => {
             return failed(
                 ocf::NOT_CONFIGURED,
-                "the parameter port must be a number from 1 to 65535",
+                "the parameter `port` must be a number from 1 to 65535",
             );
         }
     };
     let ip = match param("ip").map(|text| text.parse::<IpAddr>()).transpose() {
         Ok(ip) => ip,
-        Err(_) => return failed(ocf::NOT_CONFIGURED, "the parameter ip must be an IP address"),
+        Err(_) => return failed(ocf::NOT_CONFIGURED, "the parameter `ip` must be an IP address"),
     };
     let pidfile = paths::RUN.path().join(format!("quorate-Web-{}.pid", instance()));
     match action {
@@ -126,7 +126,10 @@ fn monitor(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> i32 {
         {
             failed(
                 ocf::UNKNOWN_ERROR,
-                &format!("cannot connect to the web server at {local}: {error}"),
+                &format!(
+                    "the web server process runs, but connecting to {local} failed: {error}; check \
+                     the node's firewall and load"
+                ),
             )
         }
         // Without a loopback interface, only the process can be checked.
@@ -165,7 +168,7 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
         if let Ok(Some(_)) = child.try_wait() {
             let reason = format!(
                 "cannot listen on port {port}; check that the port is free (`ss -ltnp`) and that \
-                 the parameter ip is an address of this node"
+                 the parameter `ip` is an address of this node"
             );
             return failed(ocf::UNKNOWN_ERROR, &reason);
         }
