@@ -127,7 +127,10 @@ fn entry_xpath(entry: &Element) -> Option<String> {
 
 /// An `acl_permission` that cannot match anything.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("ACL permission `{id}` has no effect: `{xpath}` is not a valid XPath ({reason})")]
+#[error(
+    "ACL permission `{id}` has no effect: `{xpath}` is not a valid XPath ({reason}); correct or \
+     delete the permission"
+)]
 pub struct InvalidPermission {
     pub id: String,
     pub xpath: String,

@@ -107,7 +107,11 @@ impl fmt::Display for Conflict {
                 }
             ),
             Conflict::Invalid(problem) => {
-                write!(f, "your edit is invalid together with newer changes in the CIB: {problem}")
+                write!(
+                    f,
+                    "combining your edit with newer changes in the CIB gives an invalid \
+                     configuration: {problem}"
+                )
             }
         }
     }
