@@ -17,7 +17,9 @@ pub fn read() -> Result<Vec<u8>, String> {
 fn remedy(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::PermissionDenied => "; run this as root",
-        io::ErrorKind::NotFound => "; `quorate cluster create` or `join` creates the file",
+        io::ErrorKind::NotFound => {
+            "; `quorate cluster create` or `quorate cluster join` creates the file"
+        }
         _ => "",
     }
 }

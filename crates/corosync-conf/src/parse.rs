@@ -154,7 +154,10 @@ impl<'a> Parser<'a> {
                 if had_comment {
                     self.warn(
                         "annotation".into(),
-                        "text after ` #` or ` //` at the end of a line is ignored".into(),
+                        "text after ` #` or ` //` at the end of a line is ignored; move the \
+                         comment to its own line, because upstream Corosync does not support \
+                         comments there"
+                            .into(),
                     );
                 }
                 match line {
@@ -256,7 +259,7 @@ impl<'a> Parser<'a> {
         self.warn_about_key(&path, &key, &full);
         if keys::is_ignored_switch(&path, &key, &String::from_utf8_lossy(&value)) {
             let value = String::from_utf8_lossy(&value);
-            let text = format!("`{value}` has no effect as value of `{full}`: write yes or no");
+            let text = format!("the value `{value}` of `{full}` has no effect: expected yes or no");
             self.warn(full.clone(), text);
         }
         let typed = self.typed(&path, &key, &full, &value)?;

@@ -16,10 +16,10 @@ pub enum ConfError {
     #[error("line {0}: {1}")]
     Line(usize, LineError),
     /// `}` without a `{`.
-    #[error("line {0}: this closing bracket has no opening one")]
+    #[error("line {0}: this closing brace has no opening brace; remove it or add one")]
     NotOpen(usize),
     /// A section without an end.
-    #[error("line {0}: the section `{1}` that begins here has no closing bracket")]
+    #[error("line {0}: the section `{1}` that begins here has no closing brace; add one")]
     NotClosed(usize, String),
     /// A path that is not `SECTION.KEY`.
     #[error("expected the path of a value, such as totem.token, found `{0}`")]
