@@ -53,8 +53,9 @@ impl Watchdog {
             let error = std::io::Error::last_os_error();
             base::error!(
                 sub: "WD",
-                "Could not tickle the watchdog: {}. Retrying, but the watchdog may reset this \
-                 host. Make sure that resources.watchdog_device names a working watchdog",
+                "Could not send a keepalive to the watchdog: {}. Retrying, but the watchdog may \
+                 reset this host. Make sure that resources.watchdog_device names a working \
+                 watchdog",
                 strerror(&error)
             );
         }

@@ -19,7 +19,8 @@ use std::time::{Duration, Instant};
 const USAGE: &str = "\
 usage: quorate bare-ring -i NUMBER [-r RATE] [-d SECONDS] ADDRESS:PORT...
 
-Measures client-to-client latency over a minimal token ring, to show how much the kernel causes.
+Measures client-to-client latency over a minimal token ring, without corosync. The result shows how
+much of a cluster's latency comes from the kernel.
 Run it on each host with the same addresses. NUMBER is the position of the local address, from 1.
 With a single address, messages are echoed locally.
 

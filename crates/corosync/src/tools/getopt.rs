@@ -31,7 +31,9 @@ pub(super) struct Parsed {
 pub(super) fn store<T: std::str::FromStr>(into: &mut T, letter: char, value: &str) -> bool {
     let is_valid = value.parse().map(|parsed| *into = parsed).is_ok();
     if !is_valid {
-        super::print_error(format_args!("invalid value `{value}` for -{letter}"));
+        super::print_error(format_args!(
+            "invalid value `{value}` for -{letter}: expected a number, such as 10"
+        ));
     }
     is_valid
 }
