@@ -99,7 +99,8 @@ fn dispatch(args: &[String]) -> Result<(), Error> {
 
 fn unreadable(why: impl std::fmt::Display) -> Error {
     Error::Failed(format!(
-        "cannot read the configuration: {why}; check that the cluster is running"
+        "cannot read the CIB: {why}; check `systemctl status pacemaker`, and that you are root or \
+         in the group haclient"
     ))
 }
 
