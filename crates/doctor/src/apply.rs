@@ -120,8 +120,8 @@ fn change(
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
         (None, Advice::Keep) => return Ok(None),
         (None, Advice::TooFewMeasurements) => {
-            let advice = "repeat `quorate doctor --apply` when the token has rotated for that \
-                          time, or choose a timeout with --token";
+            let advice = "repeat `quorate doctor --apply` when the ring has run that long, or \
+                          choose a timeout with --token";
             return Err(unchanged(&judge_timeout(facts, measurements).what, advice));
         }
         (None, Advice::FixDelay) => {

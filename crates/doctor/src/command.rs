@@ -163,7 +163,8 @@ pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
         });
         if let Err(error) = ran {
             eprintln!(
-                "quorate doctor: the network test stopped because of a socket error: {error}"
+                "quorate doctor: the network test stopped because of a socket error: {error}; \
+                 check with `ip address` that the ring's interface is up, then repeat the test"
             );
             return OS_ERROR;
         }

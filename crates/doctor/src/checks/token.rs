@@ -32,8 +32,8 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
         Advice::TooFewMeasurements => Finding::note(
             CHECK,
             format!(
-                "too few measurements to judge the timeout of {} ms: the token has rotated between \
-                 nodes for {}, and {} are needed",
+                "too few measurements to judge the timeout of {} ms: the ring has been measured \
+                 with two or more nodes for {}, and {} are needed",
                 measurements.timeout_ms,
                 span(measurements.observed_ms),
                 span(OBSERVED_MIN_MS)
@@ -69,8 +69,8 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
 
 fn too_short(measured: &str) -> String {
     format!(
-        "{measured}; with less than {SAFETY_FACTOR} times that delay, a working node may be lost and \
-         fenced"
+        "{measured}; with a timeout below {SAFETY_FACTOR} times that delay, a working node may be \
+         declared lost and fenced"
     )
 }
 

@@ -41,7 +41,8 @@ pub(crate) fn compatibility(cluster: &Cluster) -> Compatibility {
          Quorate {version} supports {min} to {max}"
     );
     if set > max {
-        let advice = "keep the current software running, and install a newer version of Quorate";
+        let advice = "keep this node's current cluster software until you can install a newer \
+                      version of Quorate";
         Compatibility::Incompatible { what, advice }
     } else if set < min && cluster.is_live {
         let advice = "update the cluster to Pacemaker 2.1.5 or later first; or stop the cluster on all \
