@@ -91,7 +91,9 @@ impl EventData {
                 format!("Alert {alert} was delivered.")
             }
             EventData::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
-            EventData::Other => "An event of an unknown kind.".to_owned(),
+            EventData::Other => {
+                "An event of a kind that this release of Quorate cannot show.".to_owned()
+            }
         }
     }
 
