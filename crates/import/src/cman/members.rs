@@ -186,7 +186,10 @@ pub(super) fn convert(
                 ledger.note(
                     crate::ledger::List::Different,
                     Risk::Low,
-                    format!("{name}: it stayed mounted when its service left; now it is unmounted"),
+                    format!(
+                        "{name}: under rgmanager, the file system stayed mounted when its \
+                         service left a node; now it is unmounted"
+                    ),
                 );
             }
             Ok(Converted::Shared(with_monitor(agent, true), name.to_owned()))
@@ -210,8 +213,8 @@ pub(super) fn convert(
                     crate::ledger::List::Different,
                     Risk::Low,
                     format!(
-                        "{name}: it is unmounted when its service leaves; no_unmount has no \
-                             counterpart"
+                        "{name}: the file system is unmounted when its service leaves a node; \
+                         no_unmount has no counterpart"
                     ),
                 );
             }
@@ -277,8 +280,8 @@ pub(super) fn convert(
             ledger.to_do(
                 Risk::Data,
                 format!(
-                    "volume group {0}: `volume_list` in /etc/lvm/lvm.conf on all nodes must name \
-                     the group of the root file system, and neither {0} nor `@HOST`",
+                    "volume group {0}: `volume_list` in /etc/lvm/lvm.conf on all nodes must list \
+                     the volume group of the root file system, and must not list {0} or `@HOST`",
                     get("vg_name")
                 ),
             );

@@ -238,7 +238,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         ledger,
         cman,
         &["two_node"],
-        "two_node, and wait_for_all: 0: a single node starts the services",
+        "two_node, and wait_for_all: 0: a node starts the services without waiting for the other",
     );
     if let Some(expected) = cman.get("expected_votes") {
         let differs_from_sum = expected.parse::<u32>().is_ok_and(|expected| expected != votes);

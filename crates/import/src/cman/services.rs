@@ -476,8 +476,9 @@ fn add_subtree(
             for part in branch.parts() {
                 attrs.record_rest(ledger, part, |ledger, id| {
                     let what = format!(
-                        "`{}` is an agent of your own in /usr/share/cluster: nothing starts {} \
-                         now. Make it a resource of {group}, for instance with ocf:quorate:Script",
+                        "`{}` is an agent of your own in /usr/share/cluster, so the new cluster \
+                         does not start {}. Add a resource for it to {group}, for instance with \
+                         ocf:quorate:Script",
                         branch.kind(),
                         branch.name()
                     );
@@ -609,8 +610,8 @@ fn convert_monitor_link(
             Risk::Service,
             format!(
                 "{id}: rgmanager moved the service when the network card lost its link. The file \
-                 does not name the card: add a clone of ocf:heartbeat:ethmonitor for that card, \
-                 and `location … rule -inf: NAME eq 0` (docs/import.md)"
+                 does not name the card: add a clone of ocf:heartbeat:ethmonitor for that card \
+                 with `name=NAME`, and `location … rule -inf: NAME eq 0` (docs/import.md)"
             ),
         ),
         _ => {}

@@ -242,8 +242,8 @@ fn times(draft: &mut Draft, file: &File<'_>, first_lines: &[Line]) -> Result<(),
         Some(line) => ledger.carried(
             line.directive,
             format!(
-                "token: {token}; together with consensus (1.2 × token), a failed node is \
-                     detected after the same time"
+                "token: {token}; together with consensus (1.2 × token), a failed node is detected \
+                 after the same time as before"
             ),
         ),
         None => ledger.note(
@@ -255,7 +255,10 @@ fn times(draft: &mut Draft, file: &File<'_>, first_lines: &[Line]) -> Result<(),
     if let Some(line) = last("warntime") {
         let percent = (time(file, line)? * 100 / silence.max(1)).clamp(1, 99);
         cluster.totem.push(pair("token_warning", percent));
-        ledger.carried(line.directive, format!("token_warning: {percent} (percent of the token)"));
+        ledger.carried(
+            line.directive,
+            format!("token_warning: {percent} (percent of the token timeout)"),
+        );
     }
     for line in
         first_lines.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime"))
@@ -342,8 +345,8 @@ fn directive(
             ledger.different(
                 id,
                 Risk::Service,
-                "watchdog_device: the engine feeds the watchdog, which resets the machine 6 s \
-                 after the engine hangs instead of after a minute. Its kernel module must be \
+                "watchdog_device: corosync feeds the watchdog, which resets the machine 6 s after \
+                 corosync hangs instead of after a minute. The watchdog's kernel module must be \
                  loaded at boot",
             );
         }
@@ -375,7 +378,7 @@ fn directive(
         }
         "compression" | "compression_threshold" if config.uses_cib => compression(draft, line),
         "compression" | "compression_threshold" => {
-            ledger.not_needed(id, "it helped large CIBs, and this cluster had none");
+            ledger.not_needed(id, "compression was for large CIBs, and this cluster had no CIB");
         }
         "logfile" | "logfacility" | "node" | "deadtime" | "warntime" | "bcast" | "mcast"
         | "mcast6" | "ucast" | "ucast6" => {}

@@ -157,8 +157,9 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
                 return resource(rules::service(name), name, "service");
             };
             let why = format!(
-                "{name} is a script of your own.{agent} If it is in /etc/ha.d/resource.d and not \
-                 in /etc/init.d, the agent is `lsb:/etc/ha.d/resource.d/{name}`"
+                "{name} is a script of your own.{agent} If you keep the script and it is in \
+                 /etc/ha.d/resource.d, not in /etc/init.d, change its agent in cluster.crm to \
+                 `lsb:/etc/ha.d/resource.d/{name}`"
             );
             Ok(Converted::NeedsReview(rules::service(name), name.to_owned(), "service", why))
         }

@@ -71,7 +71,11 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
         let text = format!(
             "{id}: the import does not know all parameter names of this device. `stonith -t {kind} \
              -n` lists them: set {} with `crm resource param {id} set NAME VALUE`",
-            if left.is_empty() { "them".to_owned() } else { format!("the last {}", left.len()) }
+            if left.is_empty() {
+                "them".to_owned()
+            } else {
+                format!("the last {} of them", left.len())
+            }
         );
         ledger.to_do(Risk::Data, text);
     }

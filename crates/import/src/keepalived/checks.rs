@@ -179,9 +179,9 @@ fn agent(
         }
         _ => {
             record_subtree(&mut draft.ledger, definition, |ledger, one| {
-                let why = "a number in a file that is added to the priority has no counterpart. \
-                           Use a node attribute instead: `attrd_updater -n NAME -U VALUE`, and \
-                           `location … rule NAME: defined NAME`";
+                let why = "adding a number from a file to the priority has no counterpart. Use a \
+                           node attribute as the score instead: `attrd_updater -n NAME -U VALUE`, \
+                           and `location … rule NAME: defined NAME`";
                 ledger.dropped(one.directive, Risk::Service, why);
             });
             return Ok(None);

@@ -98,8 +98,8 @@ pub(super) fn import(
             ledger.to_do(
                 Risk::Low,
                 format!(
-                    "{}: in corosync.conf, replace its name in ring0_addr with its address on \
-                     {interface}",
+                    "{}: in corosync.conf, replace this node's name in ring0_addr with its \
+                     address on {interface}",
                     host.name
                 ),
             );
@@ -181,7 +181,10 @@ fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
                 ledger.different(
                     statement.directive,
                     Risk::Low,
-                    format!("one token for all instances: {token}, from the shortest advert_int"),
+                    format!(
+                        "all instances share one token timeout: {token} ms, derived from the \
+                         shortest advert_int"
+                    ),
                 );
             }
         }

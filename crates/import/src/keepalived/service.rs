@@ -435,7 +435,7 @@ fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback
                        rsc_defaults resource-stickiness=1000`";
             ledger.no_effect(statement.directive, why);
         } else if one.priority < best.priority {
-            let why = "it applies to the node with the highest priority only";
+            let why = "nopreempt only matters on the node with the highest priority";
             ledger.no_effect(statement.directive, why);
         } else {
             failback = if has_weights { Failback::AlwaysStays } else { Failback::Stays };
@@ -569,7 +569,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         "garp_master_repeat" | "garp_master_refresh" if !statement.arg(0).is_empty() => {
             "arp_count, arp_count_refresh".to_owned()
         }
-        "dont_track_primary" => "its own network card is not monitored".to_owned(),
+        "dont_track_primary" => "the instance's own network card is not monitored".to_owned(),
         "preempt" => "the addresses go back to the node with the highest priority".to_owned(),
         "state" => {
             let word = statement.arg(0);

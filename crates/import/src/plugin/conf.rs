@@ -174,7 +174,7 @@ pub(super) fn import(
 fn record_obsolete(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
         "ver" => "systemd starts Pacemaker now, however it was started before",
-        "compatibility" => "it was for versions before 1.0",
+        "compatibility" => "it was for compatibility with OpenAIS, before Corosync 1.0",
         _ => "each service of Corosync 1 either no longer exists or now starts automatically",
     };
     ledger.not_needed(key.directive, why);

@@ -23,8 +23,8 @@ pub fn configuration(
             _ => continue,
         };
         if found.replace(read).is_some() {
-            let why = "an earlier file already is a CIB or text for the crm shell: import only one \
-                       of the two";
+            let why = "both this file and an earlier one hold the resource configuration (a CIB, \
+                       or text for the crm shell): import only one of the two";
             return Err(ImportError::whole(&input.path, why));
         }
     }
