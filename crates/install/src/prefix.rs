@@ -21,7 +21,7 @@ impl Prefix {
             return refuse("expected an absolute path, such as /usr, /usr/local or /opt/quorate");
         }
         if trimmed.is_empty() {
-            return refuse("it would create /share; use /usr instead");
+            return refuse("files would be installed into /share; use /usr instead");
         }
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._+-".contains(c);
         if let Some(odd) = trimmed.chars().find(|c| !is_plain(*c)) {
