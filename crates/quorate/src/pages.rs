@@ -131,7 +131,7 @@ fn crm() -> String {
         .section("Files")
         .item("~/.config/crm/crm.conf, /etc/crm/crm.conf", "preferences set with `options`")
         .item("~/.cache/crm/history", "command history, and saved sessions of the `history` level")
-        .item("~/.config/crm/crmconf/", "forms of `configure template`")
+        .item("~/.config/crm/crmconf/", "configurations created with `configure template`")
         .item(
             "~/.config/crm/scripts/NAME/main.yml, /usr/share/crmsh/scripts/",
             "cluster scripts, in addition to the built-in ones",
