@@ -255,7 +255,7 @@ fn confirm(question: &str) -> Result<(), String> {
 fn ask_code() -> String {
     let mut code = ask("Code: ");
     while code::is_incomplete(&code) {
-        let rest = ask("Rest of the code: ");
+        let rest = ask("The code is incomplete. Enter the rest: ");
         if rest.is_empty() {
             break;
         }
@@ -405,11 +405,11 @@ fn add_fence(args: &Args) -> Result<(), String> {
              really reboots the node)"
         );
     } else {
-        println!("still without one: {}", added.without.join(", "));
+        println!("still without one: {} (add a fence device for each)", added.without.join(", "));
     }
     if let Some(line) = added.delay {
         println!(
-            "two nodes that lose contact fence each other; add a delay so that one \
+            "if the two nodes lose contact, each fences the other; add a delay so that one \
              survives:\n    {line}"
         );
     }

@@ -52,8 +52,9 @@ pub fn prepare(request: &SbdOptions, confirm: &dyn Fn(&str) -> bool) -> Result<V
         ));
     }
     for device in &request.devices {
-        let meta = std::fs::metadata(device)
-            .map_err(|error| format!("cannot use {device} for sbd: {error}"))?;
+        let meta = std::fs::metadata(device).map_err(|error| {
+            format!("cannot use {device} for sbd: {error}; `ls /dev/disk/by-id` lists the disks")
+        })?;
         if !meta.file_type().is_block_device() {
             return Err(format!(
                 "{device} is not a block device; sbd needs a shared disk, such as \

@@ -23,8 +23,12 @@ fn provider() -> Arc<CryptoProvider> {
 
 /// Creates a server configuration with a new certificate.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
-    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
-        .map_err(|error| format!("cannot generate a TLS certificate: {error}"))?;
+    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).map_err(|error| {
+        format!(
+            "cannot generate a TLS certificate for the join server: {error}. This is a bug; \
+             please report it"
+        )
+    })?;
     let certificate = generated.cert.der().clone();
     let fingerprint = Fingerprint::of(&certificate);
     let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
