@@ -280,7 +280,8 @@ impl Node {
         for node in awaited.difference(&self.awaited) {
             let text = format!(
                 "Waiting for the fencing of node {node}, which may hold locks. If that node is \
-                 powered off and cannot be fenced, run `stonith_admin --confirm NAME`"
+                 powered off and cannot be fenced, run `stonith_admin --confirm NAME`; \
+                 `crm_node -l` shows the name for each node ID"
             );
             self.outputs.push_back(Output::Log(Priority::Notice, text));
         }
