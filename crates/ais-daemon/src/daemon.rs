@@ -278,7 +278,12 @@ impl Daemon {
             match client.next_request() {
                 None => {
                     let pid = client.pid;
-                    base::log!(Priority::Info, sub: "AIS", "Disconnecting process {pid}: invalid request");
+                    base::log!(
+                        Priority::Info,
+                        sub: "AIS",
+                        "Disconnecting process {pid}: invalid request. Check that the process uses \
+                         the client libraries of this version of Quorate"
+                    );
                     self.disconnect(number);
                 }
                 Some((call, request)) if request.is_privileged() && !client.is_privileged => {
