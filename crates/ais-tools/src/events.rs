@@ -24,8 +24,8 @@ pub(crate) const COMMAND: Command = Command {
 Prints each new event on one line. Without --channel these are the cluster's own events, as
 `quorate timeline` lists them, optionally only those of one kind and node.
 
-An event has a list of patterns. When following, each argument must equal the pattern at its
-position; '' matches any.",
+With --publish, the PATTERN arguments label the event. Otherwise they filter events: the first must
+equal the event's first pattern, and so on. An empty argument ('') matches any pattern.",
     options: &[
         value("channel", ' ', "NAME", "", "the channel to use; it is created if necessary"),
         value("publish", ' ', "TEXT", "", "publish an event with this data and exit"),
