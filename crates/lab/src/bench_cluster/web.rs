@@ -141,7 +141,9 @@ pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result
     let page = String::from_utf8_lossy(&client.curl("/").output()?.stdout).replace("&amp;", "&");
     let live = page.split("data-live=\"").nth(1).and_then(|rest| rest.split('"').next());
     let live = live.ok_or_else(|| {
-        io::Error::other("the first page of quorate web has no event stream (data-live)")
+        io::Error::other(
+            "the first page of quorate web has no event stream (data-live); please report this bug",
+        )
     })?;
     let mut pages: Vec<Stream> =
         (1..OPEN_PAGES).map(|_| client.stream(live, Stdio::null())).collect::<io::Result<_>>()?;
