@@ -206,7 +206,10 @@ impl Auth {
                 Err(AuthError::WrongPassword)
             }
             Verdict::Unavailable(reason) => {
-                warning!("Cannot check a login from {address}: {reason}");
+                warning!(
+                    "Cannot check a login from {address}: {reason}. See `systemctl status \
+                     quorate-web-auth`"
+                );
                 Err(AuthError::LoginUnavailable(reason))
             }
         }

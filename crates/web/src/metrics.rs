@@ -99,11 +99,12 @@ async fn scrape(State(metrics): State<Arc<Metrics>>) -> Response {
     metrics.token.write(&mut out, now);
     let storage = metrics.storage.write(&mut out, now);
     let collectors = || rendered.collectors.iter().chain(&storage);
-    let mut family = out.gauge("ha_cluster_scrape_success", "Whether a source could be read.");
+    let mut family =
+        out.gauge("ha_cluster_scrape_success", "Whether a collector could read its data.");
     for collector in collectors() {
         family.flag(&[("collector", collector.name)], collector.succeeded);
     }
-    let help = "How long the last reading of a source took.";
+    let help = "How long a collector last took to read its data.";
     let mut family = out.gauge("ha_cluster_scrape_duration_seconds", help);
     for collector in collectors() {
         family.add(&[("collector", collector.name)], collector.took.as_secs_f64());

@@ -50,14 +50,21 @@ impl Certificates {
             }
             Some(Err(why)) => {
                 let (chain, key) = (&paths::WEB_CERTIFICATE, &paths::WEB_KEY);
-                warning!("Cannot use {chain} and {key}: {why}. Keeping the current certificate");
+                warning!(
+                    "Cannot use {chain} and {key}: {why}. Correct the files; they are read again \
+                     every 5 s. Until then, the server uses the last valid certificate, or one \
+                     from the cluster's authority"
+                );
                 if matches!(*current, Some(Current::Custom(_))) {
                     return Ok(());
                 }
             }
             None => {}
         }
-        notice!("Using a certificate of the cluster's authority; `quorate web ca` prints it");
+        notice!(
+            "Using a certificate of the cluster's authority; `quorate web ca` prints the \
+             authority's own certificate, for browsers"
+        );
         *current = Some(Current::Issued(load(&keys.issued)?));
         Ok(())
     }

@@ -66,7 +66,8 @@ impl Conventions {
         let query = Query::parse(request.uri(), &route.parameters)?;
         if !route.formats.is_empty() {
             let format = negotiate(request.headers(), &route.formats).ok_or_else(|| {
-                let detail = format!("This route responds with {}.", route.formats.join(" or "));
+                let detail =
+                    format!("This route responds only with {}.", route.formats.join(" or "));
                 Error::new(ErrorKind::NotAcceptable, detail)
             })?;
             request.extensions_mut().insert(Accepted(format));

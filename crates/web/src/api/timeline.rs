@@ -63,7 +63,9 @@ pub(super) async fn events(
     let paging = Paging::of(&query)?;
     let id = |at: &str, text: &[u8]| {
         let parsed = str::from_utf8(text).ok().and_then(|text| text.parse::<EventId>().ok());
-        parsed.ok_or_else(|| Error::invalid(at, format!("`{at}` is not the id of an event.")))
+        parsed.ok_or_else(|| {
+            Error::invalid(at, format!("The value of `{at}` is not a valid event id."))
+        })
     };
     let after = match headers.get("last-event-id").filter(|it| format == STREAM && !it.is_empty()) {
         Some(last) => Some(id("Last-Event-ID", last.as_bytes())?),

@@ -77,7 +77,10 @@ pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
         let started = listener.accept().and_then(|(socket, _)| {
             let permit = connections.clone().try_acquire_owned();
             let permit = permit.map_err(|_| {
-                io::Error::other("too many connections at once; closed the new one")
+                io::Error::other(format!(
+                    "the limit of {CONNECTIONS_MAX} connections is reached; closed the new one. \
+                     `ss -xp` lists the connected processes"
+                ))
             })?;
             let service = service.clone();
             std::thread::Builder::new().spawn(move || {

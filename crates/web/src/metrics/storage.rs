@@ -148,7 +148,7 @@ const PEER_COLUMNS: [Column; 5] = [
     ("connections_received", "received", "KiB received from a peer."),
     ("connections_sent", "sent", "KiB sent to a peer."),
     ("connections_pending", "pending", "Requests that a peer has not answered yet."),
-    ("connections_unacked", "unacked", "Requests of a peer that were not answered yet."),
+    ("connections_unacked", "unacked", "Requests from a peer that this node has not answered yet."),
 ];
 
 /// `split_brains` has the names of the files that DRBD's hook creates.

@@ -159,7 +159,12 @@ impl Action {
             Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
             Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
             Verb::Undo => {
-                let invalid = |_| Error::invalid("subject", "Invalid change number.");
+                let invalid = |_| {
+                    Error::invalid(
+                        "subject",
+                        "Invalid change number. The page Changes lists the numbers.",
+                    )
+                };
                 let undo = Op::Undo { change: self.subject.parse().map_err(invalid)? };
                 let cleanup = extra.map(|id| Op::Cleanup { resource: Some(id), node: None });
                 return Ok([undo].into_iter().chain(cleanup).collect());

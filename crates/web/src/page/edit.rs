@@ -100,7 +100,7 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                 @if let Some((primitive, agent)) = &subject.primitive {
                     section.sheet {
                         h2 { "Parameters" }
-                        @if let Err(error) = agent { p.warning { (error.detail) " The form has only the parameters that are set." } }
+                        @if let Err(error) = agent { p.warning { (error.detail) " So the form shows only the parameters that are already set." } }
                         form method="post" action="/plan" {
                             input type="hidden" name="resource" value=[subject.id];
                             input type="hidden" name="primitive" value=(primitive.id);

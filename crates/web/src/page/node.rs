@@ -133,7 +133,7 @@ fn links(context: Context<'_>, node: &Node) -> Markup {
     let own = &context.model.status.seen_from;
     html! {
         h2 { "Links from " (own) }
-        @if node.name == *own { p { "This node serves the page. The pages of the other nodes show its links." } }
+        @if node.name == *own { p { "This node serves the page. Select another node to see the links to that node." } }
         @else if node.links.is_empty() || context.is_down() { p { "Not known." } }
         @else {
             table.rows { tbody {

@@ -185,7 +185,7 @@ fn unreachable(timeline: &Timeline) -> Markup {
     let nodes = timeline.unreachable.iter().map(|it| format!("{} ({})", it.node, it.why));
     html! {
         @if !timeline.unreachable.is_empty() {
-            p.soft { "Events may be missing. These journals were not read: " (some_of(nodes)) "." }
+            p.soft { "Events may be missing. The journals of these nodes were not read: " (some_of(nodes)) "." }
         }
     }
 }

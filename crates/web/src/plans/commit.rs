@@ -123,7 +123,8 @@ fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Optio
         }
     }
     if is_outdated(proposal, &access::readable(caller, &real)?, &merged, caller, &secrets) {
-        let detail = "The cluster has changed, and would now react differently.";
+        let detail = "The cluster has changed since the plan was made, and would now react \
+                      differently. Nothing was committed.";
         let mut error = Error::new(ErrorKind::PlanOutdated, detail);
         let ops = proposal.ops.clone();
         error.more.plan = Some(propose::propose(state, caller, ops, &Cancelled::default())?);

@@ -103,7 +103,7 @@ impl Draft<'_> {
             Op::Fence { node, sure, .. } | Op::ConfirmOff { node, sure } if sure != node => {
                 Err(Error::invalid(
                     format!("{at}/sure"),
-                    format!("`sure` must repeat the name {node}."),
+                    format!("To confirm, set `sure` to the node's name, {node}."),
                 ))
             }
             _ => Ok(()),
@@ -382,6 +382,9 @@ impl Draft<'_> {
 fn require_storable(member: &str, text: &str) -> Result<()> {
     match base::text::count_illegal_xml_chars(text) {
         0 => Ok(()),
-        _ => Err(Error::invalid(member, "The text has control characters that XML cannot store.")),
+        _ => Err(Error::invalid(
+            member,
+            "The text has control characters that XML cannot store. Remove them.",
+        )),
     }
 }

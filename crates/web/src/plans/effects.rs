@@ -33,8 +33,12 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
         Effect::Restart { resource } => {
             let deadline = Instant::now() + RESTART_TIMEOUT;
             let request = Restart { resource, node: None, deadline, is_interrupted: &|| false };
-            restart::restart(&mut cluster()?, &request, &mut |_| {})
-                .map_err(|error| format!("The restart of {resource} failed: {error}"))
+            restart::restart(&mut cluster()?, &request, &mut |_| {}).map_err(|error| {
+                format!(
+                    "The restart of {resource} failed: {error}. `quorate explain {resource}` \
+                     shows where the resource runs now, or why it does not run"
+                )
+            })
         }
         Effect::DeleteTransient { node, name } => {
             let mut source = open()?;
@@ -42,7 +46,12 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
             attributes::section_of(&mut source, Some(node), Lifetime::Reboot, false)
                 .and_then(|section| attributes::delete(&mut source, TOOL, &section, &selector))
                 .map(drop)
-                .map_err(|error| format!("Cannot end the {name} of {node}: {error}"))
+                .map_err(|error| {
+                    format!(
+                        "Cannot end the {name} of {node}: {error}. To retry, run `crm_attribute \
+                         --node {node} --name {name} --lifetime reboot --delete`"
+                    )
+                })
         }
         Effect::Fence { node, action } => {
             fence(state, caller, node, action.word(), options::ALLOW_SELF)
