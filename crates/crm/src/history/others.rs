@@ -104,10 +104,19 @@ fn members(location: &CibLocation) -> Vec<String> {
     names.filter(is_plain).map(str::to_owned).collect()
 }
 
+/// Identifies a period in the cache. Times that move with the clock are rounded, or a period that
+/// ends now would never be found again.
+fn cache_key(span: Span, now: i64) -> String {
+    if span.to >= now {
+        format!("{}-now", span.from / 3600)
+    } else {
+        format!("{}-{}", span.from, span.to)
+    }
+}
+
 /// Fetches these nodes' history unless it is cached, and returns its directory.
 fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
-    // Round to the hour, or a span that ends now would never hit the cache.
-    let place = format!("{}-{}", others.join("-"), span.from / 3600);
+    let place = format!("{}-{}", others.join("-"), cache_key(span, clock.now));
     let folder = cache()?.join("live").join(place.replace('/', "_"));
     let is_fresh = std::fs::metadata(folder.join(NOTES))
         .and_then(|meta| meta.modified())
@@ -141,4 +150,16 @@ fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf,
     std::fs::write(folder.join(NOTES), notes)
         .map_err(|error| format!("cannot write to {}: {error}", folder.display()))?;
     Ok(folder)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn periods_with_different_ends_are_cached_separately() {
+        let key = |from, to| cache_key(Span { from, to }, 100_000);
+        assert_ne!(key(7200, 7800), key(7200, 20_000));
+        assert_eq!(key(7200, 100_000), key(7210, 100_010));
+    }
 }
