@@ -119,7 +119,7 @@ fn with_options(
             Outcome::Failed
         }
         Err(why) => {
-            crate::usage("cluster", name);
+            crate::print_usage("cluster", name);
             console::error(&format!("cluster.{name}: {why}"));
             Outcome::UsageError
         }

@@ -446,8 +446,12 @@ fn open_report(path: &Path) -> Result<PathBuf, String> {
         _ => {}
     }
     others::create_private_dir(&folder)?;
-    archive::unpack_report(&path, &folder)
-        .map_err(|error| format!("{} cannot be unpacked: {error}", path.display()))?;
+    archive::unpack_report(&path, &folder).map_err(|error| {
+        format!(
+            "{} cannot be unpacked: {error}. Unpack it with `tar`, and name the directory instead",
+            path.display()
+        )
+    })?;
     records::nodes_of_report(&folder)?;
     Ok(folder)
 }

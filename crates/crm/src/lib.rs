@@ -97,13 +97,17 @@ pub(crate) fn terminal_width() -> usize {
 
 /// Reports invalid arguments and prints the command's usage.
 pub(crate) fn usage(level: &str, name: &str) -> Outcome {
+    console::error(&format!("{level}.{name}: wrong number or kind of arguments"));
+    print_usage(level, name);
+    Outcome::Failed
+}
+
+pub(crate) fn print_usage(level: &str, name: &str) {
     let command = levels::level(level)
         .and_then(|level| level.commands.iter().find(|command| command.name == name));
-    console::error(&format!("{level}.{name}: wrong number or kind of arguments"));
     if let Some(command) = command {
         console::info(&format!("usage: {} {}", command.name, command.usage));
     }
-    Outcome::Failed
 }
 
 /// With `-w`, waits after a successful change until the cluster is idle.

@@ -138,7 +138,8 @@ pub fn leave(force: bool) -> Result<(), String> {
     // Another node must coordinate the removal, because corosync on this one stops before the
     // change is applied.
     let by = nodes.keys().find(|node| **node != id && group.has_node(**node)).ok_or_else(|| {
-        "no other node is running. Start one, or use --force to leave without notifying the others"
+        "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
+         without notifying the others"
             .to_owned()
     })?;
     let name = nodes.get(&id).cloned().unwrap_or(own);

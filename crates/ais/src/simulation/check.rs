@@ -106,10 +106,7 @@ impl Checker {
         if *self.states.entry(version).or_insert_with(|| encoded.clone()) != encoded {
             self.report(
                 "StatesDiffer",
-                format!(
-                    "the state of n{} differs from another copy with the same {version:?}",
-                    at + 1
-                ),
+                format!("the state of n{} differs from another copy with the same version", at + 1),
             );
         }
         let mut values = self.acknowledged.iter().filter(|_| daemon.is_up_to_date());

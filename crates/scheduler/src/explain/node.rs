@@ -70,6 +70,8 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
                 "fencing is disabled (stonith-enabled=false)"
             } else if !plan.cluster.have_fencing {
                 "no fence device is configured"
+            } else if plan.cluster.guest_launcher(node).is_some() {
+                "its host is lost and cannot be fenced, because the partition has no quorum"
             } else {
                 "the partition has no quorum"
             };

@@ -190,8 +190,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::CannotConnect => {
             term.source = "cannot-connect";
-            term.text =
-                format!("{}; use a cluster node that runs Pacemaker", cib::connections::REASON);
+            term.text = format!("{}; upgrade Quorate on that node", cib::connections::REASON);
         }
         Source::Unknown => term.text = "the reason for this score was not recorded".into(),
     }

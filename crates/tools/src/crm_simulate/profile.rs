@@ -38,10 +38,13 @@ pub(super) fn profile(dir: &str, repeat: Option<&str>, out: &mut Out) -> Result<
     let mut timings = Element::new("timings");
     for file in files {
         let name = file.to_string_lossy();
-        let Some(cib) = source::read_file(&name).ok().and_then(|text| xml::parse(&text).ok())
-        else {
-            out.err(&format!("{name}: not a readable XML file; skipping it"));
-            continue;
+        let text = source::read_file(&name).map_err(|error| error.to_string());
+        let cib = match text.and_then(|text| xml::parse(&text).map_err(|error| error.to_string())) {
+            Ok(cib) => cib,
+            Err(why) => {
+                out.err(&format!("cannot read {name}: {why}; skipping it"));
+                continue;
+            }
         };
         let now = cib
             .get("execution-date")

@@ -15,6 +15,7 @@ use crate::state::{AppState, LiveEvent, blocking};
 
 fn unreadable(why: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::Busy, format!("Cannot read the journal of events: {why}."))
+        .with_help("Retry. If the error persists, run `quorate timeline` as root on this node.")
 }
 
 /// The matching events of all nodes, oldest first. Waits up to 5 s for an unresponsive node.
