@@ -23,7 +23,7 @@ pub(crate) const COMMAND: Command = Command {
     subcommands: &[],
     description: "\
 Waits for the lock NAME, runs the command, releases the lock, and exits with the command's status.
-QUORATE_LOCK_TOKEN in the command's environment is a number that rises with each holder.
+QUORATE_LOCK_TOKEN in the command's environment is a number that rises with each grant.
 
 If this node loses quorum or quorate-ais ends, the command and its descendants get SIGTERM, and
 SIGKILL 0.5 s later. If this node is cut off and fencing is enabled, other nodes get the lock only

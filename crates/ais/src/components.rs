@@ -1,6 +1,6 @@
 //! The Availability Management Framework (AMF) on one node. It passes the requests of the resource
 //! agent `ocf:quorate:amf` to components as [`Callback`]s, and keeps their failures for the agent's
-//! next monitor. Pacemaker makes all decisions.
+//! next monitor. The resource manager makes all decisions.
 //!
 //! A *component* is a program that is controlled through `libSaAmf`. A *proxy* is a component that
 //! registers other components and receives their callbacks. A *CSI* (component service instance) is
@@ -52,7 +52,7 @@ pub(crate) struct Components {
     last_invocation: u64,
     /// By component name: the resource agent's request that waits for the component to register.
     awaited: BTreeMap<Bytes, Caller>,
-    /// The replies and notices that the node has yet to pass on.
+    /// The replies and notices that the caller has yet to send to local clients.
     pub actions: Vec<Action>,
 }
 
@@ -303,6 +303,8 @@ impl Components {
         });
     }
 
+    /// A monitored process has ended. `exits` says how, as bits of `protocol::components::exits`;
+    /// all bits are set if that is unknown.
     pub fn handle_exit(&mut self, pid: u32, exits: u32) {
         self.components.values_mut().for_each(|component| component.on_exit(pid, exits));
     }
@@ -338,8 +340,8 @@ fn assignment(
     let former = group.and_then(ProtectionGroup::former).filter(|_| state == HaState::Active);
     let (active, takeover) = match (active, former) {
         (Some(active), _) if definition.is_multi_active => (active, Takeover::StillActive),
-        // Pacemaker has replaced the active component, but that component's daemon has not yet
-        // reported that it stopped.
+        // The resource manager has replaced the active component, but that component's daemon has
+        // not yet reported that it stopped.
         (Some(active), _) => (active, Takeover::NotQuiesced),
         (None, Some(former)) => former.clone(),
         (None, None) => (Bytes::default(), Takeover::NewAssignment),

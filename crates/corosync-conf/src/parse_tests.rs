@@ -5,8 +5,8 @@ use rand::{RngExt, SeedableRng};
 
 use super::*;
 
-struct NoAccounts;
-impl Accounts for NoAccounts {
+struct FakeAccounts;
+impl Accounts for FakeAccounts {
     fn uid(&self, name: &str) -> Option<u32> {
         (name == "root").then_some(0)
     }
@@ -17,7 +17,7 @@ impl Accounts for NoAccounts {
 
 fn read(content: &str) -> Result<Parsed, ParseError> {
     let mut parsed = Parsed::default();
-    parse("corosync.conf", content.as_bytes(), &NoAccounts, &mut parsed).map(|()| parsed)
+    parse("corosync.conf", content.as_bytes(), &FakeAccounts, &mut parsed).map(|()| parsed)
 }
 
 fn dump(parsed: &Parsed) -> Vec<String> {
@@ -92,6 +92,7 @@ fn mistakes_name_file_line_key_and_what_is_allowed() {
             "The 'nobodyhere' user is not found in /etc/passwd, please read the documentation.",
         ),
         ("uidgid {\n x: y\n}\n", 2, "uidgid: Only uid and gid are allowed items"),
+        // Upstream reports an invalid character in a key with the error for a long name.
         (
             "totem {\n a b: 1\n}\n",
             2,
@@ -133,9 +134,9 @@ fn old_and_unknown_keys_are_kept_and_mentioned_once() {
 #[test]
 fn uidgid_files_hold_nothing_else() {
     let mut parsed = Parsed::default();
-    let error = parse_uidgid_file("u", b"totem {\n}\n", &NoAccounts, &mut parsed).unwrap_err();
+    let error = parse_uidgid_file("u", b"totem {\n}\n", &FakeAccounts, &mut parsed).unwrap_err();
     assert_eq!(error.what, "uidgid: Can't add subsection different than uidgid");
-    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &NoAccounts, &mut parsed).is_ok());
+    assert!(parse_uidgid_file("u", b"uidgid {\nuid: 5\n}\n", &FakeAccounts, &mut parsed).is_ok());
     assert_eq!(parsed.keys.get("uidgid.config.uid.5"), Some(&Value::U8(1)));
 }
 

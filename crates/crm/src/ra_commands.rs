@@ -26,9 +26,9 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 && !installed.places().providers().iter().any(|known| known == provider)
             {
                 console::error(&format!(
-                    "ra.list: there is no provider {provider} for class {class}; `crm ra classes` \
-                     lists the providers"
+                    "ra.list: there is no provider {provider} for class {class}"
                 ));
+                console::info("`crm ra classes` lists the providers");
                 return Outcome::Failed;
             }
             let found = installed.places().agents(class, provider);

@@ -65,7 +65,7 @@ impl EventData {
                     format!("{device} completed '{action}' for {target}.")
                 }
                 (Some(device), FencingResult::Failed) => {
-                    format!("{device} could not run '{action}' for {target}.")
+                    format!("The action '{action}' of {device} for {target} failed.")
                 }
                 (None, FencingResult::Ok) if action == "on" => format!("{target} was unfenced."),
                 (None, FencingResult::Ok) => format!("{target} was fenced ({action})."),

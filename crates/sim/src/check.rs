@@ -7,11 +7,13 @@
 //! - *Agreement*: a ring id means the same members everywhere.
 //! - *Virtual synchrony*: nodes that move together from one configuration to the next deliver the
 //!   same messages in between, with the transitional configuration at the same position.
+//! - *Convergence*: after the last fault, all nodes form one ring. `run` checks this.
 //!
 //! An *incarnation* is a node's run from one start to the next crash.
 //!
-//! A fragmented message is exempt on a node that joined after its first fragment was sent, because
-//! upstream's format cannot repeat that fragment.
+//! A node cannot deliver a fragmented message if it joined after the first fragment was sent,
+//! because upstream's format cannot repeat that fragment. *No gap* allows for this case, and
+//! *Virtual synchrony* ignores all fragmented messages.
 
 use crate::node::{Incarnation, MessageId, Seen};
 use base::NodeId;

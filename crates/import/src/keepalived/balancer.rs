@@ -47,12 +47,12 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
         Risk::Service,
         format!(
             "set up the load balancer in one of two ways. (1) Keep keepalived, and nothing else \
-             changes: copy {} to /etc/keepalived/keepalived.conf on its node, and run `keepalived \
-             --check` on all nodes from boot. The copy has no vrrp blocks, as the cluster moves \
-             the addresses. (2) Run the agent ocf:heartbeat:ldirectord with the addresses of \
-             {service}, and copy ldirectord.cf to /etc/ha.d/ldirectord.cf on all nodes. Then only \
-             the node with the address has the IPVS table, and connections are lost when the \
-             address moves",
+             changes: copy {} to /etc/keepalived/keepalived.conf on each node (a file named after \
+             a node is for that node only), and run `keepalived --check` on all nodes from boot. \
+             The copy has no vrrp blocks, as the cluster moves the addresses. (2) Add an \
+             ocf:heartbeat:ldirectord resource, colocate it with {service}, and copy ldirectord.cf \
+             to /etc/ha.d/ldirectord.cf on all nodes. Then only the node with the address has the \
+             IPVS table, and connections are lost when the address moves",
             names.join(" and ")
         ),
     );

@@ -3,6 +3,7 @@
 use super::wallclock::WallClock;
 use super::*;
 
+/// 21 November: `month` counts from 0.
 const NOW: WallClock =
     WallClock { year: 2026, month: 10, day: 21, hour: 0, minute: 50, second: 6, millis: 382 };
 

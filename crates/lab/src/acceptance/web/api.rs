@@ -240,7 +240,7 @@ fn access_control(runner: &mut Runner, web: &Web) -> io::Result<()> {
         .within(30)
         .check();
     let fence = change(post, &json!([{"op": "fence", "node": name(3), "sure": name(3)}]));
-    fence.check(runner, "an operator may not fence", 403, &[]);
+    fence.check(runner, "an operator without write access to the node may not fence it", 403, &[]);
     for path in ["resources", "configuration", "changes", "events", "survive"] {
         let response = web.get(1, &format!("/api/v1/{path}")).session(&nina).send();
         let is_clean = !response.body.contains(SECRET) && !response.body.contains("hidden");
