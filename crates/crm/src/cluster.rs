@@ -21,6 +21,7 @@ use crate::compare;
 use crate::conf_file;
 use crate::console;
 use crate::nodes::{self, Nodes, UNREACHABLE};
+use crate::option_tables::of_cluster;
 use crate::outcome::Outcome;
 use crate::programs;
 use corosync_conf::text::Conf;
@@ -40,23 +41,23 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]
         (Cmd::Copy, [file, named @ ..]) => copy(location, file, named),
         (Cmd::Diff, [_, ..]) => compare::run(location, words),
         (Cmd::Init, _) => {
-            return with_options(name, options_of(cmd), words, |args| init::run(location, args));
+            return with_options(name, of_cluster(cmd), words, |args| init::run(location, args));
         }
-        (Cmd::Join, _) => return with_options(name, options_of(cmd), words, join::run),
-        (Cmd::Remove, _) => return with_options(name, options_of(cmd), words, join::remove),
+        (Cmd::Join, _) => return with_options(name, of_cluster(cmd), words, join::run),
+        (Cmd::Remove, _) => return with_options(name, of_cluster(cmd), words, join::remove),
         (Cmd::CrashTest, _) => {
-            return with_options(name, options_of(cmd), words, |args| {
+            return with_options(name, of_cluster(cmd), words, |args| {
                 crash::run::run(location, args)
             });
         }
         (Cmd::GeoInit, _) => {
-            return with_options(name, options_of(cmd), words, |args| geo::init(location, args));
+            return with_options(name, of_cluster(cmd), words, |args| geo::init(location, args));
         }
         (Cmd::GeoJoin, _) => {
-            return with_options(name, options_of(cmd), words, |args| geo::join(location, args));
+            return with_options(name, of_cluster(cmd), words, |args| geo::join(location, args));
         }
         (Cmd::GeoInitArbitrator, _) => {
-            return with_options(name, options_of(cmd), words, geo::init_arbitrator);
+            return with_options(name, of_cluster(cmd), words, geo::init_arbitrator);
         }
         (Cmd::Rename, [cluster]) => join::rename(location, cluster).map(|()| true),
         (
@@ -76,20 +77,6 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]
             console::error(&format!("cluster.{name}: {why}"));
             Outcome::Failed
         }
-    }
-}
-
-/// The options of a command. Empty if it has no table of options.
-pub(crate) fn options_of(cmd: Cmd) -> &'static [Opt] {
-    match cmd {
-        Cmd::Init => options::INIT,
-        Cmd::Join => options::JOIN,
-        Cmd::Remove => options::REMOVE,
-        Cmd::CrashTest => options::CRASH_TEST,
-        Cmd::GeoInit => options::GEO_INIT,
-        Cmd::GeoJoin => options::GEO_JOIN,
-        Cmd::GeoInitArbitrator => options::GEO_INIT_ARBITRATOR,
-        _ => &[],
     }
 }
 

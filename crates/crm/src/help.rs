@@ -5,6 +5,7 @@ use base::options::{Arg, Opt};
 use crate::commands::{Action, RootCmd};
 use crate::examples;
 use crate::levels::{self, COMMON, Command, Found, Level};
+use crate::option_tables;
 
 fn row(name: &str, help: &str) -> String {
     format!("\t{name:<16} {help}\n")
@@ -79,8 +80,8 @@ fn command_help(command: &Command, path: &str) -> String {
     }
     text.push('\n');
     let options = match command.action {
-        Action::Root(RootCmd::Report) => crate::report::OPTIONS,
-        Action::Cluster(cmd) => crate::cluster::options_of(cmd),
+        Action::Root(RootCmd::Report) => option_tables::REPORT,
+        Action::Cluster(cmd) => option_tables::of_cluster(cmd),
         _ => &[],
     };
     if !options.is_empty() {

@@ -38,6 +38,7 @@ mod maintenance;
 mod modify;
 mod node;
 mod nodes;
+mod option_tables;
 mod outcome;
 mod preferences;
 mod programs;

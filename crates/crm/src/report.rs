@@ -3,44 +3,17 @@
 
 use std::path::{Path, PathBuf};
 
-use base::options::{self, Arg, Opt, UsageError, flag, hidden_alias, value};
+use base::options::{self, UsageError};
 use jiff::Zoned;
 
 use crate::console;
+use crate::option_tables::REPORT;
 use crate::outcome::Outcome;
 use crate::preferences;
 use crate::programs;
 
 /// The default start of the report period.
 const DEFAULT_FROM: &str = "-12H";
-
-/// The options of `crm report`, with crmsh's short names. An option that is passed on to
-/// `crm_report` has the long name that `crm_report` uses.
-pub(crate) const OPTIONS: &[Opt] = &[
-    value("from", 'f', "TIME", "", "start of the period (default: 12 hours ago)"),
-    value("to", 't', "TIME", "", "end of the period (default: now)"),
-    value("nodes", 'n', "NODES", "", "collect from these nodes (default: all)"),
-    value("user", 'u', "USER", "", "log in to the other nodes as this user"),
-    value("ssh-options", 'X', "OPTIONS", "", "pass these options to ssh"),
-    value("logfile", 'l', "FILE", "", "also collect this log file"),
-    value("logfile", 'E', "FILE", "", "the same as -l"),
-    value("mask", 'p', "REGEX", "", "also mask parameters whose names match REGEX"),
-    value("log-pattern", 'L', "REGEX", "", "also list matching log lines in the report's analysis"),
-    flag("single-node", 'S', "", "collect from this node only"),
-    flag("no-search", 'M', "", "do not search for log files"),
-    flag("as-directory", 'd', "", "create a directory instead of an archive"),
-    flag("quick", 'Q', "", "collect only logs, configuration and scheduler inputs"),
-    flag("overwrite", 'Z', "", "replace DEST if it exists"),
-    flag("help", 'h', "", "print this help"),
-    // Ignored: the report's description can be edited in the finished report instead.
-    hidden_alias("editor", 'e', "ignored", Arg::Required("")),
-    // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
-    // stack.
-    hidden_alias("sanitize", 's', "ignored", Arg::None),
-    hidden_alias("no-description", 'D', "ignored", Arg::None),
-    hidden_alias("openais", 'A', "ignored", Arg::None),
-    hidden_alias("verbose", 'v', "ignored", Arg::None),
-];
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Args {
@@ -54,7 +27,7 @@ struct Args {
 }
 
 fn parse(words: &[String]) -> Result<Args, String> {
-    let mut parsed = options::parse(OPTIONS, words).map_err(|error| match error {
+    let mut parsed = options::parse(REPORT, words).map_err(|error| match error {
         UsageError::Unknown(option) => format!("unknown option {option}; see `crm help report`"),
         error => error.to_string(),
     })?;

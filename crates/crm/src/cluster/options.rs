@@ -1,8 +1,10 @@
 //! Parses the options of the `cluster` commands that set up and test clusters. The options are
 //! those of crmsh 4 and 5.
 
-use base::options::{self, Arg, Item, Opt, UsageError, flag, hidden_alias, optional_value, value};
+use base::options::{self, Arg, Item, Opt, UsageError};
 use setup::layout::Transport;
+
+use crate::option_tables::UNSUPPORTED;
 
 /// A daemon that a crash test can kill.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,127 +40,6 @@ pub(super) enum Fault {
     /// Isolates this node from the ring.
     Split,
 }
-
-/// The `Opt::group` that marks crmsh options as unsupported. [`parse`] rejects them, and prints
-/// their help text as advice on what to do instead.
-const UNSUPPORTED: &str = "unsupported";
-
-const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
-    optional_value(long, short, "", UNSUPPORTED, advice)
-}
-
-/// A crmsh flag that is accepted but not needed.
-const fn ignored(long: &'static str, short: char) -> Opt {
-    hidden_alias(long, short, "ignored", Arg::None)
-}
-
-const QDEVICE_ADVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
-                              quorum.device section of corosync.conf (man corosync-qdevice)";
-const FILE_SYSTEM_ADVICE: &str =
-    "configure cluster file systems as resources (dlm, then the file system)";
-
-const REMOVE_QDEVICE_ADVICE: &str = "remove the quorum.device section with `crm corosync edit`";
-
-// In these tables, a short name of ' ' means that the option has none. The empty string is the
-// help group: `crm help` lists only the options without one.
-const YES: Opt = flag("yes", 'y', "", "ask no questions");
-const QUIET: Opt = flag("quiet", 'q', "", "print no progress messages");
-const HOST: Opt = value("cluster-node", 'c', "HOST", "", "a node of the existing cluster");
-const INTERFACE: Opt = value(
-    "interface",
-    'i',
-    "INTERFACE",
-    "",
-    "use this interface or address for the cluster's traffic",
-);
-const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "all sites, as 'NAME=IP NAME=IP'");
-
-pub(super) const INIT: &[Opt] = &[
-    YES,
-    QUIET,
-    value("name", 'n', "NAME", "", "the cluster's name"),
-    value("node", 'N', "NODE", "", "also add this node, over ssh"),
-    hidden_alias("nodes", ' ', "node", Arg::Required("")),
-    INTERFACE,
-    flag("multi-heartbeats", 'M', "", "use more than one link between the nodes"),
-    flag("multicast", 'U', "", "the same as -t udp"),
-    value("transport", 't', "TRANSPORT", "", "knet (default), udpu or udp"),
-    flag("ipv6", 'I', "", "use IPv6 addresses"),
-    value("admin-ip", 'A', "IP", "", "add a virtual IP address for administration"),
-    value(
-        "sbd-device",
-        's',
-        "DISK",
-        "",
-        "fence with sbd on this shared disk, which is overwritten",
-    ),
-    flag("enable-sbd", 'S', "", "fence with sbd and the watchdog, without a disk"),
-    value("watchdog", 'w', "DEVICE", "", "sbd's watchdog device"),
-    unsupported("ocfs2-device", 'o', FILE_SYSTEM_ADVICE),
-    unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
-    unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
-    unsupported("mount-point", 'm', FILE_SYSTEM_ADVICE),
-    unsupported("qnetd-hostname", ' ', QDEVICE_ADVICE),
-    unsupported("qnetd-port", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-port", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-algo", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-tie-breaker", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-tls", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-heuristics", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-heuristics-mode", ' ', QDEVICE_ADVICE),
-    ignored("unicast", 'u'),
-    ignored("skip-csync2-sync", 'x'),
-    ignored("no-overwrite-sshkey", ' '),
-    ignored("force", 'F'),
-    ignored("use-ssh-agent", ' '),
-    ignored("no-use-ssh-agent", ' '),
-];
-
-pub(super) const JOIN: &[Opt] = &[
-    YES,
-    QUIET,
-    HOST,
-    INTERFACE,
-    value("watchdog", 'w', "DEVICE", "", "accepted and ignored"),
-    ignored("use-ssh-agent", ' '),
-    ignored("no-use-ssh-agent", ' '),
-];
-
-pub(super) const REMOVE: &[Opt] = &[
-    YES,
-    QUIET,
-    flag(
-        "force",
-        'F',
-        "",
-        "allow removing this node, or an unfenced lost node (power it off first)",
-    ),
-    HOST,
-    unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
-];
-
-pub(super) const GEO_INIT: &[Opt] = &[
-    YES,
-    QUIET,
-    value("arbitrator", 'a', "IP", "", "the arbitrator's address"),
-    CLUSTERS,
-    value("tickets", 't', "TICKETS", "", "create these tickets, separated by spaces"),
-];
-
-pub(super) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
-
-pub(super) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST];
-
-pub(super) const CRASH_TEST: &[Opt] = &[
-    flag("kill-sbd", ' ', "", "kill sbd on this node"),
-    flag("kill-corosync", ' ', "", "kill corosync on this node"),
-    flag("kill-pacemakerd", ' ', "", "kill pacemakerd on this node"),
-    value("fence-node", ' ', "NODE", "", "fence NODE"),
-    flag("split-brain-iptables", ' ', "", "block this node's corosync ports"),
-    flag("kill-loop", 'l', "", "kill the daemon again each time it restarts"),
-    hidden_alias("loop", ' ', "kill-loop", Arg::None),
-    flag("force", 'f', "", "do not ask for confirmation"),
-];
 
 /// The parsed command line.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -229,7 +110,7 @@ fn strip_flag_value<'a>(table: &[Opt], word: &'a str) -> &'a str {
     if table.iter().any(is_flag) { name } else { word }
 }
 
-/// Parses a command's arguments with one of the tables above.
+/// Parses a command's arguments with one of the tables in [`crate::option_tables`].
 pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
     let words: Vec<&str> = words.iter().map(|word| strip_flag_value(table, word)).collect();
     let parsed = options::parse(table, &words).map_err(|error| match error {
@@ -285,6 +166,7 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::option_tables::*;
 
     fn parsed(table: &[Opt], line: &str) -> Result<Args, String> {
         parse(table, &line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())

@@ -1,0 +1,168 @@
+//! The options of `report` and of the `cluster` commands, for their parsers and for `crm help`.
+
+use base::options::{Arg, Opt, flag, hidden_alias, optional_value, value};
+
+use crate::commands::ClusterCmd;
+
+/// The options of a `cluster` command. Empty if it has no table.
+pub(crate) fn of_cluster(cmd: ClusterCmd) -> &'static [Opt] {
+    match cmd {
+        ClusterCmd::Init => INIT,
+        ClusterCmd::Join => JOIN,
+        ClusterCmd::Remove => REMOVE,
+        ClusterCmd::CrashTest => CRASH_TEST,
+        ClusterCmd::GeoInit => GEO_INIT,
+        ClusterCmd::GeoJoin => GEO_JOIN,
+        ClusterCmd::GeoInitArbitrator => GEO_INIT_ARBITRATOR,
+        _ => &[],
+    }
+}
+
+/// The `Opt::group` that marks crmsh options as unsupported. The parser rejects them, and
+/// prints their help text as advice on what to do instead.
+pub(crate) const UNSUPPORTED: &str = "unsupported";
+
+const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
+    optional_value(long, short, "", UNSUPPORTED, advice)
+}
+
+/// A crmsh flag that is accepted but not needed.
+const fn ignored(long: &'static str, short: char) -> Opt {
+    hidden_alias(long, short, "ignored", Arg::None)
+}
+
+const QDEVICE_ADVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
+                              quorum.device section of corosync.conf (man corosync-qdevice)";
+const FILE_SYSTEM_ADVICE: &str =
+    "configure cluster file systems as resources (dlm, then the file system)";
+
+const REMOVE_QDEVICE_ADVICE: &str = "remove the quorum.device section with `crm corosync edit`";
+
+// In these tables, a short name of ' ' means that the option has none. The empty string is the
+// help group: `crm help` lists only the options without one.
+const YES: Opt = flag("yes", 'y', "", "ask no questions");
+const QUIET: Opt = flag("quiet", 'q', "", "print no progress messages");
+const HOST: Opt = value("cluster-node", 'c', "HOST", "", "a node of the existing cluster");
+const INTERFACE: Opt = value(
+    "interface",
+    'i',
+    "INTERFACE",
+    "",
+    "use this interface or address for the cluster's traffic",
+);
+const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "all sites, as 'NAME=IP NAME=IP'");
+
+pub(crate) const INIT: &[Opt] = &[
+    YES,
+    QUIET,
+    value("name", 'n', "NAME", "", "the cluster's name"),
+    value("node", 'N', "NODE", "", "also add this node, over ssh"),
+    hidden_alias("nodes", ' ', "node", Arg::Required("")),
+    INTERFACE,
+    flag("multi-heartbeats", 'M', "", "use more than one link between the nodes"),
+    flag("multicast", 'U', "", "the same as -t udp"),
+    value("transport", 't', "TRANSPORT", "", "knet (default), udpu or udp"),
+    flag("ipv6", 'I', "", "use IPv6 addresses"),
+    value("admin-ip", 'A', "IP", "", "add a virtual IP address for administration"),
+    value(
+        "sbd-device",
+        's',
+        "DISK",
+        "",
+        "fence with sbd on this shared disk, which is overwritten",
+    ),
+    flag("enable-sbd", 'S', "", "fence with sbd and the watchdog, without a disk"),
+    value("watchdog", 'w', "DEVICE", "", "sbd's watchdog device"),
+    unsupported("ocfs2-device", 'o', FILE_SYSTEM_ADVICE),
+    unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
+    unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
+    unsupported("mount-point", 'm', FILE_SYSTEM_ADVICE),
+    unsupported("qnetd-hostname", ' ', QDEVICE_ADVICE),
+    unsupported("qnetd-port", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-port", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-algo", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-tie-breaker", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-tls", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-heuristics", ' ', QDEVICE_ADVICE),
+    unsupported("qdevice-heuristics-mode", ' ', QDEVICE_ADVICE),
+    ignored("unicast", 'u'),
+    ignored("skip-csync2-sync", 'x'),
+    ignored("no-overwrite-sshkey", ' '),
+    ignored("force", 'F'),
+    ignored("use-ssh-agent", ' '),
+    ignored("no-use-ssh-agent", ' '),
+];
+
+pub(crate) const JOIN: &[Opt] = &[
+    YES,
+    QUIET,
+    HOST,
+    INTERFACE,
+    value("watchdog", 'w', "DEVICE", "", "accepted and ignored"),
+    ignored("use-ssh-agent", ' '),
+    ignored("no-use-ssh-agent", ' '),
+];
+
+pub(crate) const REMOVE: &[Opt] = &[
+    YES,
+    QUIET,
+    flag(
+        "force",
+        'F',
+        "",
+        "allow removing this node, or an unfenced lost node (power it off first)",
+    ),
+    HOST,
+    unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
+];
+
+pub(crate) const GEO_INIT: &[Opt] = &[
+    YES,
+    QUIET,
+    value("arbitrator", 'a', "IP", "", "the arbitrator's address"),
+    CLUSTERS,
+    value("tickets", 't', "TICKETS", "", "create these tickets, separated by spaces"),
+];
+
+pub(crate) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
+
+pub(crate) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST];
+
+pub(crate) const CRASH_TEST: &[Opt] = &[
+    flag("kill-sbd", ' ', "", "kill sbd on this node"),
+    flag("kill-corosync", ' ', "", "kill corosync on this node"),
+    flag("kill-pacemakerd", ' ', "", "kill pacemakerd on this node"),
+    value("fence-node", ' ', "NODE", "", "let the cluster fence NODE"),
+    flag("split-brain-iptables", ' ', "", "block this node's corosync ports"),
+    flag("kill-loop", 'l', "", "kill the daemon again each time it restarts"),
+    hidden_alias("loop", ' ', "kill-loop", Arg::None),
+    flag("force", 'f', "", "do not ask for confirmation"),
+];
+
+/// The options of `crm report`, with crmsh's short names. An option that is passed on to
+/// `crm_report` has the long name that `crm_report` uses.
+pub(crate) const REPORT: &[Opt] = &[
+    value("from", 'f', "TIME", "", "start of the period (default: 12 hours ago)"),
+    value("to", 't', "TIME", "", "end of the period (default: now)"),
+    value("nodes", 'n', "NODES", "", "collect from these nodes (default: all)"),
+    value("user", 'u', "USER", "", "log in to the other nodes as this user"),
+    value("ssh-options", 'X', "OPTIONS", "", "pass these options to ssh"),
+    value("logfile", 'l', "FILE", "", "also collect this log file"),
+    value("logfile", 'E', "FILE", "", "the same as -l"),
+    value("mask", 'p', "REGEX", "", "also mask parameters whose names match REGEX"),
+    value("log-pattern", 'L', "REGEX", "", "also list matching log lines in the report's analysis"),
+    flag("single-node", 'S', "", "collect from this node only"),
+    flag("no-search", 'M', "", "do not search for log files"),
+    flag("as-directory", 'd', "", "create a directory instead of an archive"),
+    flag("quick", 'Q', "", "collect only logs, configuration and scheduler inputs"),
+    flag("overwrite", 'Z', "", "replace DEST if it exists"),
+    flag("help", 'h', "", "print this help"),
+    // Ignored: the report's description can be edited in the finished report instead.
+    hidden_alias("editor", 'e', "ignored", Arg::Required("")),
+    // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
+    // stack.
+    hidden_alias("sanitize", 's', "ignored", Arg::None),
+    hidden_alias("no-description", 'D', "ignored", Arg::None),
+    hidden_alias("openais", 'A', "ignored", Arg::None),
+    hidden_alias("verbose", 'v', "ignored", Arg::None),
+];
