@@ -176,6 +176,8 @@ fn configure(runner: &mut Runner) {
 }
 
 fn check_web_site(runner: &mut Runner) {
+    // WebSite may have started elsewhere before its colocation was committed.
+    runner.step("the cluster applies the constraints", 1, "crm_resource --wait").within(60).check();
     runner
         .step("ClusterIP and WebSite run", 1, "crm_mon -1")
         .has(&[
