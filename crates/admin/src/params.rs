@@ -49,7 +49,8 @@ pub struct Parameter<'a> {
     pub pair: Option<&'a str>,
     /// Also set it on resources colocated with this one (meta-attributes only).
     pub recursive: bool,
-    /// Use exactly this resource, never its parent or child.
+    /// Set or delete the value on exactly this resource, never on its parent or child. Reading
+    /// ignores this field.
     pub force: bool,
 }
 

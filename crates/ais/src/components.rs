@@ -46,6 +46,7 @@ struct Invocation {
 }
 
 pub(crate) struct Components {
+    /// Identifies this run of the local `quorate-ais`.
     session: Session,
     components: BTreeMap<Bytes, Component>,
     invocations: BTreeMap<u64, Invocation>,
@@ -340,8 +341,8 @@ fn assignment(
     let former = group.and_then(ProtectionGroup::former).filter(|_| state == HaState::Active);
     let (active, takeover) = match (active, former) {
         (Some(active), _) if definition.is_multi_active => (active, Takeover::StillActive),
-        // The resource manager has replaced the active component, but that component's daemon has
-        // not yet reported that it stopped.
+        // The resource manager has replaced the active component, but `quorate-ais` on its node
+        // has not yet reported the component as stopped.
         (Some(active), _) => (active, Takeover::NotQuiesced),
         (None, Some(former)) => former.clone(),
         (None, None) => (Bytes::default(), Takeover::NewAssignment),

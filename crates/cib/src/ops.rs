@@ -608,6 +608,7 @@ pub fn replace_xpath(
 }
 
 /// The paths of the elements that an XPath matches. As upstream, an invalid XPath matches nothing.
+/// Neither does one above the limits, because a CIB reply has no field for the reason.
 pub fn matches(cib: &Element, xpath: &str) -> Vec<NodePath> {
     XPath::parse(xpath).and_then(|xpath| xpath.targets(cib)).unwrap_or_default()
 }

@@ -132,12 +132,14 @@ impl Scheduler {
                 all.shared_children().filter(|c| c.name() == "lrm_resource").cloned().collect()
             })
             .unwrap_or_default();
-        let mut launched_removed = false;
+        // Whether the node has the history of an orphan that ran inside a launcher: a virtual
+        // machine or container, named by the attribute `container`.
+        let mut has_launched_orphan = false;
         let mut absent = Vec::with_capacity(histories.len());
         for history in &histories {
             let only_probed = is_stopped_probe(history);
             let rsc = self.unpack_history(node, history, only_probed);
-            launched_removed |= rsc.is_some_and(|rsc| self.cluster.rscs[rsc].removed_launched);
+            has_launched_orphan |= rsc.is_some_and(|rsc| self.cluster.rscs[rsc].removed_launched);
             let is_settled = |rsc: &RscIx| only_probed && self.is_as_configured(*rsc, history);
             absent.push(rsc.filter(is_settled));
         }
@@ -145,7 +147,7 @@ impl Scheduler {
         if n.state.as_deref().is_some_and(|own| std::ptr::eq(own, state)) {
             n.absent = absent;
         }
-        if launched_removed {
+        if has_launched_orphan {
             for history in &histories {
                 let (Some(container), Some(id)) = (history.get("container"), history.id()) else {
                     continue;

@@ -147,7 +147,8 @@ impl Participant {
                 Some(Output::Send(CommitMessage::Vote(Err(reason))))
             }
             (CommitMessage::Propose { old, new, .. }, previous) => {
-                // The previous coordinator may still be in the group. Staging would undo its change.
+                // The previous coordinator may still be in the group, so its change is not committed
+                // yet. Staging drops an uncommitted change, which restores the old file.
                 if matches!(previous, Some((_, Phase::Applied))) {
                     self.outputs.push_back(Output::Commit);
                 }
@@ -178,8 +179,9 @@ impl Participant {
         Some(Output::Send(CommitMessage::Applied(result)))
     }
 
-    /// When the coordinator leaves the group, an applied change is committed and any other is
-    /// rolled back.
+    /// When the coordinator leaves the group, a change that this node has tried to apply is
+    /// committed, and any other is rolled back. After a failed attempt, there is nothing to commit:
+    /// this node keeps the old file.
     fn on_peer_left(&mut self, peer: Peer) -> Option<Output> {
         let (_, phase) = self.current.filter(|(coordinator, _)| *coordinator == peer)?;
         self.current = None;

@@ -1,8 +1,9 @@
 //! Creates, changes and removes the nozzle device, a tap device whose frames travel over the knet
 //! links. The administrator's scripts run between the steps.
 //!
-//! Scripts run asynchronously so that they cannot delay the token; upstream blocks instead. The
-//! next step starts when a script exits. Errors here never stop the engine.
+//! Scripts run asynchronously so that they do not delay the token. Upstream waits for them, and so
+//! does this module on kernels without pidfd. The next step starts when a script exits. Errors here
+//! never stop the engine.
 //!
 //! Source: `spec/knet.md` §9, and traces of Debian's corosync for the order of the scripts.
 

@@ -93,7 +93,8 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
                 });
             }
             attrs.record_rest(ledger, alternative, |ledger, id| {
-                ledger.not_needed(id, "links of knet need no port of their own")
+                ledger
+                    .not_needed(id, "knet derives the port from the link number; see docs/ports.md")
             });
         }
         attrs.carried(
@@ -143,7 +144,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
     cluster.totem.push(pair("token", token.unwrap_or(TOKEN)));
     attrs.carried(ledger, totem, &["token"], "token");
     if token.is_none() {
-        let what = "no token is set: cman's default was 10 s, Corosync's is 3 s, so token: 10000";
+        let what = "no token is set: cman's default was 10 s, today's is 3 s, so token: 10000";
         ledger.note(List::Carried, Risk::Low, what);
     }
     if let Some(consensus) = number("consensus")? {
@@ -193,7 +194,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
         });
     }
     attrs.record_rest(ledger, totem, |ledger, id| {
-        ledger.not_needed(id, "Corosync's default does the same")
+        ledger.not_needed(id, "the new cluster's default does the same")
     });
     Ok(())
 }
@@ -247,7 +248,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
                 ledger,
                 cman,
                 &["expected_votes"],
-                "Corosync counts the votes of the node list",
+                "the new cluster counts the votes of the node list",
             );
         } else {
             cluster.quorum.push(pair("expected_votes", expected));
@@ -312,8 +313,9 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
         cluster.resources.properties.push(pair("startup-fencing", "false"));
         attrs.record_one(ledger, daemon, "clean_start", |ledger, id| {
             let what = "startup-fencing=false: nodes that are not seen at the start are assumed to \
-                        be off, as before. If one of them runs its services, DATA CAN BE LOST. \
-                        Safer: `crm configure property startup-fencing=true`";
+                        be off. cman did the same, but this differs from the default, and if one \
+                        of them runs its services, DATA CAN BE LOST. Safer: `crm configure \
+                        property startup-fencing=true`";
             ledger.different(id, Risk::Data, what);
         });
     }

@@ -202,7 +202,7 @@ pub enum DecodeError {
         "not a libqb blackbox file, or a damaged one; expected a dump such as corosync's fdata"
     )]
     Header,
-    /// A crash before anything was recorded leaves such files.
+    /// The file ends inside its header, because the program crashed while writing it.
     #[error("the file contains no records because the dump was cut short; use another dump")]
     Empty,
 }
