@@ -215,3 +215,10 @@ fn the_dlm_agent_reports_a_missing_killall() {
     let reason = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(5) && reason.contains("psmisc"), "{reason}");
 }
+
+#[test]
+fn cibadmin_says_why_an_xpath_is_invalid() {
+    let file = cib("invalid-xpath", "3.16.1", "", "");
+    let (status, text) = run(&file, &format!("cibadmin -Q --xpath //a{}", "|//a".repeat(1100)));
+    assert!(status == 105 && text.contains("operators"), "{text}");
+}

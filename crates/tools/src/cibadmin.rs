@@ -129,6 +129,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     // If both --scope and --xpath are given, the last one wins.
     let target = parsed.items.iter().rev().find(|item| matches!(item.name, "scope" | "xpath"));
     let xpath = target.filter(|item| item.name == "xpath").and_then(|item| item.value.clone());
+    // The CIB manager only answers that nothing matches.
+    if let Some(Err(error)) = xpath.as_deref().map(xml::xpath::XPath::parse) {
+        out.err(&format!("cibadmin: the value of --xpath matches nothing: {error}"));
+    }
     let scope = target.filter(|item| item.name == "scope").and_then(|item| item.value.clone());
     if let Some(scope) = &scope
         && !SCOPES.contains(&scope.as_str())
