@@ -26,7 +26,8 @@ pub const OPTIONS: &[Opt] = &[
     flag("help", 'h', "", "show this help"),
 ];
 
-/// The limits that users can reach, for the manual page.
+/// The limits that users can reach, for the manual page. A client is one connection; a process can
+/// have several.
 pub fn limits() -> [(&'static str, u64); 13] {
     use ais::limits::*;
     [

@@ -1,7 +1,8 @@
 //! Parsers for configuration values: booleans, integers, durations and versions.
 //!
-//! As with C's `strtoll`, text after an integer is ignored. In a duration, that text is the unit,
-//! and an unknown unit makes the duration invalid.
+//! As with C's `strtoll`, text after an integer is ignored. In a duration, that text is the unit.
+//! As upstream, only its first letters count (`5sheep` is 5 s); if they match no unit, the duration
+//! is invalid.
 //! Source: `spec/cib.md` §13.
 
 use std::cmp::Ordering;

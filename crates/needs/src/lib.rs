@@ -45,7 +45,7 @@ pub fn cases(name: &str) -> Option<PathBuf> {
     check(path.exists(), "conformance cases (set QUORATE_SHARED)").then_some(path)
 }
 
-/// The folder with the conformance cases and the programs that run them. It need not exist.
+/// The folder with the conformance cases and the scripts that some tests run. It need not exist.
 pub fn shared() -> PathBuf {
     std::env::var_os("QUORATE_SHARED").map_or_else(
         || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared"),

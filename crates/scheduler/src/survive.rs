@@ -83,7 +83,8 @@ pub struct Baseline {
     pub exempt: BTreeMap<EcoString, Exempt>,
     /// Resources that are stopped even without a failure, with an explanation.
     pub idle: BTreeMap<EcoString, String>,
-    /// Cloned resources. They survive as long as one instance does.
+    /// Cloned resources. They survive as long as one instance does; a promotable clone also needs
+    /// a promoted one.
     pub cloned: Vec<EcoString>,
 }
 

@@ -229,10 +229,12 @@ fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Scr
     });
     match registered {
         Ok(watch) => Ok(Some(Script { hook, watch, output })),
-        Err(error) => {
+        Err(_) => {
             // An old kernel without pidfd: wait synchronously.
-            child.wait()?;
-            Err(error)
+            match child.wait()? {
+                status if status.success() => Ok(None),
+                status => Err(io::Error::other(status.to_string())),
+            }
         }
     }
 }

@@ -120,7 +120,8 @@ impl Runner {
         self.core.next_deadline().into_iter().chain(alerts).min()
     }
 
-    /// Handles a client event. Drain [`poll_output`](Self::poll_output) afterwards.
+    /// Passes an input to the core: a client's request, or a result of an agent or the fencer. Drain
+    /// [`poll_output`](Self::poll_output) afterwards.
     pub fn handle_input(&mut self, input: Input<'_>) {
         self.core.handle_input(now(), input);
         self.drain();

@@ -229,7 +229,7 @@ impl Scheduler {
     }
 
     /// Creates the actions that stop the resource and restore its role. They are optional unless it
-    /// must restart.
+    /// must restart. With `need_promote`, the promotion is required even without a restart.
     fn restart_steps(
         &mut self,
         rsc: RscIx,
