@@ -5,8 +5,8 @@ use super::index::{Id, Index, NodeRef};
 use super::parse::{Arithmetic, Comparison, Expr, Function, Start, Step};
 use super::{Value, XPathError};
 
-/// The maximum number of nodes that one evaluation may visit. Scanning the largest CIB visits a few
-/// hundred thousand; a hostile expression could otherwise run for minutes.
+/// The maximum number of nodes that one evaluation may visit. That is enough for several scans of
+/// the largest CIB allowed; a hostile expression could otherwise run for minutes.
 const BUDGET: usize = 50_000_000;
 
 /// An intermediate result.

@@ -188,8 +188,8 @@ fn failure(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     Ok(())
 }
 
-/// Fuzzes the API with Schemathesis, whose path is in `QUORATE_SCHEMATHESIS`. It gets only the
-/// address of the lab's server.
+/// Fuzzes the API with Schemathesis, whose path is in `QUORATE_SCHEMATHESIS`. It sends requests
+/// only to the server of this test cluster.
 fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let program = std::env::var_os("QUORATE_SCHEMATHESIS").filter(|path| Path::new(path).exists());
     let Some(program) = program else {
