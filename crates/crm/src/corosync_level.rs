@@ -82,9 +82,17 @@ fn set(path: &str, value: &str) -> Result<bool, String> {
 
 fn print(text: &[u8]) -> Result<bool, String> {
     let mut stdout = std::io::stdout().lock();
-    // The pipe may be closed, as in `crm corosync show | head`.
-    let _ = stdout.write_all(text).and_then(|()| stdout.flush());
-    Ok(true)
+    check_written(stdout.write_all(text).and_then(|()| stdout.flush()))
+}
+
+/// A closed pipe, as in `crm corosync show | head`, is not an error.
+fn check_written(result: std::io::Result<()>) -> Result<bool, String> {
+    match result {
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+            Err(format!("could not write output: {error}"))
+        }
+        _ => Ok(true),
+    }
 }
 
 fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
@@ -215,9 +223,7 @@ fn log() -> Result<bool, String> {
     }
     let mut file =
         std::fs::File::open(&path).map_err(|error| format!("cannot read {path}: {error}"))?;
-    // The pipe may be closed, as in `crm corosync log | head`.
-    let _ = std::io::copy(&mut file, &mut std::io::stdout().lock());
-    Ok(true)
+    check_written(std::io::copy(&mut file, &mut std::io::stdout().lock()).map(drop))
 }
 
 fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {

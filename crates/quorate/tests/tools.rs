@@ -101,7 +101,12 @@ fn an_empty_cib_file_is_reported() {
 #[test]
 fn a_full_disk_is_an_error() {
     let file = cib("full-disk", "3.16.1", "", "");
-    for (line, status) in [("cibadmin -Q", 74), ("crm_mon -1", 74), ("crm configure show", 1)] {
+    for (line, status) in [
+        ("cibadmin -Q", 74),
+        ("crm_mon -1", 74),
+        ("crm configure show", 1),
+        ("corosync-cmapctl -h", 1),
+    ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
         command.args(line.split(' ')).env("CIB_file", &file);
         let output = command.stdout(std::fs::File::create("/dev/full").unwrap()).output().unwrap();

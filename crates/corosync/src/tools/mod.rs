@@ -45,11 +45,15 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-/// Writes to stdout, ignoring a closed pipe (`| head`).
+/// Writes to stdout. Ignores a closed pipe (`| head`), and exits after any other error.
 fn print_out(text: &str) {
     let mut stdout = std::io::stdout().lock();
-    let _ = stdout.write_all(text.as_bytes());
-    let _ = stdout.flush();
+    if let Err(error) = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush())
+        && error.kind() != std::io::ErrorKind::BrokenPipe
+    {
+        print_error(format_args!("could not write output: {error}; the output is incomplete"));
+        std::process::exit(1);
+    }
 }
 
 fn print_error(text: impl std::fmt::Display) {
