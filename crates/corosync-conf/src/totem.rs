@@ -527,6 +527,11 @@ fn without_nodelist(
     let Some(wanted) = map.get_text("totem.interface.0.bindnetaddr") else {
         return Err(parse_error("No interfaces defined"));
     };
+    if transport == Transport::Knet {
+        return Err(parse_error(
+            "transport knet needs a nodelist: add one with the ring0_addr of each node",
+        ));
+    }
     let bindnet = ip_version
         .choose(&host.resolve(&wanted))
         .or_else(|| host.resolve(&wanted).first().copied())

@@ -445,3 +445,10 @@ fn an_address_of_the_other_family_is_explained() {
     assert_eq!(config.unwrap_err(), "failed to parse bindnet address 'fd00::1'");
     assert!(warnings[0].starts_with("fd00::1 cannot be used with totem.ip_version ipv4"));
 }
+
+#[test]
+fn knet_without_a_nodelist_is_rejected() {
+    let text = totem("transport: knet\ninterface {\n bindnetaddr: 192.168.100.0\n}");
+    let error = read_text(&text).1.unwrap_err();
+    assert!(error.contains("transport knet needs a nodelist"), "{error}");
+}
