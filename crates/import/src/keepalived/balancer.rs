@@ -46,10 +46,11 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
     draft.ledger.to_do(
         Risk::Service,
         format!(
-            "set up the load balancer in one of two ways. (1) Keep keepalived, and nothing else \
-             changes: copy {} to /etc/keepalived/keepalived.conf on each node (a file named after \
-             a node is for that node only), and run `keepalived --check` on all nodes from boot \
-             (start it again after the change-over has stopped it). The copy has no vrrp blocks, as the cluster moves the addresses. (2) Add an \
+            "set up the load balancer in one of two ways. (1) Keep keepalived as the load balancer: \
+             copy {} to /etc/keepalived/keepalived.conf on each node (a file named after a node is \
+             for that node only). The copy has no vrrp blocks, as the cluster moves the addresses. \
+             Make the service run `keepalived --check`, which starts only the load balancer. When \
+             the cluster runs, start and enable that service again on all nodes. (2) Add an \
              ocf:heartbeat:ldirectord resource, colocate it with {service}, and copy ldirectord.cf \
              to /etc/ha.d/ldirectord.cf on all nodes. Then only the node with the address has the \
              IPVS table, and connections are lost when the address moves",
