@@ -26,8 +26,8 @@ Waits for the lock NAME, runs the command, releases the lock, and exits with the
 QUORATE_LOCK_TOKEN in the command's environment is a number that rises with each grant.
 
 If this node loses quorum or quorate-ais ends, the command and its descendants get SIGTERM, and
-SIGKILL 0.5 s later. If this node is cut off and fencing is enabled, other nodes get the lock only
-after it is fenced.",
+SIGKILL 0.5 s later. If this node is cut off, other nodes get the lock only after it is fenced. That
+needs stonith-enabled=true, and pacemaker running on this node and on one of those nodes.",
     options: &[
         flag("shared", 's', "", "take a shared lock, which excludes only exclusive ones"),
         flag("no-wait", 'n', "", "fail if the lock is not free"),

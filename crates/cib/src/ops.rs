@@ -23,9 +23,9 @@ pub struct Effect {
     pub forced: bool,
     /// The forced change is in the configuration section.
     pub forced_configuration: bool,
-    /// The input was appended by a modify or by a create at an XPath. Unlike a create in a section,
-    /// Pacemaker 2.1.5 does not count that as a configuration change, and our version numbers must
-    /// match those of such peers.
+    /// The input was appended as it is, by a modify or at an XPath. Pacemaker 2.1.5 does not count
+    /// a modify that appends as a configuration change, and our version numbers must match those of
+    /// such peers. A create at an XPath shares the flag, but happens only in files.
     pub appended: bool,
 }
 

@@ -270,6 +270,7 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     })?;
     fenced.check(runner, "a node is fenced", 200, &["\"errors\":[]"]);
     let path = format!("/nodes/{}", name(3));
+    // `done` is the state of the node's fencing operation.
     api.shows(runner, "the node is off", &path, &["\"state\":\"offline\"", "\"state\":\"done\""]);
     runner.lab.power_off(2)?;
     api.shows(
