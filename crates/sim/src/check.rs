@@ -11,9 +11,10 @@
 //!
 //! An *incarnation* is a node's run from one start to the next crash.
 //!
-//! A node cannot deliver a fragmented message if it joined after the first fragment was sent,
-//! because upstream's format cannot repeat that fragment. *No gap* allows for this case, and
-//! *Virtual synchrony* ignores all fragmented messages.
+//! If sender and receiver come into the same ring only after the first fragment of a message was
+//! sent, the receiver cannot deliver it: upstream's format cannot repeat that fragment. The checker
+//! does not know when fragments were sent. So *No gap* allows any fragmented message to be missing
+//! if the receiver has seen its sender join, and *Virtual synchrony* ignores fragmented messages.
 
 use crate::node::{Incarnation, MessageId, Seen};
 use base::NodeId;
