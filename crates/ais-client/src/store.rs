@@ -98,7 +98,7 @@ impl Store {
         Target::Name(self.name.clone())
     }
 
-    /// Sets a key. It returns once all nodes have the value.
+    /// Sets a key. It returns once every responding daemon of this partition has the value.
     ///
     /// # Errors
     /// [`Error::InvalidParam`] for an empty or overlong key, [`Error::TooBig`] for more than about

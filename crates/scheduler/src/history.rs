@@ -102,7 +102,8 @@ fn is_stopped_probe(history: &Element) -> bool {
         && !op.id().is_some_and(|id| id.ends_with("_last_failure_0"))
 }
 
-/// The indexes of the last start (or equivalent) and the last successful stop; -1 if absent.
+/// The indexes of the last start (or equivalent) and the last stop that completed (`op-status` 0),
+/// whatever its `rc-code`; -1 if absent.
 pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
     let (mut start, mut stop, mut monitor, mut promotion) = (-1, -1, -1, -1);
     for (i, op) in ops.iter().enumerate() {

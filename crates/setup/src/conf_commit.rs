@@ -10,7 +10,8 @@
 //! ```
 //! The corosync process group delivers messages and membership changes in the same order
 //! everywhere. If the coordinator dies, all participants therefore decide alike: they roll back
-//! before `Apply` and commit after it.
+//! before `Apply` and commit after it. One double failure leaves different files: if a node's
+//! rename fails and the coordinator dies before `Abort`, only that node keeps the old file.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

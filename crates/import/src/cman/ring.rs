@@ -194,7 +194,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
         });
     }
     attrs.record_rest(ledger, totem, |ledger, id| {
-        ledger.not_needed(id, "the new cluster's default does the same")
+        ledger.not_needed(id, "this value is not imported; the new cluster uses its own default")
     });
     Ok(())
 }
@@ -239,7 +239,8 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         ledger,
         cman,
         &["two_node"],
-        "two_node, and wait_for_all: 0: a node starts the services without waiting for the other",
+        "two_node, and wait_for_all: 0: a node starts the services without waiting for the other, \
+         unless post_join_delay is -1",
     );
     if let Some(expected) = cman.get("expected_votes") {
         let differs_from_sum = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
