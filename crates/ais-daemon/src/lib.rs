@@ -42,7 +42,7 @@ pub fn limits() -> [(&'static str, u64); 13] {
         ("bytes of all queued messages", MESSAGE_BYTES),
         ("clients on one node", CLIENTS as u64),
         ("clients of one process", PROCESS_CLIENTS as u64),
-        ("open objects of one client", HANDLES as u64),
+        ("open checkpoints, channels, queues and lock names of one client", HANDLES as u64),
         ("events that wait for one client", QUEUED_EVENTS as u64),
     ]
 }

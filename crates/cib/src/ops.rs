@@ -361,8 +361,9 @@ pub fn resolve_increments(old: &Element, new: &mut Element) {
     });
 }
 
-/// Removes every element with a `__delete__` attribute (the *mixed_update* option). Skips subtrees
-/// shared with `old`.
+/// Removes every element with a `__delete__` attribute. Skips subtrees shared with `old`. The
+/// attribute manager asks for this with the request flag `MIXED_UPDATE`, to set some values and
+/// delete others in one modify.
 pub fn drop_deleted(old: &Element, new: &mut Element) {
     edit_unshared(Some(old), new, &mut |element| {
         if element.children().any(|child| child.has("__delete__")) {

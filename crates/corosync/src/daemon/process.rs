@@ -122,8 +122,9 @@ fn set_nice(value: i32) {
 
 fn move_to_root_cgroup() {
     if base::paths::is_relocated() {
-        // With `QUORATE_ROOT`, several nodes share this host. Each must keep all its processes in
-        // the cgroup that it was started in.
+        // The environment variable `QUORATE_ROOT` moves a node's files into a folder, so that the
+        // nodes of a test cluster can share this host. Each must keep all its processes in the
+        // cgroup that it was started in.
         return;
     }
     let root = Path::new("/sys/fs/cgroup");
