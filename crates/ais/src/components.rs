@@ -341,8 +341,9 @@ fn assignment(
     let former = group.and_then(ProtectionGroup::former).filter(|_| state == HaState::Active);
     let (active, takeover) = match (active, former) {
         (Some(active), _) if definition.is_multi_active => (active, Takeover::StillActive),
-        // The resource manager has replaced the active component, but `quorate-ais` on its node
-        // has not yet reported the component as stopped.
+        // A standby is only given the active component's name, and ignores `takeover`. For a newly
+        // active component, this means that the resource manager has replaced the old one, but
+        // `quorate-ais` on the old one's node has not yet reported it as stopped.
         (Some(active), _) => (active, Takeover::NotQuiesced),
         (None, Some(former)) => former.clone(),
         (None, None) => (Bytes::default(), Takeover::NewAssignment),
