@@ -221,8 +221,8 @@ fn find_below(top: &Element, pattern: &Element, include_top: bool) -> Option<Nod
     walk(top, &is_match, &mut path).then_some(path)
 }
 
-/// Copies attributes and children of `from` into `to`, recursively. Nothing is removed, except
-/// what a legacy `replace="a,b"` attribute names.
+/// Copies attributes and children of `from` into `to`, recursively. Text is replaced. No
+/// attribute or element is removed, except what a legacy `replace="a,b"` attribute names.
 fn merge(to: &mut Element, from: &Element) {
     if let Some(replaced) = from.get("replace") {
         let names: Vec<&str> = replaced.split(',').map(str::trim).collect();
