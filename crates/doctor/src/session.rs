@@ -14,7 +14,7 @@ use std::net::{IpAddr, SocketAddr};
 
 /// The time between two requests to the same peer, in microseconds.
 const REQUEST_INTERVAL: u64 = 100_000;
-/// Replies that take longer than this many microseconds are ignored.
+/// Replies to unicast requests that take longer than this many microseconds are ignored.
 const REPLY_TIMEOUT: u64 = 90_000;
 /// A packet length counts as too long after this many unanswered requests.
 const TRIES: u32 = 3;
