@@ -16,8 +16,8 @@ use base::text::strerror;
 /// Forks. The parent exits with status 0, and the child starts a new session.
 pub(crate) fn go_to_background() -> io::Result<()> {
     base::log::flush();
-    // SAFETY: the child can continue normally, because no other thread holds a lock. Usually there
-    // is no other thread. If the syslog daemon is stuck, the log's writer thread is still waiting
+    // SAFETY: the child can continue normally, because no other thread holds a lock. Usually only
+    // one thread exists. If the syslog daemon is stuck, the log's writer thread is still waiting
     // for the syslog socket after `flush`, and it holds no lock while it waits.
     match unsafe { libc::fork() } {
         -1 => return Err(io::Error::last_os_error()),
