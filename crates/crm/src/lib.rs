@@ -146,9 +146,23 @@ fn usage_text() -> String {
     )
 }
 
+/// Whether `--plan` is still among the arguments, other than as the value in `set NAME VALUE`. The
+/// executable removes it if it comes first. Anywhere else, the command would make a real change.
+fn has_late_plan(args: &[String]) -> bool {
+    let is_value = |at: usize| at >= 2 && args[at - 2] == "set";
+    args.iter().enumerate().any(|(at, arg)| arg == "--plan" && !is_value(at))
+}
+
 /// Runs the `crm` command line, starting on the given CIB. Returns the exit status.
 pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let is_dry_run = admin::plan::is_dry_run(location);
+    if !is_dry_run && has_late_plan(args) {
+        console::error(
+            "nothing was done: --plan must be the first option, as in `crm --plan -F resource \
+             stop web`",
+        );
+        return 2;
+    }
     console::set_quiet(is_dry_run);
     let mut location = location.clone();
     // Only the first `-c` counts. `--plan` ignores `-c`, to stay on its temporary copy of the CIB.
@@ -203,15 +217,6 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 take();
             }
             "--compgen" => return compgen(&location, rest.as_slice()),
-            // The executable removes `--plan` if it comes first. Ignoring a later one would turn the
-            // preview into a real change.
-            "--plan" if !is_dry_run => {
-                console::error(
-                    "nothing was done: --plan must be the first option, as in `crm --plan -F \
-                     resource stop web`",
-                );
-                return 2;
-            }
             "--plan" => {}
             // crmsh 4 accepts unknown long options, too.
             _ if arg.starts_with("--") => console::warning(&format!(

@@ -139,9 +139,12 @@ fn crm_changes_nothing_if_plan_is_not_the_first_option() {
     let web = "<primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/>";
     let file = cib("late-plan", "3.16.1", web, "");
     let before = std::fs::read(&file).unwrap();
-    let (status, text) = run(&file, "crm -F --plan resource stop web");
-    assert!(status == 2 && text.contains("--plan must be the first option"), "{text}");
-    assert_eq!(std::fs::read(&file).unwrap(), before);
+    for line in ["crm -F --plan resource stop web", "crm -F configure delete web --plan"] {
+        let (status, text) = run(&file, line);
+        assert!(status == 2 && text.contains("--plan must be the first option"), "{text}");
+        assert_eq!(std::fs::read(&file).unwrap(), before);
+    }
+    assert_eq!(run(&file, "crm resource param web set fake --plan").0, 0);
 }
 
 #[test]
