@@ -6,6 +6,7 @@ use ais::limits::REQUEST_LEN;
 use ais_client::{Change, Store};
 use base::CrmExit;
 use base::options::{self, Parsed, flag, value};
+use base::os_error::with_remedy;
 use serde_json::Value;
 
 use crate::command::{Command, HELP, count, span};
@@ -47,7 +48,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
 }
 
 fn io_failure(error: io::Error) -> Failure {
-    Failure::new(CrmExit::Ioerr, format!("cannot read or print the value: {error}"))
+    Failure::new(CrmExit::Ioerr, format!("cannot read or print the value: {}", with_remedy(&error)))
 }
 
 fn run(parsed: &Parsed) -> Result<(), Failure> {

@@ -9,6 +9,7 @@ use ais_client::processes::process_tree;
 use ais_client::{Error, Held, Locks, Wait};
 use base::CrmExit;
 use base::options::{self, Parsed, UsageError, flag, value};
+use base::os_error::with_remedy;
 use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
 use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::process::{Pid, Signal, kill_process};
@@ -101,7 +102,7 @@ fn run(parsed: &Parsed) -> Result<i32, Failure> {
         println!("{}", serde_json::json!({ "name": name, "mode": mode, "token": held.token() }));
     }
     let system = |error: io::Error| {
-        Failure::new(CrmExit::Oserr, format!("cannot supervise {program}: {error}"))
+        Failure::new(CrmExit::Oserr, format!("cannot supervise {program}: {}", with_remedy(&error)))
     };
     // The command inherits the connection, so the lock outlasts a SIGKILL to this process.
     fcntl_setfd(locks.connection().socket(), FdFlags::empty())

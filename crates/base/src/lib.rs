@@ -12,6 +12,7 @@ pub mod limits;
 pub mod log;
 pub mod node_id;
 pub mod options;
+pub mod os_error;
 pub mod paths;
 pub mod processes;
 pub mod score;

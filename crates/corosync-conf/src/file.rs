@@ -6,22 +6,18 @@ use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use crate::scratch::TempFile;
+use base::os_error::with_remedy;
 
 pub use base::paths::COROSYNC_CONF as PATH;
 
 pub fn read() -> Result<Vec<u8>, String> {
-    std::fs::read(&PATH).map_err(|error| format!("cannot read {PATH}: {error}{}", remedy(&error)))
-}
-
-/// What to do about an error, to be appended to its message.
-fn remedy(error: &io::Error) -> &'static str {
-    match error.kind() {
-        io::ErrorKind::PermissionDenied => "; run this as root",
-        io::ErrorKind::NotFound => {
-            "; `quorate cluster create` or `quorate cluster join` creates the file"
-        }
-        _ => "",
-    }
+    std::fs::read(&PATH).map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => format!(
+            "cannot read {PATH}: {error}; `quorate cluster create` or `quorate cluster join` \
+             creates the file"
+        ),
+        _ => format!("cannot read {PATH}: {}", with_remedy(&error)),
+    })
 }
 
 /// Writes `text` to a temporary file in the same directory. If `check` accepts that file, it
@@ -39,7 +35,7 @@ fn replace_at(
     check: impl Fn(&Path) -> Result<(), String>,
 ) -> Result<(), String> {
     let describe =
-        |error: io::Error| format!("cannot write {}: {error}{}", path.display(), remedy(&error));
+        |error: io::Error| format!("cannot write {}: {}", path.display(), with_remedy(&error));
     // Replace the target of a symlink, not the link.
     let target = match path.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => PathBuf::from(path),

@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
+use base::os_error::with_remedy;
 use corosync_conf::scratch::TempFile;
 
 #[derive(Debug)]
@@ -31,7 +32,7 @@ struct Item {
 pub struct FileTransaction(Vec<Item>);
 
 fn write_error(path: &Path, error: &io::Error) -> String {
-    format!("cannot write {}: {error}", path.display())
+    format!("cannot write {}: {}", path.display(), with_remedy(error))
 }
 
 impl FileTransaction {

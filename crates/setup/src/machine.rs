@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use admin::source::CibLocation;
+use base::os_error::with_remedy;
 use base::paths::REMOTE_KEY;
 use corosync::daemon::Machine;
 use corosync_conf::host::{Host as _, LocalAddress};
@@ -150,7 +151,11 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     for file in logs.into_iter().flatten() {
         if let Some(folder) = Path::new(&file).parent().filter(|folder| folder.is_absolute()) {
             fs::create_dir_all(folder).map_err(|error| {
-                format!("cannot create corosync's log folder {}: {error}", folder.display())
+                format!(
+                    "cannot create corosync's log folder {}: {}",
+                    folder.display(),
+                    with_remedy(&error)
+                )
             })?;
         }
     }
@@ -171,7 +176,7 @@ pub(crate) fn check(files: &Files) -> Result<(), String> {
 }
 
 fn read(path: &str) -> Result<Vec<u8>, String> {
-    fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))
+    fs::read(path).map_err(|error| format!("cannot read {path}: {}", with_remedy(&error)))
 }
 
 /// A remote node only needs the Pacemaker Remote key.
@@ -194,8 +199,9 @@ pub(crate) fn files() -> Result<Files, String> {
 
 fn back_up_cib() -> Result<CibBackup, String> {
     let dir = cib::store::DIRECTORY.path();
-    CibBackup::move_aside(dir)
-        .map_err(|error| format!("cannot back up the CIB folder {}: {error}", dir.display()))
+    CibBackup::move_aside(dir).map_err(|error| {
+        format!("cannot back up the CIB folder {}: {}", dir.display(), with_remedy(&error))
+    })
 }
 
 fn stage(files: &Files) -> Result<FileTransaction, String> {
@@ -323,7 +329,7 @@ fn remove_file(path: &str) -> Result<(), String> {
     }
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(format!("cannot remove {path}: {error}"))
+            Err(format!("cannot remove {path}: {}", with_remedy(&error)))
         }
         _ => Ok(()),
     }

@@ -6,6 +6,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use base::os_error::with_remedy;
 use corosync_conf::file;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,7 +33,8 @@ impl Marker {
         let path = path();
         let written = fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))
             .and_then(|()| fs::write(&path, std::process::id().to_string()));
-        written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+        written
+            .map_err(|error| format!("cannot write {}: {}", path.display(), with_remedy(&error)))?;
         Ok(Marker(path))
     }
 }

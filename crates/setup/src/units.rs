@@ -2,6 +2,8 @@
 
 use std::process::{Command, Stdio};
 
+use base::os_error::with_remedy;
+
 /// Applies cluster-wide changes of `corosync.conf` on this node.
 pub(crate) const MEMBER: &str = "quorate-member.service";
 /// The join server.
@@ -16,7 +18,7 @@ pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
         .args(args)
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| format!("cannot run `{line}`: {error}"))?;
+        .map_err(|error| format!("cannot run `{line}`: {}", with_remedy(&error)))?;
     if output.status.success() {
         return Ok(());
     }

@@ -4,6 +4,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use base::os_error::with_remedy;
 use nix::unistd::User;
 use rustix::process::{Pid, Signal, kill_process_group};
 
@@ -24,7 +25,9 @@ pub(super) fn find_user(name: &str) -> Result<User, String> {
         Ok(None) => Err(format!(
             "user `{name}` does not exist on this node; create it, or fix the parameter `user`"
         )),
-        Err(error) => Err(format!("cannot look up the user `{name}`: {error}")),
+        Err(error) => {
+            Err(format!("cannot look up the user `{name}`: {error}; test it with `getent passwd`"))
+        }
     }
 }
 
@@ -54,10 +57,13 @@ pub(super) fn run(
 ) -> Result<Completion, String> {
     let mut shell = shell(command, user)?;
     shell.stdout(output()).stderr(output());
-    let mut child = shell.spawn().map_err(|error| format!("cannot run `{command}`: {error}"))?;
+    let mut child = shell
+        .spawn()
+        .map_err(|error| format!("cannot run `{command}`: {}", with_remedy(&error)))?;
     let Some(timeout) = timeout else {
-        let ended =
-            child.wait().map_err(|error| format!("cannot wait for `{command}`: {error}"))?;
+        let ended = child
+            .wait()
+            .map_err(|error| format!("cannot wait for `{command}`: {}", with_remedy(&error)))?;
         return Ok(Completion::Ended(status(ended)));
     };
     let begun = Instant::now();
@@ -69,7 +75,9 @@ pub(super) fn run(
                 kill_group(&mut child);
                 return Ok(Completion::TimedOut);
             }
-            Err(error) => return Err(format!("cannot wait for `{command}`: {error}")),
+            Err(error) => {
+                return Err(format!("cannot wait for `{command}`: {}", with_remedy(&error)));
+            }
         }
     }
 }
@@ -78,7 +86,7 @@ pub(super) fn run(
 pub(super) fn output(command: &str, user: Option<&str>) -> Result<String, String> {
     let output = shell(command, user)?
         .output()
-        .map_err(|error| format!("cannot run `{command}`: {error}"))?;
+        .map_err(|error| format!("cannot run `{command}`: {}", with_remedy(&error)))?;
     Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 

@@ -9,6 +9,7 @@ use std::path::Path;
 use super::{CONF, KEY};
 use crate::files::{self, FileTransaction};
 use crate::{layout, machine, units};
+use base::os_error::with_remedy;
 
 /// The booth daemon, which is packaged separately.
 const PROGRAM: &str = "/usr/sbin/boothd";
@@ -45,7 +46,12 @@ pub fn addresses() -> Vec<IpAddr> {
 pub fn new_key() -> Result<Vec<u8>, String> {
     let mut bytes = [0; KEY_BYTES];
     File::open("/dev/urandom").and_then(|mut source| source.read_exact(&mut bytes)).map_err(
-        |error| format!("cannot generate the booth key: cannot read /dev/urandom: {error}"),
+        |error| {
+            format!(
+                "cannot generate the booth key: cannot read /dev/urandom: {}",
+                with_remedy(&error)
+            )
+        },
     )?;
     Ok(bytes.iter().flat_map(|byte| format!("{byte:02x}").into_bytes()).collect())
 }
@@ -59,7 +65,8 @@ pub fn with_files(
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
             return Err(format!(
-                "cannot set the mode of {KEY} to 0600, which booth requires: {error}"
+                "cannot set the mode of {KEY} to 0600, which booth requires: {}",
+                with_remedy(&error)
             ));
         }
         _ => {}

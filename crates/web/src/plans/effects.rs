@@ -27,8 +27,9 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
         Effect::Cleanup { resource, node } => {
             let (resource, node) = (resource.as_deref(), node.as_deref());
             let selection = Cleanup { resource, node, failures_only: true, ..Cleanup::default() };
-            cleanup::clear_history(&mut cluster()?, &selection, &mut |_| {})
-                .map_err(|error| format!("The cleanup failed: {error}"))
+            cleanup::clear_history(&mut cluster()?, &selection, &mut |_| {}).map_err(|error| {
+                format!("The cleanup failed: {error}. To retry, run `crm resource cleanup`")
+            })
         }
         Effect::Restart { resource } => {
             let deadline = Instant::now() + RESTART_TIMEOUT;

@@ -12,6 +12,7 @@ use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use base::log::Priority;
+use base::os_error::with_remedy;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::{
     Cmap, Map, Notification, TRACK_ADD_EVENTS, TRACK_DELETE_EVENTS, TRACK_MODIFY_EVENTS,
@@ -372,8 +373,9 @@ fn trap_socket(options: &Options) -> Result<(UdpSocket, SocketAddr), String> {
     })?;
     let any: SocketAddr =
         if to.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
-    let socket = UdpSocket::bind(any)
-        .map_err(|error| format!("cannot open a UDP socket for SNMP traps to {to}: {error}"))?;
+    let socket = UdpSocket::bind(any).map_err(|error| {
+        format!("cannot open a UDP socket for SNMP traps to {to}: {}", with_remedy(&error))
+    })?;
     Ok((socket, to))
 }
 
