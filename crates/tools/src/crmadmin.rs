@@ -61,13 +61,19 @@ fn open(out: &mut Out) -> Result<Controld, Fail> {
     })
 }
 
+/// A number with an optional unit, or an ISO 8601 duration.
+fn parse_timespec(text: &str) -> Option<Duration> {
+    if !text.starts_with('P') {
+        return base::interval::parse(text).ok();
+    }
+    let ms = base::value::parse_interval(Some(text));
+    (ms > 0).then(|| Duration::from_millis(ms.into()))
+}
+
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = match parsed.value("timeout") {
         None => Duration::from_secs(30),
-        Some(text) if text.starts_with('P') && base::value::parse_interval(Some(text)) > 0 => {
-            Duration::from_millis(base::value::parse_interval(Some(text)).into())
-        }
-        Some(text) => base::interval::parse(text).map_err(|_| {
+        Some(text) => parse_timespec(text).ok_or_else(|| {
             Fail::usage(format!(
                 "Invalid value '{text}' for --timeout: expected a number with an optional unit, \
                  such as 30s or 2min"

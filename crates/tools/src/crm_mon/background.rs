@@ -18,7 +18,6 @@ use base::options::Parsed;
 use cib::ResultCode;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
-use qb::mainloop::Signals;
 use rustix::process::{Pid, Signal};
 use status::html::{self, Page};
 use status::{Show, View, text};
@@ -285,15 +284,7 @@ pub(super) fn run(
         false => None,
     };
     let wanted = [Signal::INT, Signal::TERM, Signal::HUP, Signal::QUIT].map(Signal::as_raw);
-    let signals = Signals::new(&wanted).map_err(|error| {
-        Fail::new(
-            CrmExit::Oserr,
-            format!(
-                "cannot set up signal handling: {error}; check the limit of open files \
-                 (ulimit -n)"
-            ),
-        )
-    })?;
+    let signals = super::watch::signals(&wanted)?;
     let file = parsed.value("output-to").filter(|file| *file != "-");
     let mut agent = parsed.value("external-agent").map(|program| Agent {
         program,

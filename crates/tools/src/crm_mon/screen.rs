@@ -11,7 +11,6 @@ use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::ResultCode;
-use qb::mainloop::Signals;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::Signal;
 use rustix::termios::{self, OptionalActions, Termios};
@@ -144,15 +143,7 @@ pub(super) fn run(
 ) -> Result<CrmExit, Fail> {
     let wanted =
         [Signal::INT, Signal::TERM, Signal::HUP, Signal::WINCH, Signal::QUIT].map(Signal::as_raw);
-    let signals = Signals::new(&wanted).map_err(|error| {
-        Fail::new(
-            CrmExit::Oserr,
-            format!(
-                "cannot set up signal handling: {error}; check the limit of open files \
-                 (ulimit -n)"
-            ),
-        )
-    })?;
+    let signals = super::watch::signals(&wanted)?;
     let terminal = match console && termios::isatty(rustix::stdio::stdin()) {
         true => Some(Terminal::take().map_err(|rc| {
             Fail::new(

@@ -117,3 +117,13 @@ fn document(source: &mut Source) -> Result<Element, ResultCode> {
     }
     source.document()
 }
+
+/// Receives these signals through a descriptor.
+pub(super) fn signals(wanted: &[i32]) -> Result<qb::mainloop::Signals, crate::output::Fail> {
+    qb::mainloop::Signals::new(wanted).map_err(|error| {
+        let text = format!(
+            "cannot set up signal handling: {error}; check the limit of open files (ulimit -n)"
+        );
+        crate::output::Fail::new(base::CrmExit::Oserr, text)
+    })
+}
