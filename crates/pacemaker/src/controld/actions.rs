@@ -263,13 +263,7 @@ impl Controller {
         }
         match self.connections.attempt(service) {
             Attempt::GiveUp { tries } => {
-                let daemon = match service {
-                    Service::Cib => "pacemaker-based",
-                    Service::Executor => "pacemaker-execd",
-                    Service::Scheduler => "pacemaker-schedulerd",
-                    Service::Fencer => "pacemaker-fenced",
-                    Service::Attributes => "pacemaker-attrd",
-                };
+                let daemon = service.daemon();
                 let text = format!(
                     "Could not connect to {daemon} after {tries} attempts; exiting. Check the log \
                      of {daemon}"

@@ -44,6 +44,19 @@ pub enum Service {
     Attributes,
 }
 
+impl Service {
+    /// The name of the daemon's process, as in the log.
+    pub fn daemon(self) -> &'static str {
+        match self {
+            Service::Cib => "pacemaker-based",
+            Service::Executor => "pacemaker-execd",
+            Service::Scheduler => "pacemaker-schedulerd",
+            Service::Fencer => "pacemaker-fenced",
+            Service::Attributes => "pacemaker-attrd",
+        }
+    }
+}
+
 /// A request to the CIB manager.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CibRequest {

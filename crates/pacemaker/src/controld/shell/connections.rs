@@ -14,14 +14,7 @@ impl Shell {
         match result {
             Ok(()) => true,
             Err(error) => {
-                let daemon = match service {
-                    Service::Cib => "CIB manager",
-                    Service::Executor => "executor",
-                    Service::Fencer => "fencer",
-                    Service::Scheduler => "scheduler",
-                    Service::Attributes => "attribute manager",
-                };
-                base::info!("The {daemon} cannot be reached yet: {error}");
+                base::info!("{} cannot be reached yet: {error}", service.daemon());
                 false
             }
         }
