@@ -5,6 +5,7 @@ mod domains;
 mod exclusive;
 mod fencing;
 mod members;
+mod outcome;
 mod ring;
 mod services;
 
