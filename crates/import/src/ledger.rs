@@ -63,6 +63,14 @@ pub struct Entry {
     last_reading: usize,
 }
 
+impl Entry {
+    /// `FILE:LINE` and the directive, as the report names it.
+    pub fn place(&self) -> String {
+        let text = format!("{} {}", self.head, self.text);
+        format!("{}:{} {}", self.file, self.line, text.trim())
+    }
+}
+
 /// All directives, plus general notes for the user.
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
@@ -121,6 +129,17 @@ impl Ledger {
         self.record_outcome(directive, List::Dropped, risk, why.into());
     }
 
+    /// Records a directive as dropped although it decides where a service runs. The report also
+    /// names it at its top.
+    pub fn dropped_placement(&mut self, directive: Directive, why: impl Into<String>) {
+        if self.has_outcome(directive) {
+            return;
+        }
+        let (place, why) = (self.entries[directive.0].place(), why.into());
+        self.headline(Risk::Service, format!("{place} is not carried over: {why}"));
+        self.dropped(directive, Risk::Service, why);
+    }
+
     /// Records a directive as unnecessary in the new cluster.
     pub fn not_needed(&mut self, directive: Directive, why: &str) {
         self.record_outcome(directive, List::Dropped, Risk::Low, format!("not needed: {why}"));
@@ -144,9 +163,12 @@ impl Ledger {
         }
     }
 
-    /// Adds a warning at the top of the report.
+    /// Adds a warning at the top of the report. Duplicates are ignored.
     pub fn headline(&mut self, risk: Risk, what: impl Into<String>) {
-        self.headlines.push(Outcome { list: List::Different, risk, what: what.into() });
+        let headline = Outcome { list: List::Different, risk, what: what.into() };
+        if !self.headlines.contains(&headline) {
+            self.headlines.push(headline);
+        }
     }
 
     /// The warnings for the top of the report, highest risk first.

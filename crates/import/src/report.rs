@@ -129,11 +129,7 @@ fn section_lines(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
             Some(line) => {
                 let _ = write!(line.place, " {}", entry.text);
             }
-            None => {
-                let text = format!("{} {}", entry.head, entry.text);
-                let place = format!("{}:{} {}", entry.file, entry.line, text.trim());
-                lines.push(Line { risk, place, outcome: what });
-            }
+            None => lines.push(Line { risk, place: entry.place(), outcome: what }),
         }
         last = Some(entry);
     }
