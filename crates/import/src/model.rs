@@ -1,5 +1,7 @@
 //! A model of the new cluster, independent of the input format.
 
+#![allow(dead_code, reason = "the importers do not use every part yet")]
+
 use std::collections::BTreeSet;
 
 /// Names with their values, in order.
@@ -88,6 +90,8 @@ pub struct Primitive {
     /// The agent, as the crm shell names it. A name without a colon is in `ocf:heartbeat`.
     pub agent: String,
     pub params: Settings,
+    /// Parameters that differ between nodes, by node name. They are not in `params`.
+    pub node_params: Vec<(String, Settings)>,
     pub meta: Settings,
     /// Operations: a name and its settings.
     pub ops: Vec<(String, Settings)>,
@@ -172,6 +176,12 @@ pub enum Condition {
     Is(String, &'static str, String),
     /// The node attribute is set.
     Defined(String),
+    /// The node attribute is not set.
+    NotDefined(String),
+    /// All of these hold. The crm shell cannot nest `All` and `Any`.
+    All(Vec<Condition>),
+    /// One of these holds.
+    Any(Vec<Condition>),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -206,6 +216,12 @@ pub enum Constraint {
         then: String,
         /// Whether they also stop in reverse order.
         is_symmetrical: bool,
+    },
+    /// If both start, `then` starts after `first`, and stops before it. Neither needs the other.
+    OptionalOrder {
+        id: String,
+        first: String,
+        then: String,
     },
 }
 
@@ -381,6 +397,13 @@ impl Cluster {
         let id = self.names.claim(preferred_id, "order");
         let (first, then) = (first.to_owned(), then.to_owned());
         self.resources.constraints.push(Constraint::Order { id, first, then, is_symmetrical });
+    }
+
+    /// Adds an order constraint that applies only if both resources start, or both stop.
+    pub fn add_optional_order(&mut self, first: &str, then: &str) {
+        let id = self.names.claim(&format!("{first}-before-{then}"), "order");
+        let (first, then) = (first.to_owned(), then.to_owned());
+        self.resources.constraints.push(Constraint::OptionalOrder { id, first, then });
     }
 
     /// Adds a node with the next node ID.

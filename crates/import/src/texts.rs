@@ -83,7 +83,7 @@ pub fn definitions(cluster: &Cluster) -> String {
     let rank = |constraint: &&Constraint| match constraint {
         Constraint::Location { .. } | Constraint::Rule { .. } => 0,
         Constraint::Colocation { .. } => 1,
-        Constraint::Order { .. } => 2,
+        Constraint::Order { .. } | Constraint::OptionalOrder { .. } => 2,
     };
     let mut constraints: Vec<&Constraint> = resources.constraints.iter().collect();
     constraints.sort_by_key(rank);
@@ -129,6 +129,9 @@ fn pairs(settings: &Settings) -> String {
 
 fn primitive(one: &Primitive) -> String {
     let mut out = format!("primitive {} {}", one.id, qualified_agent(&one.agent));
+    for (node, settings) in &one.node_params {
+        let _ = write!(out, "{BREAK}params rule #uname eq {}{}", quote(node), pairs(settings));
+    }
     for (keyword, settings) in [("params", &one.params), ("meta", &one.meta)] {
         if !settings.is_empty() {
             let _ = write!(out, "{BREAK}{keyword}{}", pairs(settings));
@@ -172,19 +175,25 @@ fn score(score: &Score) -> String {
     }
 }
 
+fn condition(test: &Condition) -> String {
+    let joined =
+        |all: &[Condition], word: &str| all.iter().map(condition).collect::<Vec<_>>().join(word);
+    match test {
+        Condition::Is(name, comparison, value) => format!("{name} {comparison} {}", quote(value)),
+        Condition::Defined(name) => format!("defined {name}"),
+        Condition::NotDefined(name) => format!("not_defined {name}"),
+        Condition::All(all) => joined(all, " and "),
+        Condition::Any(all) => joined(all, " or "),
+    }
+}
+
 fn constraint(one: &Constraint) -> String {
     match one {
         Constraint::Location { id, resource, score: preference, node } => {
             format!("location {id} {resource} {}: {}", score(preference), quote(node))
         }
         Constraint::Rule { id, resource, score: preference, test } => {
-            let test = match test {
-                Condition::Is(name, comparison, value) => {
-                    format!("{name} {comparison} {}", quote(value))
-                }
-                Condition::Defined(name) => format!("defined {name}"),
-            };
-            format!("location {id} {resource} rule {}: {test}", score(preference))
+            format!("location {id} {resource} rule {}: {}", score(preference), condition(test))
         }
         Constraint::Colocation { id, resource, other } => {
             format!("colocation {id} inf: {resource} {other}")
@@ -192,6 +201,9 @@ fn constraint(one: &Constraint) -> String {
         Constraint::Order { id, first, then, is_symmetrical } => {
             let way = if *is_symmetrical { "" } else { " symmetrical=false" };
             format!("order {id} Mandatory: {first} {then}{way}")
+        }
+        Constraint::OptionalOrder { id, first, then } => {
+            format!("order {id} Optional: {first} {then}")
         }
     }
 }
