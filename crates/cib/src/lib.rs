@@ -13,6 +13,8 @@ pub mod diff;
 pub mod digest;
 pub mod document;
 pub mod feature_set;
+pub mod fencing;
+pub mod invalid;
 pub mod journal;
 pub mod merge;
 pub mod operation;

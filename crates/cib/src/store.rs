@@ -25,6 +25,9 @@ use crate::upgrade;
 
 pub use base::paths::CIB as DIRECTORY;
 
+/// The transient attribute in which a node publishes why it cannot save its CIB.
+pub const UNSAVED_ATTRIBUTE: &str = "#cib-unsaved";
+
 /// Backup numbers wrap to 0 at this value.
 const SERIES_MAX: u32 = 100;
 
