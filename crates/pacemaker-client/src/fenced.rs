@@ -19,6 +19,8 @@ use timeouts::CallTimeouts;
 
 /// Bits of `st_callopt`.
 pub mod options {
+    /// The target is given as a node id, not a name.
+    pub const NODE_ID: u32 = 0x200;
     /// The target may be the node that does the fencing.
     pub const ALLOW_SELF: u32 = 0x2;
     /// An administrator confirms that the node is off.
@@ -317,11 +319,28 @@ impl Fenced {
         target: Option<&str>,
         timeout: u32,
     ) -> Result<Vec<Element>, ClientError> {
+        self.history_with(target, 0, timeout)
+    }
+
+    /// Like [`history`](Self::history), for the node with this Corosync id.
+    ///
+    /// # Errors
+    /// The fencer disconnected or did not answer.
+    pub fn history_of_id(&mut self, id: u32, timeout: u32) -> Result<Vec<Element>, ClientError> {
+        self.history_with(Some(&id.to_string()), options::NODE_ID, timeout)
+    }
+
+    fn history_with(
+        &mut self,
+        target: Option<&str>,
+        options: u32,
+        timeout: u32,
+    ) -> Result<Vec<Element>, ClientError> {
         let mut data = Element::new("st_fence_history").with("st_origin", "stonith_api_history");
         if let Some(target) = target {
             data.set("st_target", target);
         }
-        let outcome = self.command("st_fence_history", Some(data), 0, timeout)?;
+        let outcome = self.command("st_fence_history", Some(data), options, timeout)?;
         let entries = outcome.data.iter().flat_map(Element::descendants);
         Ok(entries.filter(|element| element.name() == "st_execute").cloned().collect())
     }

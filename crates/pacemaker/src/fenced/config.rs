@@ -11,6 +11,7 @@ use scheduler::fence_devices::fence_devices;
 use xml::Element;
 
 use super::device::Device;
+use super::names::Names;
 
 /// The fencing configuration that applies to this node.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +22,8 @@ pub struct Config {
     pub levels: Vec<Level>,
     /// Permanent node attributes, for levels that select by them: node → name → value.
     pub node_attributes: BTreeMap<String, BTreeMap<String, String>>,
+    /// The cluster nodes.
+    pub names: Names,
     /// When date rules must be evaluated again, in seconds since 1970.
     pub changes_at: Option<i64>,
 }
@@ -145,6 +148,9 @@ pub fn read(cib: &Arc<Element>, own: &str, clock: Input) -> Config {
     {
         if let Some(name) = node.get("uname") {
             config.node_attributes.insert(name.to_owned(), nvpairs(node, "instance_attributes"));
+            // The id of a remote node is its name, which may be a number.
+            let id = node.id().filter(|_| node.get("type") != Some("remote"));
+            config.names.extend(id.and_then(|id| id.parse().ok()).map(|id| (id, name.to_owned())));
         }
     }
     config
@@ -165,7 +171,7 @@ fn nvpairs(parent: &Element, set: &str) -> BTreeMap<String, String> {
 mod tests {
     use super::*;
 
-    const CIB: &str = "<cib><configuration><nodes><node id='1' uname='a'><instance_attributes id='i'><nvpair id='n' name='rack' value='r1'/></instance_attributes></node><node id='2' uname='b'/></nodes>
+    const CIB: &str = "<cib><configuration><nodes><node id='1' uname='a'><instance_attributes id='i'><nvpair id='n' name='rack' value='r1'/></instance_attributes></node><node id='2' uname='b'/><node id='7' uname='7' type='remote'/></nodes>
       <resources><primitive id='D' class='ocf' type='Dummy'/><group id='G'><primitive id='f1' class='stonith' type='fence_x'>
       <instance_attributes id='x'><nvpair id='y' name='pcmk_host_list' value='a b'/></instance_attributes></primitive></group>
       <primitive id='f2' class='stonith' type='fence_y'><meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes></primitive>
@@ -182,6 +188,7 @@ mod tests {
         assert_eq!(config.devices.keys().collect::<Vec<_>>(), ["f1"]);
         assert_eq!(config.devices["f1"].params["pcmk_host_list"], "a b");
         assert_eq!(at("b").devices.len(), 2);
+        assert_eq!(config.names, [(1, "a".to_owned()), (2, "b".to_owned())].into());
         assert_eq!(config.levels.len(), 2);
         assert_eq!(config.levels[0].devices, ["f1", "f3"]);
         let selects = |at: usize, node: &str| {

@@ -17,6 +17,7 @@ use super::device::Device;
 use super::down::FencedNodes;
 use super::execute::{Job, Search};
 use super::incarnations::PeerIncarnations;
+use super::names::{Names, NodeNames};
 use super::operation::{self, Operation};
 use super::unacknowledged::UnacknowledgedResults;
 use super::watchdog::{self, Watchdog};
@@ -55,6 +56,8 @@ pub enum Input<'a> {
     },
     /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
+    /// Node names from Corosync's nodelist or from peers. They remain valid if the nodes are lost.
+    Names(Names),
     /// The agent of an [`Output::Run`] has ended.
     Ended {
         job: u64,
@@ -158,6 +161,7 @@ pub struct Core {
     pub(super) node_attributes: BTreeMap<String, BTreeMap<String, String>>,
     /// The active fencers, including this one: node ids by name.
     pub(super) peers: BTreeMap<String, u32>,
+    pub(super) names: NodeNames,
     pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
     pub(super) last_job: u64,
@@ -190,6 +194,7 @@ impl Core {
             api_levels: Vec::new(),
             node_attributes: BTreeMap::new(),
             peers: BTreeMap::new(),
+            names: NodeNames::default(),
             incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
             last_job: 0,
@@ -252,6 +257,7 @@ impl Core {
                 self.sync_new_peers(&before);
                 self.peers_changed(now);
             }
+            Input::Names(names) => self.names.report(names),
             Input::Ended { job, ended, stdout, stderr } => {
                 self.on_ended(now, job, &ended, &stdout, &stderr);
             }

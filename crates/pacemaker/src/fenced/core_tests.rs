@@ -4,6 +4,7 @@
 //! manual confirmation. `op-status`: 0 done, 4 error, 9 invalid, 10 no fence device.
 
 mod net;
+mod node_ids;
 mod operations;
 mod random;
 

@@ -259,7 +259,7 @@ impl Core {
             job.not_before = None;
             let begun = *job.begun.get_or_insert(now.mono);
             let alias = job.target.as_deref().and_then(|target| device.alias(target));
-            let nodeid = job.target.as_ref().and_then(|target| self.peers.get(target)).copied();
+            let nodeid = job.target.as_ref().and_then(|target| self.names.id_of(target));
             job.target_is_back = false;
             job.target_incarnation =
                 job.target.as_ref().and_then(|target| self.incarnations.of(target)).cloned();

@@ -24,7 +24,7 @@ impl Core {
             .skip(1)
             .find_map(|element| element.get("st_target"))
             .filter(|target| !target.is_empty())
-            .map(|target| self.name_of(target, callopt));
+            .map(|target| self.names.resolve(target, callopt).unwrap_or(target).to_owned());
         if callopt & options::CLEANUP != 0 {
             let mut data = Element::new("st_fence_history");
             if let Some(target) = &target {
@@ -48,13 +48,6 @@ impl Core {
             }
         }
         self.answer(to, request, &wire::done(), Some(list));
-    }
-
-    /// Resolves `target` to a node name if `callopt` marks it as a node id.
-    pub(super) fn name_of(&self, target: &str, callopt: u32) -> String {
-        let number = target.parse::<u32>().ok().filter(|_| callopt & options::NODE_ID != 0);
-        let known = number.and_then(|number| self.peers.iter().find(|(_, id)| **id == number));
-        known.map_or_else(|| target.to_owned(), |(name, _)| name.clone())
     }
 
     /// Broadcasts the whole history, or the given operations as a differential update.

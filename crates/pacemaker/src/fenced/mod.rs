@@ -7,7 +7,7 @@
 //!
 //! [`core`] is the state machine and [`shell`] the daemon. [`config`] reads devices and levels from
 //! the CIB, [`registry`] stores them, and [`wire`] builds messages. [`incarnations`] detects
-//! restarted peers. [`watchdog`] implements fencing without a device.
+//! restarted peers, and [`names`] resolves node ids. [`watchdog`] implements fencing without a device.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §15, `spec/agents.md` §5.
 
@@ -20,6 +20,7 @@ mod down;
 pub mod execute;
 pub mod history;
 mod incarnations;
+pub mod names;
 pub mod operation;
 pub mod originate;
 pub mod plan;

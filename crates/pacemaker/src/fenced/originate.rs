@@ -51,8 +51,15 @@ impl FenceRequest {
                  reboot or on, and a node name"
             ));
         }
+        // A device would take an unresolved id for the number of an outlet.
+        let target = core.names.resolve(target, options).ok_or_else(|| {
+            format!(
+                "Cannot fence node ID {target}: neither Corosync's nodelist nor the CIB has a node \
+                 with this ID"
+            )
+        })?;
         Ok(FenceRequest {
-            target: core.name_of(target, options),
+            target: target.to_owned(),
             action: action.to_owned(),
             timeout_s: match wire::number(request, "st_timeout") {
                 0 => DEFAULT_TIMEOUT_S,
@@ -80,7 +87,10 @@ impl Core {
     ) {
         let parsed = match FenceRequest::read(self, request) {
             Ok(parsed) => parsed,
-            Err(reason) => return self.answer(to, request, &wire::invalid(2, reason), None),
+            Err(reason) => {
+                self.log(Priority::Warning, reason.as_str());
+                return self.answer(to, request, &wire::invalid(2, reason), None);
+            }
         };
         let (target, action) = (parsed.target.as_str(), parsed.action.as_str());
         let get = |name: &str| request.get(name).unwrap_or_default().to_owned();

@@ -130,6 +130,7 @@ impl Core {
 
     pub(super) fn on_config(&mut self, config: Config) {
         self.cib_levels = config.levels;
+        self.names.configure(config.names);
         self.node_attributes = config.node_attributes;
         let gone: Vec<String> = self
             .devices

@@ -27,7 +27,7 @@ use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::{Kind, To};
 use crate::cluster::peers::Change;
-use crate::cluster::wire::{Wire, now};
+use crate::cluster::wire::{NodeList, Wire, now};
 use crate::daemon;
 use crate::execd::secrets::{self, SECRETS_DIR};
 use crate::journal::drafts::DeviceAttempt;
@@ -138,6 +138,8 @@ fn run() -> io::Result<CrmExit> {
         exit: None,
         stale_at: None,
     };
+    let nodelist = NodeList::read().unwrap_or_default().names;
+    shell.input(Input::Names(nodelist.into_iter().map(|(id, name)| (id.0, name)).collect()));
     shell.peers_changed();
     base::notice!("Pacemaker fencer successfully started and accepting connections");
     let mut events = Vec::new();
@@ -316,6 +318,8 @@ impl Shell {
     }
 
     fn peers_changed(&mut self) {
+        let named = self.group.peers().iter().filter_map(|p| Some((p.id.0, p.name.clone()?)));
+        self.input(Input::Names(named.collect()));
         let active: BTreeMap<String, u32> = self
             .group
             .peers()

@@ -1,9 +1,7 @@
 //! `--history` and `--last`: show the fencing history.
 
-use admin::source::result_code;
 use base::CrmExit;
 use base::options::Parsed;
-use pacemaker_client::controld::Controld;
 use pacemaker_client::fenced::{Fenced, options};
 use status::clock::{ctime, iso_local};
 use status::xml_view::fence_event_xml;
@@ -116,22 +114,13 @@ pub(super) fn last(
     target: &str,
     timeout: u32,
 ) -> Result<CrmExit, Fail> {
-    let name = if parsed.has("as-node-id") {
-        let id = target.parse::<u32>().ok();
-        let info = Controld::connect("stonith_admin")
-            .and_then(|mut controller| {
-                controller.node_info(id, None, std::time::Duration::from_secs(30))
-            })
-            .map_err(|error| {
-                let rc = result_code(error);
-                Fail::new(rc.exit(), rc.description())
-            })?;
-        info.uname.unwrap_or_else(|| target.to_owned())
-    } else {
-        target.to_owned()
+    let records = match target.parse() {
+        Ok(id) if parsed.has("as-node-id") => fencer.history_of_id(id, timeout),
+        _ => fencer.history(Some(target).filter(|target| *target != "*"), timeout),
     };
-    let all = events(fencer, &name, timeout)?;
-    let successes = all.iter().filter(|event| event.state == FenceState::Success);
+    let records = records.map_err(|error| client_failure(&error))?;
+    let all = records.iter().map(FenceEvent::of);
+    let successes = all.filter(|event| event.state == FenceState::Success);
     let when = successes.map(|event| event.completed).max();
     match when {
         Some(at) => out.line(&format!("Node {target} last fenced at: {}", ctime(at))),

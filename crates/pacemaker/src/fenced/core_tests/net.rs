@@ -24,6 +24,7 @@ pub(super) struct Run {
     pub(super) tag: String,
     pub(super) action: String,
     pub(super) target: String,
+    pub(super) nodeid: String,
 }
 
 /// A fake agent that is still running.
@@ -156,6 +157,7 @@ impl Net {
             tag: get("tag"),
             action: get("action"),
             target: get("nodename"),
+            nodeid: get("nodeid"),
         };
         let takes = match &*get("behave") {
             "mute" => Duration::MAX,
@@ -223,6 +225,7 @@ impl Net {
         let peers = self.ids.iter().filter(|(name, _)| names.contains(name));
         let peers: BTreeMap<String, u32> = peers.map(|(name, id)| (name.clone(), *id)).collect();
         for name in &names {
+            self.input(name, Input::Names(peers.iter().map(|(n, id)| (*id, n.clone())).collect()));
             self.input(name, Input::Peers(peers.clone()));
         }
     }
@@ -372,8 +375,12 @@ impl Net {
 
     /// The history of a node: `action target state delegate client`.
     pub(super) fn history(&mut self, node: &str) -> Vec<String> {
+        self.history_by(node, "<stonith_command st_op='st_fence_history' st_callid='9'/>")
+    }
+
+    pub(super) fn history_by(&mut self, node: &str, request: &str) -> Vec<String> {
         let before = self.client_messages.len();
-        self.ask(node, 1, "<stonith_command st_op='st_fence_history' st_callid='9'/>");
+        self.ask(node, 1, request);
         let (.., reply) = &self.client_messages[before];
         let entries = reply.descendants().filter(|element| element.name() == "st_execute");
         let line = |entry: &Element| {
@@ -406,7 +413,7 @@ fn capabilities(agent: &str) -> Capabilities {
         on: true,
         plug: true,
         port: false,
-        nodeid: false,
+        nodeid: true,
         automatic: reserves,
         on_target: reserves,
     }
