@@ -94,7 +94,8 @@ impl FenceCall {
                 text.push_str(&format!("{name}={value}\n"));
             }
         };
-        let renamed = self.params.get(&format!("pcmk_{}_action", self.action));
+        let param = |name: &str| self.params.get(name).filter(|value| !value.is_empty());
+        let renamed = param(&format!("pcmk_{}_action", self.action));
         line("action", renamed.unwrap_or(&self.action));
         let mut host_argument = None;
         if let Some(target) = self.target.as_deref() {
@@ -102,12 +103,13 @@ impl FenceCall {
             if let (true, Some(nodeid)) = (self.capabilities.nodeid, self.nodeid) {
                 line("nodeid", &nodeid.to_string());
             }
-            let chosen = self.params.get("pcmk_host_argument").map(String::as_str);
-            let name = match chosen {
+            let name = match param("pcmk_host_argument").map(String::as_str) {
                 Some("none") => None,
                 Some(name) => Some(name),
-                None if self.capabilities.plug && !self.capabilities.port => Some("plug"),
-                None => Some("port"),
+                None if self.capabilities.port => Some("port"),
+                None if self.capabilities.plug => Some("plug"),
+                // Otherwise the agent would never receive the name from the host map.
+                None => self.alias.as_ref().map(|_| "port"),
             };
             if let Some(name) = name {
                 let configured = self.params.get(name);
@@ -134,17 +136,22 @@ impl FenceCall {
 
     /// The process to run.
     pub fn command(&self, program: &Path) -> Command {
-        let mut command = Command::new(program, &[]);
-        command.env.push(("LC_ALL".into(), "C".into()));
-        command.stdin = Some(self.input().into_bytes());
-        command
+        command(program, self.input())
     }
 }
 
 /// The process that prints a fence agent's metadata.
 pub fn metadata_command(program: &Path) -> Command {
+    command(program, "action=metadata\n".to_owned())
+}
+
+fn command(program: &Path, input: String) -> Command {
     let mut command = Command::new(program, &[]);
-    command.stdin = Some(b"action=metadata\n".to_vec());
+    command.env.push(("LC_ALL".into(), "C".into()));
+    // With this value, fence-agents disable their own timeouts (20 s for the power to change, 5 s
+    // for a login), so that only the caller's timeout applies.
+    command.env.push(("PCMK_service".into(), "pacemaker-fenced".into()));
+    command.stdin = Some(input.into_bytes());
     command
 }
 
@@ -220,36 +227,26 @@ pub fn host_map(text: &str) -> BTreeMap<String, String> {
     map
 }
 
+/// The line of an agent's error output that names the error.
+fn error_line(stderr: &str) -> Option<&str> {
+    // fence-agents print this hint after the error.
+    let is_hint = |line: &str| line.ends_with("Please use '-h' for usage");
+    let lines = || stderr.lines().rev().map(str::trim).filter(|l| !l.is_empty() && !is_hint(l));
+    // Their lines begin with a time and a level, and debug lines may follow the error.
+    let logged = lines().find_map(|line| Some(line.split_once(" ERROR: ")?.1));
+    logged.or_else(|| lines().next())
+}
+
 /// Derives the outcome of a fence agent's run.
 pub fn outcome_of(ended: &Ended, stderr: &str) -> Outcome {
-    let printed = stderr.to_ascii_lowercase();
     match ended {
         Ended::Exited(0) => Outcome::new(0, ExecStatus::Done),
         Ended::TimedOut => {
             Outcome::new(1, ExecStatus::Timeout).with_reason("Fence agent did not complete in time")
         }
-        Ended::Exited(_) if printed.contains("timed out") || printed.contains("timeout") => {
-            Outcome::new(1, ExecStatus::Timeout)
-                .with_reason("Fence agent reported a timeout; check that the device is reachable")
-        }
-        Ended::Exited(_)
-            if printed.contains("unrecognised action")
-                || printed.contains("unrecognized action")
-                || printed.contains("unsupported action") =>
-        {
-            Outcome::new(1, ExecStatus::NotSupported).with_reason(
-                "Fence agent does not support the action; `stonith_admin --metadata --agent AGENT` \
-                 lists its actions",
-            )
-        }
-        Ended::Exited(code) => {
-            // The exit code itself matters for `status` (2 = off).
-            let outcome = Outcome::new(*code, ExecStatus::Error);
-            match stderr.lines().rev().find(|line| !line.trim().is_empty()) {
-                Some(line) => outcome.with_reason(line.trim()),
-                None => outcome.with_reason("Fence agent did not complete successfully"),
-            }
-        }
+        // The exit code itself matters for `status` (2 = off).
+        Ended::Exited(code) => Outcome::new(*code, ExecStatus::Error)
+            .with_reason(error_line(stderr).unwrap_or("Fence agent did not complete successfully")),
         Ended::Signaled(signal) => Outcome::new(1, ExecStatus::Error).with_reason(format!(
             "Fence agent was killed by a signal ({})",
             crate::exit_status::signal_name(*signal)
@@ -293,6 +290,51 @@ mod tests {
         );
         let monitor = FenceCall { action: "monitor".into(), target: None, ..call };
         assert_eq!(monitor.input(), "action=monitor\nip=10.0.0.1\n");
+    }
+
+    #[test]
+    fn the_target_is_passed_in_a_parameter_that_the_agent_has() {
+        for (port, plug, alias, want) in [
+            (true, true, None, "port=n\n"),
+            (false, true, Some("shop two"), "plug=shop two\n"),
+            (false, false, None, ""),
+            (false, false, Some("4"), "port=4\n"),
+        ] {
+            let call = FenceCall {
+                action: "off".into(),
+                target: Some("n".into()),
+                alias: alias.map(str::to_owned),
+                capabilities: Capabilities { port, plug, ..Capabilities::default() },
+                ..FenceCall::default()
+            };
+            assert_eq!(call.input(), format!("action=off\nnodename=n\n{want}"));
+        }
+    }
+
+    #[test]
+    fn every_call_disables_the_timeouts_of_the_agent() {
+        let path = Path::new("fence_x");
+        for command in [FenceCall::default().command(path), metadata_command(path)] {
+            assert!(command.env.contains(&("PCMK_service".into(), "pacemaker-fenced".into())));
+        }
+    }
+
+    #[test]
+    fn the_reason_is_the_error_that_the_agent_printed() {
+        for (stderr, want) in [
+            (
+                "2026-01-02 03:04:05,678 ERROR: Failed: No key\n\n\
+                 2026-01-02 03:04:05,679 ERROR: Please use '-h' for usage\n\n",
+                "Failed: No key",
+            ),
+            ("Failed: No key\r\nPlease use '-h' for usage\r\n", "Failed: No key"),
+            ("03:04:05 ERROR: Connection timed out\n03:04:05 DEBUG: bye", "Connection timed out"),
+            ("first\ninvalid login_timeout\n", "invalid login_timeout"),
+            (" \n", "Fence agent did not complete successfully"),
+        ] {
+            let want = Outcome::new(1, ExecStatus::Error).with_reason(want);
+            assert_eq!(outcome_of(&Ended::Exited(1), stderr), want);
+        }
     }
 
     #[test]
