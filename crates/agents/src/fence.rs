@@ -52,6 +52,21 @@ impl Capabilities {
         }
     }
 
+    /// Reads the result of [`metadata_command`]. The error says why the agent is unusable.
+    pub fn read(ended: &Ended, stdout: &str, stderr: &str) -> Result<Capabilities, Outcome> {
+        let mut outcome = outcome_of(ended, stderr);
+        let why = match ended {
+            Ended::Exited(0) => match Metadata::parse(stdout) {
+                Ok(meta) => return Ok(Capabilities::of(&meta)),
+                Err(error) => error.to_string(),
+            },
+            Ended::StartFailed { .. } => return Err(outcome),
+            _ => outcome.reason.take().unwrap_or_default(),
+        };
+        let reason = format!("cannot read the agent's metadata: {why}");
+        Err(Outcome::new(1, ExecStatus::Error).with_reason(reason))
+    }
+
     /// The value of `st_device_support_flags`, an attribute of the fencer's query replies.
     pub fn support_flags(self) -> u32 {
         [

@@ -65,10 +65,10 @@ pub enum Input<'a> {
         stdout: String,
         stderr: String,
     },
-    /// An agent's metadata was read, or could not be.
+    /// An agent's metadata was read, or the error says why it could not be.
     MetadataRead {
         agent: String,
-        capabilities: Option<Capabilities>,
+        capabilities: Result<Capabilities, Outcome>,
     },
     /// The devices and topology levels were read from the CIB.
     Configured(Config),
@@ -152,6 +152,8 @@ pub struct Core {
     pub(super) reading_metadata: BTreeSet<String>,
     /// Per agent: when to retry a failed metadata read, and the next retry delay.
     pub(super) metadata_retries: BTreeMap<String, (Time, Duration)>,
+    /// Per agent: why its metadata could not be read.
+    pub(super) metadata_errors: BTreeMap<String, Outcome>,
     /// Registrations whose answer waits for the agent's metadata: device id, client, request.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
     pub(super) cib_levels: Vec<Level>,
@@ -189,6 +191,7 @@ impl Core {
             capabilities: BTreeMap::new(),
             reading_metadata: BTreeSet::new(),
             metadata_retries: BTreeMap::new(),
+            metadata_errors: BTreeMap::new(),
             registering: Vec::new(),
             cib_levels: Vec::new(),
             api_levels: Vec::new(),
@@ -280,6 +283,7 @@ impl Core {
     pub fn handle_timeout(&mut self, now: Now) {
         let is_in_use = |agent: &String| self.devices.values().any(|device| device.agent == *agent);
         self.metadata_retries.retain(|agent, _| is_in_use(agent));
+        self.metadata_errors.retain(|agent, _| is_in_use(agent));
         let due: Vec<String> = self
             .metadata_retries
             .iter()

@@ -3,6 +3,7 @@
 //! Messages use numeric codes. `st_callopt`: 0x1000 (4096) synchronous, 0x2 allow self-fencing, 0x8
 //! manual confirmation. `op-status`: 0 done, 4 error, 9 invalid, 10 no fence device.
 
+mod messages;
 mod net;
 mod node_ids;
 mod operations;
@@ -124,7 +125,10 @@ impl Net {
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
                     Output::ReadMetadata { agent } => {
-                        let capabilities = (agent != "fence_broken").then_some(ALL);
+                        let capabilities = match &*agent {
+                            "fence_broken" => Capabilities::read(&Ended::Exited(1), "", ""),
+                            _ => Ok(ALL),
+                        };
                         let input = Input::MetadataRead { agent, capabilities };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }

@@ -128,7 +128,11 @@ impl Device {
         if action == "on" && !capabilities.on {
             return Capability::No;
         }
-        let Some(target) = target else { return Capability::Yes };
+        target.map_or(Capability::Yes, |target| self.covers(now, target))
+    }
+
+    /// Whether `target` is among the device's nodes.
+    pub fn covers(&self, now: Time, target: &str) -> Capability {
         match self.host_check() {
             HostCheck::Always => Capability::Yes,
             HostCheck::Unknown => Capability::No,

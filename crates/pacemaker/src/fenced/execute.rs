@@ -43,7 +43,9 @@ pub(super) struct Job {
     pub(super) purpose: Purpose,
     /// The limit for all attempts together.
     timeout: Duration,
-    tries_left: u32,
+    /// How many attempts are allowed, and how many have begun.
+    tries: u32,
+    attempts: u32,
     /// When its first try began.
     begun: Option<Time>,
     /// When the originator times out and asks another peer. An agent that ran past this time would
@@ -63,6 +65,13 @@ impl Job {
     /// Whether the agent was started at least once.
     pub(super) fn has_begun(&self) -> bool {
         self.begun.is_some()
+    }
+
+    /// The start of the log line for its result.
+    fn result(&self, outcome: &Outcome) -> String {
+        let (action, device) = (&self.action, &self.device);
+        let target = self.target.as_deref().unwrap_or("no node");
+        format!("Operation '{action}' targeting {target} using {device} returned {}", outcome.rc)
     }
 }
 
@@ -162,13 +171,33 @@ impl Core {
     ) {
         let Some(device) = self.devices.get(id) else { return };
         let reboots = device.capabilities.is_none_or(|capabilities| capabilities.reboot);
-        let action = if action == "reboot" && !reboots { "off" } else { action };
+        let targeting =
+            target.as_ref().map(|node| format!(" targeting {node}")).unwrap_or_default();
+        let mut action = action;
+        if action == "reboot" && !reboots {
+            let text = format!(
+                "Remapping 'reboot' action{targeting} using {id} to 'off' because agent '{}' does \
+                 not support reboot",
+                device.agent
+            );
+            self.outputs.push_back(Output::Log(Priority::Notice, text));
+            action = "off";
+        }
+        if let Some(other) = device.params.get(&format!("pcmk_{action}_action"))
+            && target.is_some()
+        {
+            let text = format!(
+                "Substituting '{other}' for action '{action}'{targeting} using {id} \
+                 (pcmk_{action}_action)"
+            );
+            self.outputs.push_back(Output::Log(Priority::Notice, text));
+        }
         let otherwise = match timeout_s {
             0 => DEFAULT_TIMEOUT,
             seconds => Duration::from_secs(seconds.into()),
         };
         let timeout = device.timeout(action, otherwise);
-        let tries_left = device.tries(action);
+        let tries = device.tries(action);
         let fences = matches!(action, "off" | "reboot" | "poweroff");
         let pause = if fences && delay_s >= 0 {
             self.delay_of(id, target.as_deref(), delay_s)
@@ -182,7 +211,8 @@ impl Core {
             target,
             purpose,
             timeout,
-            tries_left,
+            tries,
+            attempts: 0,
             begun: None,
             // The originator adds the same 20% (`plan::with_margin`).
             until: now.mono + pause + timeout * 6 / 5,
@@ -273,6 +303,18 @@ impl Core {
             };
             let left = job.timeout.saturating_sub(now.mono.since(begun));
             let left = left.min(job.until.since(now.mono));
+            job.attempts += 1;
+            if job.attempts > 1 {
+                let text = format!(
+                    "Attempt {} to execute {} ({}). remaining timeout is {} | device={}",
+                    job.attempts,
+                    device.agent,
+                    job.action,
+                    left.as_secs(),
+                    device.id
+                );
+                self.outputs.push_back(Output::Log(Priority::Info, text));
+            }
             self.outputs.push_back(Output::Run {
                 job: number,
                 device: device.id.clone(),
@@ -305,15 +347,24 @@ impl Core {
         {
             device.verified = true;
         }
-        job.tries_left = job.tries_left.saturating_sub(1);
         let spent = job.begun.map_or(Duration::ZERO, |begun| now.mono.since(begun));
         // Do not retry after a timeout, or once 70% of the timeout is used up.
         let skip_retry = outcome.status == ExecStatus::Timeout || spent >= job.timeout * 7 / 10;
-        if !answered && job.tries_left > 0 && !skip_retry {
+        if !answered && job.attempts < job.tries && !skip_retry {
             job.running = false;
             job.not_before = Some(now.mono + RETRY_PAUSE);
             self.jobs.insert(number, job);
         } else {
+            if let Some(device) = self.devices.get(&job.device)
+                && !answered
+                && job.attempts == job.tries
+            {
+                let text = format!(
+                    "Attempted to execute agent {} ({}) the maximum number of times ({}) allowed",
+                    device.agent, job.action, job.tries
+                );
+                self.log(Priority::Info, text);
+            }
             self.job_done(now, job, &outcome, stdout);
         }
         self.start_waiting_jobs(now);
@@ -328,11 +379,17 @@ impl Core {
                         if let Some(device) = self.devices.get_mut(&job.device) {
                             device.set_listed(now.mono, good.then_some(stdout));
                         }
+                        if !good {
+                            self.record_obstacle(search, &job.device, outcome);
+                        }
                         return self.check_device(now, search, &job.device);
                     }
                     // `status`: the device controls the target, whether it is on (0) or off (2).
                     _ => matches!(outcome.rc, 0 | 2) && outcome.status != ExecStatus::Timeout,
                 };
+                if !can {
+                    self.record_obstacle(search, &job.device, outcome);
+                }
                 self.search_answered(now, search, &job.device, can);
             }
             Purpose::Action { to, request, mut next_devices } => {
@@ -353,6 +410,11 @@ impl Core {
                     (_, false) => next_devices.pop_front(),
                 };
                 if let Some(next) = next {
+                    let priority = if good { Priority::Notice } else { Priority::Error };
+                    let then = if good { "continuing" } else { "retrying" };
+                    let status = outcome.status.description();
+                    let text = format!("{}, {then} with {next} ({status})", job.result(outcome));
+                    self.log(priority, text);
                     let target = job.target.clone();
                     // The job's action and timeout were adapted to its device.
                     let action = requested_action(&request).to_owned();
@@ -382,6 +444,13 @@ impl Core {
         for number in same {
             let Some(mut job) = self.jobs.remove(&number) else { continue };
             job.target_is_back = done.target_is_back;
+            let text = format!(
+                "Merging fencing action '{}' targeting {} with the identical one that {} has just run",
+                job.action,
+                job.target.as_deref().unwrap_or("no node"),
+                job.device
+            );
+            self.log(Priority::Notice, text);
             if let Purpose::Action { to, request, .. } = &job.purpose {
                 self.finish_action(to, request, outcome, stdout, Some(&job));
             }
@@ -408,13 +477,7 @@ impl Core {
             }
             if let Some(target) = &job.target {
                 reply.set("st_target", target.as_str());
-                let text = format!(
-                    "Operation '{}' targeting {target} using {} returned {} ({})",
-                    job.action,
-                    job.device,
-                    outcome.rc,
-                    outcome.status.description()
-                );
+                let text = format!("{} ({})", job.result(outcome), outcome.status.description());
                 self.log(Priority::Notice, text);
             }
         } else if let Some(target) = wire::attr(request, "st_target") {

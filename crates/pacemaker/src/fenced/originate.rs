@@ -18,7 +18,7 @@ use xml::Element;
 use super::core::{Core, ReplyTo};
 use super::operation::{Operation, Requester, Role, State};
 use super::plan::{Plan, with_margin};
-use super::query::QueryResult;
+use super::query::{self, QueryResult};
 use super::wire::{self, options};
 
 /// The timeout per device if the request has none.
@@ -229,12 +229,13 @@ impl Core {
 
     /// Merges an operation into a pending one, whose result it will share.
     fn merge_into(&mut self, id: &str, original: String, request: &Element) {
-        let announced_timeout_s =
-            self.operations.get(&original).and_then(Operation::announced_timeout_s);
+        let Some(first) = self.operations.get(&original) else { return };
+        let announced_timeout_s = first.announced_timeout_s();
+        let first_client = format!("{}@{}", first.requester.client_name, first.originator);
         let Some(op) = self.operations.get_mut(id) else { return };
         let text = format!(
-            "Merging fencing action '{}' targeting {} for client {} with an existing one | id={id} \
-             with={original}",
+            "Merging fencing action '{}' targeting {} originating from client {} with identical \
+             request from {first_client} | original={original} duplicate={id}",
             op.action, op.target, op.requester.client_name
         );
         op.state = State::Duplicate;
@@ -404,6 +405,7 @@ impl Core {
         let candidates =
             devices.filter(|element| element.has("agent")).filter_map(QueryResult::read);
         plan.record(from, candidates.collect());
+        plan.obstacle = plan.obstacle.take().or_else(|| list.and_then(query::obstacle_of));
         self.advance(now, &id);
     }
 }

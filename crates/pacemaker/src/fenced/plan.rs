@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use agents::Outcome;
 use base::Time;
 
 use super::query::QueryResult;
@@ -86,6 +87,10 @@ pub struct Plan {
     pub delay_s: i64,
     /// The target may have rejoined during its last fencing, so [`Plan::split_reboot`] applies.
     pub needs_split: bool,
+    /// The phase that the current level has entered.
+    pub phase: Phase,
+    /// Why a peer cannot use a device that may cover the target.
+    pub obstacle: Option<Outcome>,
 }
 
 /// Adds 20% to a timeout, as upstream does.
@@ -138,6 +143,8 @@ impl Plan {
             base_timeout_s,
             delay_s,
             needs_split: false,
+            phase: Phase::Whole,
+            obstacle: None,
         }
     }
 
@@ -167,6 +174,18 @@ impl Plan {
     /// The current step.
     pub fn step(&self) -> Option<&Step> {
         self.levels.front().and_then(VecDeque::front)
+    }
+
+    /// Enters the phase of the current step, and returns it if it is a new one.
+    pub fn enter_phase(&mut self) -> Option<Phase> {
+        let phase = self.step()?.phase;
+        (std::mem::replace(&mut self.phase, phase) != phase).then_some(phase)
+    }
+
+    /// Whether the current level still has to power off more than one device.
+    pub fn has_several_devices(&self) -> bool {
+        let steps = self.levels.front().into_iter().flatten();
+        steps.filter(|step| step.phase == Phase::Off).count() > 1
     }
 
     pub fn action_of(&self, phase: Phase) -> &str {
@@ -305,20 +324,17 @@ impl Plan {
         }
     }
 
-    /// Whether to skip the `on` step of a reboot, because the device does not support it or
-    /// unfences automatically at node startup.
-    pub fn is_skipped_step(&self) -> bool {
-        let Some(Step { device: Some(device), phase: Phase::On }) = self.step() else {
-            return false;
-        };
-        let known: Vec<&QueryResult> = self
-            .candidates
-            .values()
-            .flatten()
-            .filter(|candidate| candidate.id == *device)
-            .collect();
-        known.iter().any(|candidate| candidate.on.required)
-            || (!known.is_empty() && known.iter().all(|candidate| !candidate.can_on))
+    /// The reason to skip the current step, if it is the `on` step of a reboot.
+    pub fn why_skipped(&self) -> Option<&'static str> {
+        let Step { device: Some(device), phase: Phase::On } = self.step()? else { return None };
+        let known = || self.candidates.values().flatten().filter(|it| it.id == *device);
+        if known().any(|candidate| candidate.on.required) {
+            Some("the device unfences the node when it rejoins")
+        } else if known().count() > 0 && known().all(|candidate| !candidate.can_on) {
+            Some("the agent doesn't support 'on'")
+        } else {
+            None
+        }
     }
 
     /// Seconds a peer may need for the current step. Without a topology it may try all its devices.
@@ -367,6 +383,7 @@ impl Plan {
     pub fn step_done(&mut self) -> bool {
         self.step_state = StepState::Choosing;
         self.tried.clear();
+        self.skip_repeated_unfencing();
         if let Some(level) = self.levels.front_mut() {
             level.pop_front();
             if !level.is_empty() {
@@ -377,11 +394,28 @@ impl Plan {
         true
     }
 
+    /// If the current step has unfenced the target with a required device, removes that device from
+    /// the later levels, unless it is their only one.
+    fn skip_repeated_unfencing(&mut self) {
+        let Some(done) = self.step().filter(|_| self.action == "on").cloned() else { return };
+        let mut candidates = self.candidates.values().flatten();
+        if candidates.any(|it| it.requested.required && done.device.as_ref() == Some(&it.id)) {
+            for level in self.levels.iter_mut().skip(1) {
+                if level.iter().any(|step| *step != done) {
+                    level.retain(|step| *step != done);
+                }
+            }
+        }
+    }
+
     /// Abandons the current level. Returns false if it was the last.
     pub fn next_level(&mut self) -> bool {
         self.step_state = StepState::Choosing;
         self.tried.clear();
         self.levels.pop_front();
+        if !self.levels.is_empty() {
+            self.phase = Phase::Whole;
+        }
         !self.levels.is_empty()
     }
 
@@ -481,7 +515,7 @@ mod tests {
         op.record("a", vec![candidate("p", true), automatic, without_on]);
         let mut skipped = Vec::new();
         while op.step().is_some() {
-            skipped.push(op.is_skipped_step());
+            skipped.push(op.why_skipped().is_some());
             op.step_done();
         }
         assert_eq!(skipped, [false, false, false, false, true, true]);

@@ -8,10 +8,13 @@
 
 use std::time::Duration;
 
+use agents::Outcome;
+use agents::exit_status::ExecStatus;
 use agents::fence::{Capabilities, host_map};
 use xml::Element;
 
 use super::device::Device;
+use super::operation::why;
 use super::plan::Phase;
 use super::wire;
 
@@ -151,6 +154,19 @@ pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -
         }
     }
     element
+}
+
+/// Adds to a reply's device list why a device is missing from it. Upstream would read a child
+/// element as a device, so these are attributes.
+pub fn put_obstacle(list: &mut Element, obstacle: &Outcome) {
+    list.set("st_obstacle", why(obstacle));
+    list.set("st_obstacle_status", obstacle.status.code().to_string());
+}
+
+/// Reads what [`put_obstacle`] added.
+pub fn obstacle_of(list: &Element) -> Option<Outcome> {
+    let status = ExecStatus::from_code(list.get("st_obstacle_status")?.parse().ok()?)?;
+    Some(Outcome::new(1, status).with_reason(list.get("st_obstacle")?))
 }
 
 impl QueryResult {

@@ -13,6 +13,7 @@ use xml::Element;
 use super::config::{Config, Level, Selector};
 use super::core::{Core, Output, ReplyTo};
 use super::device::{Device, HostCheck};
+use super::operation::why;
 use super::wire;
 
 impl Core {
@@ -85,18 +86,19 @@ impl Core {
         &mut self,
         now: base::Now,
         agent: &str,
-        capabilities: Option<Capabilities>,
+        capabilities: Result<Capabilities, Outcome>,
     ) {
         self.reading_metadata.remove(agent);
         match capabilities {
-            Some(capabilities) => {
+            Ok(capabilities) => {
+                self.metadata_errors.remove(agent);
                 self.metadata_retries.remove(agent);
                 self.capabilities.insert(agent.to_owned(), capabilities);
                 for device in self.devices.values_mut().filter(|device| device.agent == agent) {
                     device.capabilities = Some(capabilities);
                 }
             }
-            None => {
+            Err(error) => {
                 // Retry with back-off.
                 let wait = self
                     .metadata_retries
@@ -109,10 +111,12 @@ impl Core {
                     format!(
                         "Could not get metadata of fence agent {agent}; retrying in {} s. Check \
                          that the agent is installed and works: `stonith_admin --metadata --agent \
-                         {agent}`",
-                        wait.as_secs()
+                         {agent}` | {}",
+                        wait.as_secs(),
+                        why(&error)
                     ),
                 );
+                self.metadata_errors.insert(agent.to_owned(), error);
             }
         }
         let (ready, waiting) = std::mem::take(&mut self.registering)

@@ -8,11 +8,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use agents::AgentDirs;
 use agents::call::Command;
 use agents::exit_status::Ended;
 use agents::fence::{Capabilities, FenceCall};
 use agents::process::Process;
-use agents::{AgentDirs, Metadata};
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
@@ -183,6 +183,10 @@ fn run() -> io::Result<CrmExit> {
     }
 }
 
+fn not_installed(agent: &str) -> Ended {
+    Ended::StartFailed { path: format!("/usr/sbin/{agent}"), errno: libc::ENOENT }
+}
+
 fn connect_cib() -> Option<Live> {
     let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
         cib.keep_copy()?;
@@ -350,19 +354,15 @@ impl Shell {
             }
             (Ok(()), Some(program)) => self.run(job, &program.command(&call), timeout, None),
             (Ok(()), None) => {
-                let path = format!("/usr/sbin/{agent}");
-                let ended = Ended::StartFailed { path, errno: libc::ENOENT };
-                self.ended(job, None, ended, String::new(), String::new());
+                self.ended(job, None, not_installed(agent), String::new(), String::new());
             }
         }
     }
 
     fn read_metadata(&mut self, agent: String) {
         let Some(program) = self.agent_dirs.fence_program(&agent) else {
-            base::info!("Fence agent {agent} is not installed on this node");
-            return self
-                .core
-                .handle_input(now(), Input::MetadataRead { agent, capabilities: None });
+            let ended = not_installed(&agent);
+            return self.ended(METADATA_RUNS, Some(agent), ended, String::new(), String::new());
         };
         self.last_metadata_run += 1;
         self.run(
@@ -425,13 +425,8 @@ impl Shell {
         }
         let input = match metadata_of {
             Some(agent) => {
-                let good = ended == Ended::Exited(0);
-                let meta = if good { Metadata::parse(&stdout).ok() } else { None };
-                if meta.is_none() {
-                    let why = if good { "printed invalid XML" } else { "failed or timed out" };
-                    base::info!("The metadata action of fence agent {agent} {why}");
-                }
-                Input::MetadataRead { agent, capabilities: meta.as_ref().map(Capabilities::of) }
+                let capabilities = Capabilities::read(&ended, &stdout, &stderr);
+                Input::MetadataRead { agent, capabilities }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },
         };

@@ -7,6 +7,7 @@
 //! - `st_struck_last`: the target lost power after it last rejoined.
 //! - `st_outlived`: the target may have rebooted and rejoined before the result arrived.
 //! - `st_unseen`: this fencer missed the start of the operation.
+//! - `st_obstacle`, `st_obstacle_status`: why a query reply lacks a device, such as a missing agent.
 //! - `st_ended`: when the operation ended, in milliseconds of local monotonic time.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.

@@ -330,7 +330,7 @@ impl Host {
     }
 
     pub(super) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
-        let capabilities = Some(power::ABILITIES);
+        let capabilities = Ok(power::ABILITIES);
         self.fenced_input(env, Input::MetadataRead { agent, capabilities });
     }
 }

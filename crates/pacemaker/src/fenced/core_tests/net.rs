@@ -51,6 +51,10 @@ pub(super) struct Net {
     pub(super) runs: Vec<Run>,
     /// Hosts that lost power, in order.
     pub(super) dead: Vec<String>,
+    /// What all fencers have logged.
+    pub(super) log: Vec<String>,
+    /// Agents that are not installed: node, agent.
+    pub(super) missing_agents: Vec<(&'static str, &'static str)>,
     /// The counter for operation ids.
     fresh: u32,
 }
@@ -72,6 +76,8 @@ impl Net {
             client_messages: Vec::new(),
             runs: Vec::new(),
             dead: Vec::new(),
+            log: Vec::new(),
+            missing_agents: Vec::new(),
             fresh: 0,
         };
         net.update_peers();
@@ -139,11 +145,16 @@ impl Net {
                     self.run(node, job, &call.input(), timeout)
                 }
                 Output::ReadMetadata { agent } => {
-                    let capabilities = Some(capabilities(&agent));
+                    let ended = Ended::StartFailed { path: agent.clone(), errno: libc::ENOENT };
+                    let capabilities = if self.missing_agents.contains(&(node, &agent)) {
+                        Capabilities::read(&ended, "", "")
+                    } else {
+                        Ok(capabilities(&agent))
+                    };
                     self.input(node, Input::MetadataRead { agent, capabilities });
                 }
                 Output::Panic(_) => self.kill(node),
-                Output::Log(..) => {}
+                Output::Log(_, text) => self.log.push(text),
             }
         }
     }
@@ -364,6 +375,11 @@ impl Net {
         assert!(answers.next().is_none(), "one answer to one request");
         let of = |name: &str| message.get(name).unwrap_or("-").to_owned();
         Some((*when, format!("{}/{}", of("op-status"), of("rc-code"))))
+    }
+
+    /// The exit reason in the last reply that has one.
+    pub(super) fn last_reason(&self) -> Option<&str> {
+        self.client_messages.iter().rev().find_map(|(.., message)| message.get("exit-reason"))
     }
 
     pub(super) fn timeout_updates(&self, from: (&str, u64)) -> Vec<u32> {

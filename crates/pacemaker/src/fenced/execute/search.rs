@@ -4,11 +4,14 @@
 
 use std::collections::BTreeSet;
 
+use agents::Outcome;
+use agents::exit_status::ExecStatus;
 use base::Now;
 use xml::Element;
 
 use super::super::core::{Core, ReplyTo};
 use super::super::device::Capability;
+use super::super::operation::why;
 use super::super::query::{self, TargetRelation};
 use super::super::wire::{self, options};
 use super::Purpose;
@@ -23,6 +26,8 @@ pub(in crate::fenced) struct Search {
     /// Devices whose check has not finished.
     open: BTreeSet<String>,
     found: Vec<String>,
+    /// Why a device that may cover the target cannot be used.
+    obstacle: Option<Outcome>,
     purpose: SearchPurpose,
 }
 
@@ -72,8 +77,14 @@ impl Core {
         };
         let open = self.devices.keys().cloned().collect();
         let (action, found) = (action.to_owned(), Vec::new());
-        let search = Search { target, action, relation, open, found, purpose };
+        let search = Search { target, action, relation, open, found, obstacle: None, purpose };
         self.searches.insert(number, search);
+        // A missing agent may have been installed since the last retry.
+        for (agent, error) in self.metadata_errors.clone() {
+            if error.status == ExecStatus::NotInstalled {
+                self.read_metadata(&agent);
+            }
+        }
         let ids: Vec<String> = self.devices.keys().cloned().collect();
         for id in ids {
             self.check_device(now, number, &id);
@@ -96,6 +107,12 @@ impl Core {
         if target.is_some() && !query::is_any_allowed(capabilities, &search.action, search.relation)
         {
             // Omit devices that may not act from this node.
+            return self.search_answered(now, number, id, false);
+        }
+        if let Some(error) = self.metadata_errors.get(&device.agent).cloned()
+            && target.as_ref().is_some_and(|node| device.covers(now.mono, node) != Capability::No)
+        {
+            self.record_obstacle(number, id, &error);
             return self.search_answered(now, number, id, false);
         }
         let action = match device.can(now.mono, target.as_deref(), &search.action) {
@@ -130,6 +147,17 @@ impl Core {
         }
     }
 
+    /// Records why the device `id` is unusable, to report it if no other device is found.
+    pub(super) fn record_obstacle(&mut self, number: u64, id: &str, error: &Outcome) {
+        let Some(search) = self.searches.get_mut(&number) else { return };
+        let status = match error.status {
+            ExecStatus::NotInstalled => ExecStatus::NotInstalled,
+            _ => ExecStatus::NoFenceDevice,
+        };
+        let reason = format!("{id} on {}: {}", self.own, why(error));
+        search.obstacle.get_or_insert(Outcome::new(1, status).with_reason(reason));
+    }
+
     /// Records whether the device `id` is capable, and finishes the search if it was the last.
     pub(super) fn search_answered(&mut self, now: Now, number: u64, id: &str, can: bool) {
         let Some(search) = self.searches.get_mut(&number) else { return };
@@ -154,6 +182,9 @@ impl Core {
                     list.set("st_target", target.as_str());
                 }
                 list.set("st-available-devices", found.len().to_string());
+                if let Some(obstacle) = &search.obstacle {
+                    query::put_obstacle(&mut list, obstacle);
+                }
                 for device in found.iter().filter_map(|id| self.devices.get(id)) {
                     let target = search.target.as_deref();
                     let asked =

@@ -6,17 +6,24 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Operation, Requester, Role, State, is_good};
+use super::super::operation::{Operation, Requester, Role, State, is_good, why};
+use super::super::plan::Phase;
 use super::super::wire;
 
 impl Core {
     /// Broadcasts the result. The operation completes on delivery, on this node too.
     pub(in crate::fenced) fn announce(&mut self, id: &str, outcome: Outcome) {
         let Some(op) = self.operations.get_mut(id) else { return };
+        let was_split = op.plan().is_some_and(|plan| plan.phase != Phase::Whole);
+        let (target, client) = (&op.target, &op.requester.client_name);
+        let text = format!("Undoing remap of reboot targeting {target} for {client} | id={id}");
         // No steps remain to be coordinated.
         op.role = Role::FOLLOWER;
         op.outcome = outcome;
         let message = result_message(op, false);
+        if was_split {
+            self.log(Priority::Info, text);
+        }
         self.send(None, message);
     }
 
@@ -190,11 +197,7 @@ impl Core {
             op.delegate.as_deref().unwrap_or("unknown node"),
             op.requester.client_name,
             op.originator,
-            if is_good(outcome) {
-                "OK"
-            } else {
-                outcome.reason.as_deref().unwrap_or(outcome.status.description())
-            },
+            if is_good(outcome) { "OK" } else { why(outcome) },
             if merged { " (merged)" } else { "" },
         );
         let message = result_message(op, merged);

@@ -7,19 +7,43 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Operation, State, is_good};
-use super::super::plan::{Choice, Phase, StepState, with_margin};
+use super::super::operation::{Operation, State, is_good, why};
+use super::super::plan::{Choice, Phase, Plan, Step, StepState, with_margin};
 use super::super::watchdog;
 use super::super::wire::{self, options};
+
+const ALL_FAILED: &str = "All nodes failed, or are unable, to fence target";
+
+/// Names the device of a step in a log line.
+fn using(step: &Step) -> String {
+    step.device.as_ref().map(|device| format!(" using {device}")).unwrap_or_default()
+}
+
+/// The result of an operation that has no peer left to ask. `last` is the result of the last step.
+fn final_failure(plan: &Plan, now: Now, last: Option<Outcome>) -> Outcome {
+    let timeout = Outcome::new(1, ExecStatus::Timeout);
+    match last {
+        None if !plan.all_answered() => timeout.with_reason(ALL_FAILED),
+        None => plan.obstacle.clone().unwrap_or(Outcome::new(1, ExecStatus::NoFenceDevice)),
+        // Some devices of a level succeeded, but another is unavailable.
+        Some(last) if is_good(&last) => {
+            let cause = plan.obstacle.as_ref().map(|it| format!(": {}", why(it)));
+            let reason = format!("All topology levels failed{}", cause.unwrap_or_default());
+            Outcome::new(1, ExecStatus::Error).with_reason(reason)
+        }
+        // As upstream, report a timeout if the attempts took longer than the request allowed.
+        Some(last) if last.status == ExecStatus::Error && plan.query_until <= now.mono => {
+            timeout.with_reason(format!("{ALL_FAILED}: {}", why(&last)))
+        }
+        Some(last) => last,
+    }
+}
 
 impl Core {
     /// Advances an operation until it ends or has to wait.
     pub(super) fn advance(&mut self, now: Now, id: &str) {
         loop {
-            let Some(op) = self.operations.get_mut(id) else { return };
-            let was_tried = op.delegate.is_some();
-            let last = op.outcome.clone();
-            let Some(plan) = op.plan() else { return };
+            let Some(plan) = self.operations.get_mut(id).and_then(Operation::plan) else { return };
             if plan.step_state != StepState::Choosing || !plan.can_begin(now.mono) {
                 return;
             }
@@ -27,16 +51,22 @@ impl Core {
                 plan.add_required();
                 plan.split_reboot();
             }
+            self.enter_phase(id);
+            let Some(op) = self.operations.get_mut(id) else { return };
+            let target = op.target.clone();
+            let last = op.delegate.is_some().then(|| op.outcome.clone());
+            let Some(plan) = op.plan() else { return };
             let Some(step) = plan.step().cloned() else { return };
             let device = step.device.as_ref().and_then(|id| self.devices.get(id));
             let only_off = device
                 .and_then(|device| device.params.get("pcmk_reboot_action"))
                 .is_some_and(|action| action == "off");
-            let choice = if step.phase == Phase::On && (only_off || plan.is_skipped_step()) {
-                Choice::NoPeer
+            let skipped = if step.phase == Phase::On && only_off {
+                Some("the device is configured to stay off (pcmk_reboot_action='off')")
             } else {
-                plan.choose(now.mono)
+                plan.why_skipped()
             };
+            let choice = if skipped.is_some() { Choice::NoPeer } else { plan.choose(now.mono) };
             match choice {
                 Choice::Peer(peer) => return self.request_step(now, id, &peer),
                 Choice::Wait => return,
@@ -44,33 +74,49 @@ impl Core {
             }
             // The target is already off, so an `on` step without an executor is skipped.
             if step.phase == Phase::On {
-                if plan.step_done() {
+                let is_complete = plan.step_done();
+                let why = skipped.unwrap_or("no other node can use the device");
+                let text = format!("Not turning {target} back on{} because {why}", using(&step));
+                self.log(Priority::Notice, text);
+                if is_complete {
                     return self.announce(id, wire::done());
                 }
                 continue;
             }
-            let all_answered = plan.all_answered();
             let by_watchdog = step.device.as_deref().is_none_or(|id| id == watchdog::DEVICE);
-            if all_answered && by_watchdog && self.watchdog_resets(id) {
+            if plan.all_answered() && by_watchdog && self.watchdog_resets(id) {
                 return self.await_watchdog(now, id, None);
             }
             let Some(plan) = self.operations.get_mut(id).and_then(Operation::plan) else { return };
             if plan.has_topology && plan.next_level() {
                 continue;
             }
-            let outcome = if !was_tried && !all_answered {
-                Outcome::new(1, ExecStatus::Timeout)
-                    .with_reason("All nodes failed, or are unable, to fence target")
-            } else if !was_tried {
-                Outcome::new(1, ExecStatus::NoFenceDevice)
-            } else if is_good(&last) {
-                // Some devices of a level succeeded, but another is unavailable.
-                Outcome::new(1, ExecStatus::Error).with_reason("All topology levels failed")
-            } else {
-                last
-            };
+            let outcome = final_failure(plan, now, last);
             return self.announce(id, outcome);
         }
+    }
+
+    /// Logs when a reboot continues as `off` or as `on`.
+    fn enter_phase(&mut self, id: &str) {
+        let Some(op) = self.operations.get_mut(id) else { return };
+        let (target, client) = (op.target.clone(), op.requester.client_name.clone());
+        let Some(plan) = op.plan() else { return };
+        let text = match plan.enter_phase() {
+            Some(Phase::Off) if plan.has_several_devices() => {
+                format!("Remapping multiple-device reboot targeting {target} to 'off'")
+            }
+            Some(Phase::Off) => format!(
+                "Remapping reboot targeting {target} to 'off' because the node rejoined during \
+                 its last fencing"
+            ),
+            Some(Phase::On) => {
+                format!(
+                    "Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"
+                )
+            }
+            Some(Phase::Whole) | None => return,
+        };
+        self.log(Priority::Notice, format!("{text} | id={id}"));
     }
 
     /// Asks a peer to execute the current step.
@@ -122,18 +168,21 @@ impl Core {
         if let Some(device) = &step.device {
             request.set("st_device_id", device.as_str());
         }
-        let using = step.device.map(|device| format!(" using {device}")).unwrap_or_default();
+        let using = using(&step);
+        let (target, client) = (op.target.clone(), op.requester.client_name.clone());
         let text = format!(
-            "Requesting that {peer} perform '{action}' action targeting {}{using} | for client {} \
-             ({timeout_s}s, {delay_s}s)",
-            op.target, op.requester.client_name
+            "Requesting that {peer} perform '{action}' action targeting {target}{using} | for \
+             client {client} ({timeout_s}s, {delay_s}s)"
         );
         self.log(Priority::Notice, text);
         if let Some(seconds) = total {
-            self.broadcast_timeout(
-                id,
-                u32::try_from(with_margin(seconds).as_secs()).unwrap_or(u32::MAX),
+            let seconds = u32::try_from(with_margin(seconds).as_secs()).unwrap_or(u32::MAX);
+            let text = format!(
+                "Total timeout set to {seconds} for peer's fencing targeting {target} for \
+                 {client}|id={id}"
             );
+            self.log(Priority::Info, text);
+            self.broadcast_timeout(id, seconds);
         }
         self.send(Some(peer), request);
         if is_watchdog_self_fencing {
@@ -167,6 +216,9 @@ impl Core {
 
     /// Ends the current step. `silent` means that the peer timed out or was lost without a result.
     pub(super) fn step_ended(&mut self, now: Now, id: &str, outcome: Outcome, silent: bool) {
+        if !is_good(&outcome) {
+            self.log_failed_step(id, &outcome);
+        }
         let Some(op) = self.operations.get_mut(id) else { return };
         op.outcome = outcome.clone();
         let Some(plan) = op.plan() else { return };
@@ -186,6 +238,24 @@ impl Core {
             return self.announce(id, outcome);
         }
         self.advance(now, id);
+    }
+
+    fn log_failed_step(&mut self, id: &str, outcome: &Outcome) {
+        let Some(op) = self.operations.get_mut(id) else { return };
+        let (target, peer) = (op.target.clone(), op.delegate.clone().unwrap_or_default());
+        let Some(plan) = op.plan() else { return };
+        let Some(step) = plan.step() else { return };
+        let result = match step.phase {
+            Phase::On => ". The node counts as fenced, and may still be off",
+            Phase::Whole | Phase::Off => "",
+        };
+        let text = format!(
+            "Action '{}' targeting {target}{} failed on {peer}: {}{result} | id={id}",
+            plan.action_of(step.phase),
+            using(step),
+            why(outcome)
+        );
+        self.log(Priority::Warning, text);
     }
 
     /// Handles expired deadlines.
