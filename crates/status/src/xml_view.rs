@@ -350,19 +350,19 @@ pub fn fence_event_xml(event: &FenceEvent) -> Element {
         FenceState::Pending => "pending",
     };
     let mut element = Element::new("fence_event")
-        .with("status", state)
         .with("action", event.action.as_str())
         .with("target", event.target.as_str())
         .with("client", event.client.as_str())
-        .with("origin", event.origin.as_str());
+        .with("origin", event.origin.as_str())
+        .with("status", state);
+    if let Some(reason) = &event.reason {
+        element.set("exit-reason", reason.as_str());
+    }
     if let Some(node) = &event.delegate {
         element.set("delegate", node.as_str());
     }
     if event.state != FenceState::Pending {
         element.set("completed", iso_local(event.completed));
-    }
-    if let Some(reason) = &event.reason {
-        element.set("exit-reason", reason.as_str());
     }
     element
 }

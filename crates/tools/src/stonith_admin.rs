@@ -7,7 +7,7 @@ mod register;
 
 use agents::class::{AgentName, Class};
 use agents::exit_status::Ended;
-use agents::fence::FenceCall;
+use agents::fence::{Capabilities, FenceCall};
 use agents::find::AgentDirs;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
@@ -249,9 +249,18 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             (-95, String::new())
         }
         Some(program @ FenceProgram::Agent(_)) => {
-            let call = FenceCall { action: "validate-all".into(), params, ..FenceCall::default() };
             let timeout = u64::try_from(seconds(parsed, "timeout", 120)?).unwrap_or(120);
             let timeout = std::time::Duration::from_secs(timeout);
+            let meta = agents::run::command(&program.metadata_command(), timeout);
+            let capabilities = Capabilities::read(&meta.ended, &meta.stdout, &meta.stderr);
+            let call = FenceCall {
+                action: "validate-all".into(),
+                // Agents for several hosts require a target, which the fencer adds to each call.
+                target: Some("node1".into()),
+                params,
+                capabilities: capabilities.unwrap_or_default(),
+                ..FenceCall::default()
+            };
             let ran = agents::run::command(&program.command(&call), timeout);
             let failed = ran.ended != Ended::Exited(0);
             (if failed { -201 } else { 0 }, ran.stderr)
@@ -320,9 +329,7 @@ fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     match agents::run::metadata_text(&name, &AgentDirs::system()) {
         Ok(text) => {
             out.line(text.trim_end_matches('\n'));
-            out.xml(|| {
-                Element::new("metadata").with("agent", agent).with_child(text_element("xml", &text))
-            });
+            out.xml(|| text_element("metadata", &text).with("agent", agent));
             Ok(CrmExit::Ok)
         }
         Err(error) if AgentDirs::system().fence_program(agent).is_some() => {

@@ -218,7 +218,7 @@ pub(super) const ROWS: &[Row] = &[
     // Fencing.
     ("validate", "agent valid:b", "command"),
     ("command", "code:i", "output*"),
-    ("metadata.fence", "agent", "xml"),
+    ("metadata.fence", "agent", "#text"),
     ("last-fenced", "target when", ""),
     // Simulations.
     ("cluster_status", "", "summary? nodes? resources? node_attributes? node_history? failures? tickets? bans?"),

@@ -44,5 +44,7 @@ pub(super) fn fence(
         return Ok(CrmExit::Ok);
     }
     let (exit, text) = describe_failure(&outcome);
-    Err(Fail::new(exit, format!("Couldn't {word} {target}: {text}")))
+    let reason = outcome.reason.filter(|reason| *reason != text);
+    let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+    Err(Fail::new(exit, format!("Couldn't {word} {target}: {text}{reason}")))
 }

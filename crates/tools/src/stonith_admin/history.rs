@@ -44,8 +44,10 @@ fn describe(event: &FenceEvent, last: bool) -> String {
         event.delegate.as_ref().map(|node| format!("delegate={node}, ")).unwrap_or_default();
     let when =
         when.map(|word| format!(", {word}='{}'", iso_local(event.completed))).unwrap_or_default();
+    let reason = event.reason.as_ref().filter(|_| event.state == FenceState::Failed);
+    let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
     format!(
-        "{action} of {} {state}: {delegate}client={}, origin={}{when}",
+        "{action} of {} {state}{reason}: {delegate}client={}, origin={}{when}",
         event.target, event.client, event.origin
     )
 }
