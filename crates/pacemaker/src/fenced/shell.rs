@@ -25,9 +25,9 @@ use super::core::{Core, Input, Output};
 use super::watchdog::{Settings, Watchdog};
 use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
-use crate::cluster::message::{Kind, To};
+use crate::cluster::message::Kind;
 use crate::cluster::peers::Change;
-use crate::cluster::wire::{NodeList, Wire, now};
+use crate::cluster::wire::{NodeList, Wire, host_name, now};
 use crate::daemon;
 use crate::execd::secrets::{self, SECRETS_DIR};
 use crate::journal::drafts::DeviceAttempt;
@@ -57,8 +57,10 @@ struct Run {
 struct Shell {
     lp: Loop,
     service: Service,
-    wire: Wire,
-    group: Group,
+    /// `None` in a stand-alone fencer without Corosync.
+    cluster: Option<(Wire, Group)>,
+    /// This node's name.
+    own: String,
     core: Core,
     agent_dirs: AgentDirs,
     runs: BTreeMap<u64, Run>,
@@ -83,6 +85,7 @@ pub fn main(args: &[String]) -> i32 {
         print!("{}", daemon::fencer_metadata());
         return CrmExit::Ok.code();
     }
+    let stand_alone = args.iter().any(|arg| matches!(arg.as_str(), "-s" | "--stand-alone"));
     let args: Vec<String> = args
         .iter()
         .filter(|arg| {
@@ -93,7 +96,7 @@ pub fn main(args: &[String]) -> i32 {
     if let Err(exit) = daemon::start("pacemaker-fenced", &args) {
         return exit;
     }
-    match run() {
+    match run(stand_alone) {
         Ok(exit) => exit.code(),
         Err(error) => {
             base::error!("{}", daemon::fatal_error(&error));
@@ -102,8 +105,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-fn run() -> io::Result<CrmExit> {
-    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
+fn join_cluster() -> io::Result<(Wire, Group)> {
     let (mut wire, group) = Wire::connect("stonith-ng", true).map_err(|error| {
         io::Error::other(format!(
             "cannot connect to Corosync: {error}. Check `systemctl status corosync`"
@@ -114,19 +116,34 @@ fn run() -> io::Result<CrmExit> {
             "cannot join the corosync process group: {error}. Check `systemctl status corosync`"
         ))
     })?;
+    Ok((wire, group))
+}
+
+/// With `stand_alone`, which is for tests of agents, the fencer also runs without Corosync.
+fn run(stand_alone: bool) -> io::Result<CrmExit> {
+    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
+    let cluster = match join_cluster() {
+        Err(_) if stand_alone => None,
+        joined => Some(joined?),
+    };
     let service = Service::bind(IpcService::Fencer)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
-    lp.add(wire.fd(), CLUSTER, Interest::READ)?;
-    let own = group.own_name().to_owned();
-    let seed = qb::mainloop::now().as_nanos() ^ u64::from(group.own_id().0).rotate_left(32);
+    let (own, own_id, nodelist) = match &cluster {
+        Some((wire, group)) => {
+            lp.add(wire.fd(), CLUSTER, Interest::READ)?;
+            (group.own_name().to_owned(), group.own_id().0, NodeList::read().unwrap_or_default())
+        }
+        None => (host_name(), 0, NodeList::default()),
+    };
+    let seed = qb::mainloop::now().as_nanos() ^ u64::from(own_id).rotate_left(32);
     let mut shell = Shell {
         lp,
         service,
-        wire,
-        group,
+        cluster,
         core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
+        own,
         agent_dirs: AgentDirs::system(),
         runs: BTreeMap::new(),
         attempts: BTreeMap::new(),
@@ -138,8 +155,7 @@ fn run() -> io::Result<CrmExit> {
         exit: None,
         stale_at: None,
     };
-    let nodelist = NodeList::read().unwrap_or_default().names;
-    shell.input(Input::Names(nodelist.into_iter().map(|(id, name)| (id.0, name)).collect()));
+    shell.input(Input::Names(nodelist.names.into_iter().map(|(id, name)| (id.0, name)).collect()));
     shell.peers_changed();
     base::notice!("Pacemaker fencer successfully started and accepting connections");
     let mut events = Vec::new();
@@ -159,7 +175,9 @@ fn run() -> io::Result<CrmExit> {
                                 agents::exit_status::signal_name(signal)
                             );
                             shell.service.refuse_new_clients();
-                            shell.wire.leave();
+                            if let Some((wire, _)) = &mut shell.cluster {
+                                wire.leave();
+                            }
                             return Ok(CrmExit::Ok);
                         }
                     }
@@ -168,7 +186,7 @@ fn run() -> io::Result<CrmExit> {
                 Token(_) => {}
             }
         }
-        if shell.wire.is_lost() {
+        if shell.cluster.as_ref().is_some_and(|(wire, _)| wire.is_lost()) {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect);
         }
@@ -203,7 +221,7 @@ impl Shell {
         self.core
             .next_deadline()
             .into_iter()
-            .chain(self.group.next_deadline())
+            .chain(self.cluster.as_ref().and_then(|(_, group)| group.next_deadline()))
             .chain(self.cib.next_deadline())
             .chain(self.stale_at)
             .chain(runs)
@@ -224,9 +242,7 @@ impl Shell {
                     }
                 }
                 Output::Notify { client, message } => self.service.event(client, &message),
-                Output::Send { to, message } => {
-                    self.group.send_to(to.as_deref(), Kind::StonithNg, &message)
-                }
+                Output::Send { to, message } => self.send(to.as_deref(), &message),
                 Output::Run { job, device, agent, call, timeout } => {
                     self.start(job, &device, &agent, call, timeout);
                 }
@@ -238,7 +254,9 @@ impl Shell {
                 Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
-        self.wire.flush(&mut self.group);
+        if let Some((wire, group)) = &mut self.cluster {
+            wire.flush(group);
+        }
     }
 
     // --- clients --------------------------------------------------------------------------------
@@ -279,8 +297,20 @@ impl Shell {
 
     // --- peers ----------------------------------------------------------------------------------
 
+    /// Sends a message to one fencer or to all. A stand-alone fencer is its own only peer.
+    fn send(&mut self, to: Option<&str>, message: &Element) {
+        match &mut self.cluster {
+            Some((_, group)) => group.send_to(to, Kind::StonithNg, message),
+            None => {
+                let input = Input::Peer { from: &self.own, message, fresh_id: uuid() };
+                self.core.handle_input(now(), input);
+            }
+        }
+    }
+
     fn on_cluster(&mut self) {
-        let events = match self.wire.dispatch(&mut self.group) {
+        let Some((wire, group)) = &mut self.cluster else { return };
+        let events = match wire.dispatch(group) {
             Ok(events) => events,
             Err(error) => {
                 base::error!(
@@ -302,7 +332,7 @@ impl Shell {
                     peers = true;
                     if !matches!(change.what, Change::Online(_)) {
                         // Announce our name, as upstream's fencers do.
-                        self.group.send(&To::All, Kind::StonithNg, &self.core.hello());
+                        self.send(None, &self.core.hello());
                     }
                 }
                 GroupEvent::Membership { .. } => peers = true,
@@ -312,25 +342,28 @@ impl Shell {
                          as a bug with the logs of both nodes"
                     );
                 }
-                GroupEvent::Evicted => self.wire.evicted(),
+                GroupEvent::Evicted => {
+                    if let Some((wire, _)) = &mut self.cluster {
+                        wire.evicted();
+                    }
+                }
             }
         }
         if peers {
             self.peers_changed();
         }
-        self.wire.flush(&mut self.group);
+        self.drain();
     }
 
     fn peers_changed(&mut self) {
-        let named = self.group.peers().iter().filter_map(|p| Some((p.id.0, p.name.clone()?)));
-        self.input(Input::Names(named.collect()));
-        let active: BTreeMap<String, u32> = self
-            .group
-            .peers()
-            .iter()
-            .filter(|peer| peer.is_active())
-            .map(|peer| (peer.label().to_owned(), peer.id.0))
-            .collect();
+        let Some((_, group)) = &self.cluster else {
+            return self.input(Input::Peers([(self.own.clone(), 0)].into()));
+        };
+        let peers = || group.peers().iter();
+        let named = peers().filter_map(|peer| Some((peer.id.0, peer.name.clone()?))).collect();
+        let active = peers().filter(|peer| peer.is_active());
+        let active = active.map(|peer| (peer.label().to_owned(), peer.id.0)).collect();
+        self.input(Input::Names(named));
         self.input(Input::Peers(active));
     }
 
@@ -469,7 +502,7 @@ impl Shell {
         let (configured, nodes) = (settings.timeout_ms, settings.nodes);
         let (sbd, runs) = (sbd::SbdTimeout::of_environment(), sbd::sbd_pid().is_some());
         let timeout = |ms: i64| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
-        let own = self.group.own_name();
+        let own = &self.own;
         let watchdog = match sbd::effective_timeout_ms(configured, &sbd, runs) {
             Ok(ms) => Watchdog::new(timeout(ms), nodes),
             Err(error) => {
@@ -501,7 +534,7 @@ impl Shell {
                     ..scheduler::Input::default()
                 };
                 self.read_watchdog(&root, clock);
-                let config = config::read(&root, self.group.own_name(), clock);
+                let config = config::read(&root, &self.own, clock);
                 self.stale_at = config.changes_at.map(|at| {
                     let seconds = u64::try_from(at - now.unix_seconds).unwrap_or(0).max(1);
                     now.mono + Duration::from_secs(seconds)
