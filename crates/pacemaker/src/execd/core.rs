@@ -150,7 +150,7 @@ impl Core {
             Input::Disconnected { client } => self.on_disconnect(now, client),
             Input::Request { client, request } => self.on_request(now, client, request),
             Input::Ended { job, outcome, output } => self.on_ended(now, job, outcome, output),
-            Input::FencerLost => self.on_fencer_lost(),
+            Input::FencerLost => self.on_fencer_lost(now),
         }
     }
 

@@ -270,7 +270,14 @@ fn device_actions_go_to_the_fencer_except_probes() {
     assert_eq!(exec(&mut harness, "start")[1], "fence 2 start");
     harness.end(1, 2, 0);
     assert_eq!(attr(&exec(&mut harness, "monitor")[1], "lrmd_exec_rc"), "0");
-    harness.input(2, Input::FencerLost);
+    let recurring = "lrmd_rsc_action='monitor' lrmd_rsc_interval='600000'";
+    let outputs = harness.request(1, 1, &rsc_command("lrmd_rsc_exec", "F", recurring, ""));
+    assert_eq!(outputs[1], "fence 4 monitor");
+    harness.end(1, 4, 0);
+    // The loss of the fencer fails the recurring monitor at once, and later probes.
+    let failed = harness.input(2, Input::FencerLost);
+    assert_eq!(attr(&failed[0], "lrmd_rsc_interval"), "600000");
+    assert_eq!(attr(&failed[0], "lrmd_exec_op_status"), "8");
     assert_eq!(attr(&exec(&mut harness, "monitor")[1], "lrmd_exec_op_status"), "8");
 }
 

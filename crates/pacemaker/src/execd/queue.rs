@@ -55,7 +55,8 @@ impl Core {
         cmd.begin(now, job);
         self.running.insert(job, id.to_owned());
         let is_device = rsc.agent.class == Class::Stonith;
-        let known = (is_device && cmd.interval_ms == 0 && is_monitor(&cmd.action))
+        let is_recorded = cmd.interval_ms == 0 || rsc.device == DeviceState::Unknown;
+        let known = (is_device && is_recorded && is_monitor(&cmd.action))
             .then(|| probe_outcome(rsc.device));
         let call = Call {
             agent: rsc.agent.clone(),
@@ -179,10 +180,18 @@ impl Core {
         self.notify_completion(cmd, deleted);
     }
 
-    pub(super) fn on_fencer_lost(&mut self) {
-        self.resources.mark_devices_unknown(|rsc| {
-            rsc.agent.class == Class::Stonith && rsc.device == DeviceState::Active
-        });
+    /// Fails the recurring monitors of started devices at once. Their registration ended with the
+    /// fencer, so only a new start makes them active again.
+    pub(super) fn on_fencer_lost(&mut self, now: Now) {
+        let is_active =
+            |rsc: &Resource| rsc.agent.class == Class::Stonith && rsc.device == DeviceState::Active;
+        let devices = self.resources.iter().filter(|(_, rsc)| is_active(rsc));
+        for id in devices.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
+            let Some(rsc) = self.resources.get_mut(&id) else { continue };
+            rsc.device = DeviceState::Unknown;
+            rsc.recurring.iter_mut().for_each(|cmd| cmd.not_before = None);
+        }
+        self.handle_timeout(now);
     }
 }
 

@@ -105,13 +105,6 @@ impl Resources {
         Some(resource)
     }
 
-    /// Sets the device state of the matching resources to unknown.
-    pub(super) fn mark_devices_unknown(&mut self, matches: impl Fn(&Resource) -> bool) {
-        for resource in self.all.values_mut().filter(|resource| matches(resource)) {
-            resource.device = DeviceState::Unknown;
-        }
-    }
-
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let dirty = self.dirty.iter().filter_map(|id| self.all.get(id)?.due());
         let indexed_at = self.by_deadline.iter().find(|(_, id)| !self.dirty.contains(id));
