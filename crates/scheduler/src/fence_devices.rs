@@ -43,36 +43,90 @@ pub struct FenceDevices {
 /// Returns the fence devices that `node` may use. The cost depends on the number of devices and
 /// constraints, not on the number of other resources.
 pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevices {
-    let Some(slim) = without_other_resources(cib) else { return FenceDevices::default() };
+    let Some(cluster) = unpack(cib, input) else { return FenceDevices::default() };
+    let is_own = |ix: &NodeIx| cluster.nodes[*ix].name.eq_ignore_ascii_case(node);
+    let Some(own) = cluster.node_order.iter().copied().find(is_own) else {
+        return FenceDevices::default();
+    };
+    let mut seen = BTreeSet::new();
+    let devices = device_resources(&cluster)
+        .filter(|rsc| !cluster.is_disabled(*rsc) && may_use(&cluster, *rsc, own))
+        .map(|rsc| device(&cluster, rsc, Some(own)))
+        .filter(|device| seen.insert(device.id.clone()))
+        .collect();
+    FenceDevices { devices, changes_at: cluster.recheck_by() }
+}
+
+/// A device, and the cluster nodes that use it with these parameters.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DeviceUsers {
+    pub device: FenceDevice,
+    /// Its target role is `Stopped`, so no node uses it.
+    pub is_disabled: bool,
+    /// The nodes on which the constraints allow it.
+    pub nodes: Vec<EcoString>,
+}
+
+/// Like [`fence_devices`], for all nodes at once. Every device has at least one entry, and several
+/// if rules give the nodes different parameters.
+pub fn device_users(cib: &Arc<Element>, input: Input) -> Vec<DeviceUsers> {
+    let Some(cluster) = unpack(cib, input) else { return Vec::new() };
+    let mut seen = BTreeSet::new();
+    let mut all = Vec::new();
+    for rsc in device_resources(&cluster).filter(|rsc| seen.insert(cluster.rscs[*rsc].xml.id())) {
+        let entry = |node| DeviceUsers {
+            device: device(&cluster, rsc, node),
+            is_disabled: cluster.is_disabled(rsc),
+            nodes: Vec::new(),
+        };
+        let mut entries: Vec<DeviceUsers> = Vec::new();
+        let nodes = cluster.node_order.iter().copied();
+        for node in nodes.filter(|at| !cluster.is_remote_kind(*at) && may_use(&cluster, rsc, *at)) {
+            let params = cluster.params(rsc, Some(node));
+            let at = entries.iter().position(|known| known.device.params == *params);
+            let at = at.unwrap_or_else(|| {
+                entries.push(entry(Some(node)));
+                entries.len() - 1
+            });
+            entries[at].nodes.push(cluster.nodes[node].name.clone());
+        }
+        if entries.is_empty() {
+            entries.push(entry(None));
+        }
+        all.extend(entries);
+    }
+    all
+}
+
+/// Whether the scheduler has nodes unfenced before they run resources.
+pub fn unfences(cib: &Element) -> bool {
+    crate::options::unfencing_enabled(cib)
+}
+
+/// The devices with their location scores; `None` if the CIB has no device.
+fn unpack(cib: &Arc<Element>, input: Input) -> Option<Cluster> {
+    let slim = without_other_resources(cib)?;
     let clock = Input { now: input.now, local_offset: input.local_offset, ..Input::default() };
     let mut sched = Scheduler::new(&slim, clock);
     sched.unpack_configuration();
-    let is_own = |ix: &NodeIx| sched.cluster.nodes[*ix].name.eq_ignore_ascii_case(node);
-    let Some(own) = sched.cluster.node_order.iter().copied().find(is_own) else {
-        return FenceDevices::default();
-    };
     sched.unpack_constraints();
     sched.apply_locations();
-    let mut seen = BTreeSet::new();
-    let mut devices = Vec::new();
-    for leaf in sched.cluster.top.iter().flat_map(|top| sched.cluster.leaves(*top)) {
-        let rsc = &sched.cluster.rscs[leaf];
-        let id = EcoString::from(rsc.xml.id().unwrap_or(&rsc.id));
-        if rsc.fence_device
-            && !sched.cluster.is_disabled(leaf)
-            && may_use(&sched.cluster, leaf, own)
-            && seen.insert(id.clone())
-        {
-            devices.push(FenceDevice {
-                id,
-                agent: rsc.xml.get("type").unwrap_or_default().into(),
-                params: (*sched.cluster.params(leaf, Some(own))).clone(),
-                meta: rsc.meta.clone(),
-            });
-        }
+    Some(sched.cluster)
+}
+
+fn device_resources(cluster: &Cluster) -> impl Iterator<Item = RscIx> {
+    let leaves = cluster.top.iter().flat_map(|top| cluster.leaves(*top));
+    leaves.filter(|leaf| cluster.rscs[*leaf].fence_device)
+}
+
+fn device(cluster: &Cluster, ix: RscIx, node: Option<NodeIx>) -> FenceDevice {
+    let rsc = &cluster.rscs[ix];
+    FenceDevice {
+        id: rsc.xml.id().unwrap_or(&rsc.id).into(),
+        agent: rsc.xml.get("type").unwrap_or_default().into(),
+        params: (*cluster.params(ix, node)).clone(),
+        meta: rsc.meta.clone(),
     }
-    let changes_at = sched.cluster.recheck_by();
-    FenceDevices { devices, changes_at }
 }
 
 /// Whether the device has a non-negative score on the node. Only the first member of a group
@@ -143,6 +197,10 @@ mod tests {
     fn device_ids(cib: &Arc<Element>) -> [String; 2] {
         ["n1", "N2"].map(|node| {
             let found = fence_devices(cib, node, Input::default()).devices;
+            let users = device_users(cib, Input::default()).into_iter();
+            let uses = |it: &DeviceUsers| it.nodes.iter().any(|n| n.eq_ignore_ascii_case(node));
+            let used = users.filter(|it| !it.is_disabled && uses(it)).map(|it| it.device);
+            assert_eq!(used.collect::<Vec<_>>(), found);
             found.iter().map(|device| device.id.as_str()).collect::<Vec<_>>().join(" ")
         })
     }
