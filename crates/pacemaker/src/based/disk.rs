@@ -4,6 +4,8 @@
 //! full or failing. If another program modified the file, writes stay disabled until the daemon
 //! restarts, as in Pacemaker, so that a manual edit is not overwritten.
 //!
+//! While the CIB is not saved, the thread publishes the reason for the problem list.
+//!
 //! The thread also maintains the journal of recent changes, which skips no version.
 //!
 //! Source: `spec/cib.md` §8.2.
@@ -14,7 +16,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use cib::journal::Journal;
-use cib::store::{Store, StoreError};
+use cib::store::{Store, StoreError, UNSAVED_ATTRIBUTE};
+use pacemaker_client::attrd::{Attrd, Update, Which};
 use xml::Element;
 
 /// The delay after a failed write.
@@ -106,17 +109,31 @@ impl JournalWriter {
     }
 }
 
+/// Sets or deletes the attribute that says why the CIB is not saved. Returns whether that worked.
+fn publish(failure: Option<&str>) -> bool {
+    let update = Update { value: failure, ..Update::default() };
+    Attrd::connect("pacemaker-based")
+        .and_then(|mut attrd| attrd.update(Which::Name(UNSAVED_ATTRIBUTE), &update))
+        .inspect_err(|error| base::debug!("Cannot update {UNSAVED_ATTRIBUTE}: {error}"))
+        .is_ok()
+}
+
 /// The body of the writer thread.
 fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: JournalWriter) {
     // Set once another program has modified the file.
     let mut disabled = false;
     // The version whose write failed.
     let mut pending: Option<Arc<Element>> = None;
+    // Why the last write failed, and what the other nodes know about that.
+    let (mut failure, mut published): (Option<String>, Option<String>) = (None, None);
     let mut pause_until = Instant::now();
     loop {
-        let next = match &pending {
-            None => documents.recv().map_err(|_| RecvTimeoutError::Disconnected),
-            Some(_) => documents.recv_timeout(RETRY),
+        if failure != published && publish(failure.as_deref()) {
+            published.clone_from(&failure);
+        }
+        let next = match pending.is_some() || failure != published {
+            false => documents.recv().map_err(|_| RecvTimeoutError::Disconnected),
+            true => documents.recv_timeout(RETRY),
         };
         // A pending write is also retried once at shutdown.
         let mut ends = next == Err(RecvTimeoutError::Disconnected);
@@ -128,14 +145,17 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: 
                 newest
             }
             (Err(_), Some(document)) => document,
-            (Err(_), None) => return,
+            (Err(_), None) if ends => return,
+            (Err(_), None) => continue,
         };
         let began = Instant::now();
         if disabled {
             continue;
         }
         journal_writer.write(store);
-        match store.write(&document, &format_date(jiff::Timestamp::now().as_second())) {
+        let written = store.write(&document, &format_date(jiff::Timestamp::now().as_second()));
+        failure = written.as_ref().err().map(ToString::to_string);
+        match written {
             Ok(()) => base::info!(
                 "Wrote version {} of the CIB to disk (digest: {})",
                 cib::CibVersion::of(&document),
