@@ -21,6 +21,7 @@ pub mod pacemakerd;
 mod release;
 pub mod remote;
 pub mod retry_delay;
+pub mod sbd;
 pub mod schedulerd;
 
 pub use client::{Client, ClientError};

@@ -35,6 +35,8 @@ pub struct Setup {
     pub n_configured: Option<usize>,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,
+    /// The state of sbd that this node publishes, if it is known.
+    pub sbd: Option<::cib::fencing::watchdog::Sbd>,
     /// The value that the previous run stored last with `Output::StoreLastQuorum`.
     pub last_quorum: Option<u64>,
     /// `PCMK_node_start_state`.

@@ -118,6 +118,7 @@ fn setup() -> Setup {
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
         have_watchdog: watchdog::sbd_pid().is_some(),
+        sbd: Some(watchdog::local_sbd()),
         last_quorum: last_quorum::read(),
         start_state: env("PCMK_node_start_state"),
         node_action_limit: env("PCMK_node_action_limit").and_then(|text| text.parse().ok()),

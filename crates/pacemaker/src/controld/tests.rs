@@ -69,6 +69,7 @@ impl Node {
             cluster_name: Some("c".into()),
             n_configured: Some(n as usize),
             have_watchdog: false,
+            sbd: None,
             last_quorum: None,
             start_state: None,
             node_action_limit: None,

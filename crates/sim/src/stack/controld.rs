@@ -72,6 +72,7 @@ impl Host {
             cluster_name: Some("simulated".into()),
             n_configured: Some(hosts),
             have_watchdog: false,
+            sbd: None,
             last_quorum: self.last_quorum,
             start_state: None,
             node_action_limit: None,

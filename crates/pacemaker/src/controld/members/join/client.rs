@@ -113,6 +113,9 @@ impl JoinHandler<'_> {
         let own = self.cx.own_name().to_owned();
         let feature_set = self.cx.feature_set.current().to_string();
         self.operations().set_attribute(&own, "#feature-set", Some(&feature_set));
+        if let Some(sbd) = self.cx.setup.sbd.as_ref().map(ToString::to_string) {
+            self.operations().set_attribute(&own, ::cib::fencing::watchdog::ATTRIBUTE, Some(&sbd));
+        }
         let state = self.own_node_state("do_cl_join_finalize_respond");
         let mut confirm = self.cx.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
         confirm.set("join_id", join_id);
