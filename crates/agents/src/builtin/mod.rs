@@ -1,6 +1,6 @@
 //! OCF agents built into the executable, under the provider `quorate`. `IPaddr` and `Web` let the
-//! demo run without extra packages, and are short examples of agents in Rust. `Check` and `Script`
-//! run user commands, as a node health check and as a resource.
+//! demo run without extra packages, and are short examples of agents in Rust. `Check`, `Script`
+//! and `Notify` run user commands: as a node health check, as a resource, and when a service moves.
 //!
 //! An agent is an applet, that is, a program within the multi-call executable. `argv[1]` is the
 //! action, parameters are in the environment, and the exit status is the result.
@@ -9,14 +9,22 @@
 
 mod arp;
 mod check;
+mod guard;
 mod ipaddr;
+mod notify;
+mod probe;
+mod processes;
 mod rtnetlink;
 mod script;
 mod shell;
 mod web;
 
-use std::env;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::str::FromStr;
 use std::time::Duration;
+use std::{env, fs, io};
 
 use base::Applet;
 
@@ -32,12 +40,13 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "Web", dir: DIR, run: web::main },
         Applet { name: "Check", dir: DIR, run: check::main },
         Applet { name: "Script", dir: DIR, run: script::main },
+        Applet { name: "Notify", dir: DIR, run: notify::main },
         Applet { name: "systemd-unit", dir: "", run: crate::unit::main },
     ]
 }
 
-pub const METADATA: [&str; 4] =
-    [ipaddr::METADATA, web::METADATA, check::METADATA, script::METADATA];
+pub const METADATA: [&str; 5] =
+    [ipaddr::METADATA, web::METADATA, check::METADATA, script::METADATA, notify::METADATA];
 
 /// Reads an operation meta-attribute that is a duration in milliseconds.
 fn meta(name: &str) -> Option<Duration> {
@@ -51,6 +60,62 @@ fn number(name: &str) -> Result<u32, String> {
         None => Ok(1),
         Some(Ok(number)) if number > 0 => Ok(number),
         Some(_) => Err(format!("the parameter `{name}` must be a whole number above 0")),
+    }
+}
+
+/// A parameter that is a whole number.
+fn integer<N: FromStr>(name: &str) -> Result<Option<N>, String> {
+    let parse = |text: String| {
+        text.parse().map_err(|_| format!("invalid number `{text}` in the parameter `{name}`"))
+    };
+    param(name).map(parse).transpose()
+}
+
+/// A parameter that is true or false; false when it is not set.
+fn flag(name: &str) -> Result<bool, String> {
+    let Some(text) = param(name) else { return Ok(false) };
+    base::value::parse_bool(&text)
+        .ok_or_else(|| format!("the parameter `{name}` must be true or false, not `{text}`"))
+}
+
+/// The operation's timeout, less what the agent needs to kill a command and to report.
+fn time_for_commands() -> Option<Duration> {
+    const MARGIN: Duration = Duration::from_secs(2);
+    meta("timeout").map(|time| time.saturating_sub(MARGIN).max(time / 2))
+}
+
+/// A command that runs another applet of this executable.
+fn applet(name: &str) -> Command {
+    // Prefer the real path, which names the process in `ps`. `/proc/self/exe` still works after an
+    // upgrade has replaced the file.
+    let exe = env::current_exe().ok().filter(|path| path.exists());
+    let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
+    command.arg0(name);
+    command
+}
+
+/// Writes a state file, and returns the operation's exit status.
+fn write_state(file: &Path, text: &str) -> i32 {
+    let Err(error) = fs::write(file, text) else { return ocf::OK };
+    let why = format!(
+        "cannot write the state file {}: {error}; make sure that its directory is writable and has \
+         free space",
+        file.display()
+    );
+    failed(ocf::UNKNOWN_ERROR, &why)
+}
+
+/// Removes a state file if it exists, and returns the operation's exit status.
+fn remove_state(file: &Path) -> i32 {
+    match fs::remove_file(file) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            let why = format!(
+                "cannot remove the state file {}: {error}; make sure that its directory is writable",
+                file.display()
+            );
+            failed(ocf::UNKNOWN_ERROR, &why)
+        }
+        _ => ocf::OK,
     }
 }
 

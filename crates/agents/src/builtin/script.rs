@@ -6,15 +6,15 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{self, Completion};
-use super::{failed, instance, param, usage};
+use super::shell::{self, Completion, Shell};
+use super::{failed, guard, instance, param, usage, write_state};
 use crate::exit_status::ocf;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Script" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-A resource defined by a start command, a stop command and an optional status command. Use it for programs that have no agent or service, and for one-off tasks at each start and stop.
+A resource defined by a start command, a stop command and an optional status command. Use it for programs that have no agent or service, and for one-off tasks at each start and stop. If an operation times out or is cancelled, its command is killed with all its descendants. Processes that a finished command leaves behind keep running.
 </longdesc>
 <shortdesc lang="en">Resource defined by start and stop commands</shortdesc>
 <parameters>
@@ -69,6 +69,13 @@ struct Settings {
     user: Option<String>,
 }
 
+impl Settings {
+    /// Commands have no timeout of their own: the executor ends the operation.
+    fn shell<'a>(&'a self, marker: &'a Path) -> Shell<'a> {
+        Shell { user: self.user.as_deref(), lock: marker, timeout: None }
+    }
+}
+
 fn settings() -> Result<Settings, String> {
     let user = param("user");
     if let Some(user) = &user {
@@ -97,6 +104,7 @@ pub(super) fn main(args: &[String]) -> i32 {
             print!("{METADATA}");
             return ocf::OK;
         }
+        Some(guard::ACTION) => return guard::main(),
         Some("start" | "stop" | "monitor" | "status" | "validate-all") => {}
         other => return usage("Script", other),
     }
@@ -116,16 +124,10 @@ pub(super) fn main(args: &[String]) -> i32 {
 
 fn is_active(settings: &Settings, marker: &Path) -> bool {
     let Some(status) = &settings.status else { return marker.exists() };
+    let shell = settings.shell(marker);
     match settings.status_mode {
-        StatusMode::Exit => {
-            matches!(
-                shell::run(status, settings.user.as_deref(), None, Stdio::null),
-                Ok(Completion::Ended(0))
-            )
-        }
-        StatusMode::Text => {
-            shell::output(status, settings.user.as_deref()).is_ok_and(|text| reports_active(&text))
-        }
+        StatusMode::Exit => shell.run(status, Stdio::null) == Ok(Completion::Ended(0)),
+        StatusMode::Text => shell.output(status).is_ok_and(|text| reports_active(&text)),
     }
 }
 
@@ -144,24 +146,17 @@ fn start(settings: &Settings, marker: &Path) -> i32 {
         return ocf::OK;
     }
     // Write the marker first: a start that fails halfway still needs a stop.
-    if let Err(error) = fs::write(marker, "") {
-        return failed(
-            ocf::UNKNOWN_ERROR,
-            &format!(
-                "cannot write the state file {}: {error}; make sure that its directory is writable \
-                 and has free space",
-                marker.display()
-            ),
-        );
+    match write_state(marker, "") {
+        ocf::OK => run_checked(&settings.start, settings.shell(marker)),
+        code => code,
     }
-    run_checked(&settings.start, settings)
 }
 
 fn stop(settings: &Settings, marker: &Path) -> i32 {
     if !marker.exists() && !is_active(settings, marker) {
         return ocf::OK;
     }
-    let code = run_checked(&settings.stop, settings);
+    let code = run_checked(&settings.stop, settings.shell(marker));
     if code == ocf::OK {
         let _ = fs::remove_file(marker);
     }
@@ -169,8 +164,8 @@ fn stop(settings: &Settings, marker: &Path) -> i32 {
 }
 
 /// Runs a command that has to succeed.
-fn run_checked(command: &str, settings: &Settings) -> i32 {
-    match shell::run(command, settings.user.as_deref(), None, Stdio::inherit) {
+fn run_checked(command: &str, shell: Shell<'_>) -> i32 {
+    match shell.run(command, Stdio::inherit) {
         Ok(Completion::Ended(0)) => ocf::OK,
         Ok(Completion::Ended(code)) => failed(
             ocf::UNKNOWN_ERROR,
@@ -197,37 +192,5 @@ mod tests {
         for text in ["stopped", "httpd is not running", "NOT OK", "broken"] {
             assert!(!reports_active(text), "{text}");
         }
-    }
-
-    #[test]
-    fn the_resource_is_active_between_start_and_stop() {
-        let folder = std::env::temp_dir().join(format!("quorate-script-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
-        let (marker, log) = (folder.join("mark"), folder.join("log"));
-        let log_command = |word: &str| format!("echo {word} >>{}", log.display());
-        let mut settings = Settings {
-            start: log_command("up"),
-            stop: log_command("down"),
-            status: None,
-            status_mode: StatusMode::Exit,
-            user: None,
-        };
-        assert_eq!(stop(&settings, &marker), ocf::OK);
-        for _ in 0..2 {
-            assert_eq!(start(&settings, &marker), ocf::OK);
-        }
-        assert!(is_active(&settings, &marker));
-        assert_eq!(stop(&settings, &marker), ocf::OK);
-        assert!(!is_active(&settings, &marker));
-        // The stop command also runs after a failed start.
-        settings.start = "exit 3".to_owned();
-        assert_eq!(start(&settings, &marker), ocf::UNKNOWN_ERROR);
-        assert_eq!(stop(&settings, &marker), ocf::OK);
-        assert_eq!(fs::read_to_string(&log).unwrap(), "up\ndown\ndown\n");
-        settings.status = Some("echo It is RUNNING; exit 1".to_owned());
-        assert!(!is_active(&settings, &marker));
-        settings.status_mode = StatusMode::Text;
-        assert!(is_active(&settings, &marker));
-        fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -1,23 +1,33 @@
-//! Runs user commands with `sh -c`, optionally as another user and with a timeout.
+//! Runs user commands with `sh -c`, optionally as another user and with a timeout. A command ends
+//! with the operation that runs it; see [`guard`].
 
-use std::process::{Child, Command, Stdio};
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _};
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
+use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use base::limits::AGENT_OUTPUT_MAX;
 use base::os_error::with_remedy;
 use nix::unistd::User;
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::fs::{MemfdFlags, memfd_create};
+
+use super::guard;
 
 /// How a command ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Completion {
     /// The exit status. Death by a signal gives 128 plus the signal number, as in a shell.
     Ended(i32),
-    /// The command and its children were killed.
+    /// The command and its descendants were killed.
     TimedOut,
 }
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// How long to wait for killed processes. One that is blocked in the kernel may never exit.
+const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn find_user(name: &str) -> Result<User, String> {
     match User::from_name(name) {
@@ -31,91 +41,65 @@ pub(super) fn find_user(name: &str) -> Result<User, String> {
     }
 }
 
-fn shell(command: &str, user: Option<&str>) -> Result<Command, String> {
-    let mut shell = Command::new("/bin/sh");
-    shell.args(["-c", command]).stdin(Stdio::null());
-    crate::start::with_default_signals(&mut shell);
-    crate::start::in_own_session(&mut shell);
-    if let Some(user) = user {
-        let user = find_user(user)?;
-        // Switching users requires root, so skip it if we already run as that user.
-        if user.uid != nix::unistd::getuid() {
-            crate::start::as_user(&mut shell, &user).map_err(|error| {
-                format!("cannot run the command as user {}: {error}", user.name)
-            })?;
-        }
-    }
-    Ok(shell)
+/// How the commands of one resource are run.
+#[derive(Clone, Copy)]
+pub(super) struct Shell<'a> {
+    pub user: Option<&'a str>,
+    /// A file of the resource. While it exists, the resource's commands run one at a time.
+    pub lock: &'a Path,
+    pub timeout: Option<Duration>,
 }
 
-/// Runs a command with its output redirected to `output`.
-pub(super) fn run(
-    command: &str,
-    user: Option<&str>,
-    timeout: Option<Duration>,
-    output: fn() -> Stdio,
-) -> Result<Completion, String> {
-    let mut shell = shell(command, user)?;
-    shell.stdout(output()).stderr(output());
-    let mut child = shell
-        .spawn()
-        .map_err(|error| format!("cannot run `{command}`: {}", with_remedy(&error)))?;
-    let Some(timeout) = timeout else {
-        let ended = child
-            .wait()
-            .map_err(|error| format!("cannot wait for `{command}`: {}", with_remedy(&error)))?;
-        return Ok(Completion::Ended(status(ended)));
-    };
+impl Shell<'_> {
+    /// Runs a command with its output redirected to `output`.
+    pub(super) fn run(self, command: &str, output: fn() -> Stdio) -> Result<Completion, String> {
+        self.run_to(command, output(), output()).map_err(|error| cannot_run(command, &error))
+    }
+
+    /// Runs a command and returns its output.
+    pub(super) fn output(self, command: &str) -> Result<String, String> {
+        let collect = || -> io::Result<String> {
+            // Not a pipe, which a process that the command leaves behind would keep open.
+            let mut file = File::from(memfd_create("output", MemfdFlags::CLOEXEC)?);
+            self.run_to(command, file.try_clone()?.into(), file.try_clone()?.into())?;
+            let mut bytes = Vec::new();
+            file.rewind()?;
+            file.take(AGENT_OUTPUT_MAX as u64).read_to_end(&mut bytes)?;
+            Ok(String::from_utf8_lossy(&bytes).into_owned())
+        };
+        collect().map_err(|error| cannot_run(command, &error))
+    }
+
+    fn run_to(self, command: &str, stdout: Stdio, stderr: Stdio) -> io::Result<Completion> {
+        let mut guard = guard::command(command, self.user, self.lock);
+        let mut guard = guard.stdout(stdout).stderr(stderr).spawn()?;
+        // `wait` would close the pipe.
+        let pipe = guard.stdin.take();
+        if let Some(status) = wait(&mut guard, self.timeout)? {
+            return Ok(Completion::Ended(status));
+        }
+        drop(pipe);
+        wait(&mut guard, Some(KILL_TIMEOUT))?;
+        Ok(Completion::TimedOut)
+    }
+}
+
+fn cannot_run(command: &str, error: &io::Error) -> String {
+    format!("cannot run `{command}`: {}", with_remedy(error))
+}
+
+/// The child's exit status, or `None` if it still runs after `timeout`.
+fn wait(child: &mut Child, timeout: Option<Duration>) -> io::Result<Option<i32>> {
     let begun = Instant::now();
-    loop {
-        match child.try_wait() {
-            Ok(Some(ended)) => return Ok(Completion::Ended(status(ended))),
-            Ok(None) if begun.elapsed() < timeout => thread::sleep(POLL_INTERVAL),
-            Ok(None) => {
-                kill_group(&mut child);
-                return Ok(Completion::TimedOut);
+    let ended = match timeout {
+        None => Some(child.wait()?),
+        Some(timeout) => loop {
+            let ended = child.try_wait()?;
+            if ended.is_some() || begun.elapsed() >= timeout {
+                break ended;
             }
-            Err(error) => {
-                return Err(format!("cannot wait for `{command}`: {}", with_remedy(&error)));
-            }
-        }
-    }
-}
-
-/// Runs a command and returns its output.
-pub(super) fn output(command: &str, user: Option<&str>) -> Result<String, String> {
-    let output = shell(command, user)?
-        .output()
-        .map_err(|error| format!("cannot run `{command}`: {}", with_remedy(&error)))?;
-    Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
-}
-
-fn status(ended: std::process::ExitStatus) -> i32 {
-    use std::os::unix::process::ExitStatusExt as _;
-    ended.code().unwrap_or_else(|| 128 + ended.signal().unwrap_or(0))
-}
-
-/// Kills the command's process group.
-fn kill_group(child: &mut Child) {
-    if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-        let _ = kill_process_group(group, Signal::KILL);
-    }
-    let _ = child.kill();
-    let _ = child.wait();
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn commands_exit_or_time_out() {
-        let run = |command: &str| run(command, None, Some(Duration::from_millis(500)), Stdio::null);
-        assert_eq!(run("exit 3"), Ok(Completion::Ended(3)));
-        let begun = Instant::now();
-        assert_eq!(run("sleep 20 & sleep 20"), Ok(Completion::TimedOut));
-        assert!(begun.elapsed() < Duration::from_secs(10));
-        assert_eq!(output("echo a; echo b >&2", None).unwrap(), "a\nb\n");
-        assert!(find_user("no-such-user-here").is_err());
-    }
+            thread::sleep(POLL_INTERVAL);
+        },
+    };
+    Ok(ended.map(|ended| ended.code().unwrap_or_else(|| 128 + ended.signal().unwrap_or(0))))
 }

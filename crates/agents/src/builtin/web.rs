@@ -3,9 +3,8 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -143,11 +142,8 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     }
     let _ = fs::remove_file(pidfile);
     let name = args.first().map_or("Web", String::as_str);
-    // Prefer the real path, which names the process in `ps`. `/proc/self/exe` still works after an
-    // upgrade has replaced the file.
-    let exe = std::env::current_exe().ok().filter(|path| path.exists());
-    let mut server = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
-    server.arg0(name).arg("serve").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut server = super::applet(name);
+    server.arg("serve").stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
     crate::start::with_default_signals(&mut server);
     crate::start::in_own_session(&mut server);
     let mut child = match server.spawn() {
@@ -162,7 +158,9 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     // The server writes its pid file once it is listening.
     let begun = Instant::now();
     while begun.elapsed() < SERVER_TIMEOUT {
-        if running(pidfile).is_some() {
+        if running(pidfile).is_some()
+            && child.stdin.as_mut().is_some_and(|pipe| pipe.write_all(b"\n").is_ok())
+        {
             return ocf::OK;
         }
         if let Ok(Some(_)) = child.try_wait() {
@@ -218,6 +216,11 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
         page.len() + 1
     );
     fs::write(pidfile, format!("{}\n", std::process::id()))?;
+    // `start` confirms with one byte. If it was killed, the server must not outlive it.
+    if let Err(error) = io::stdin().read_exact(&mut [0]) {
+        let _ = fs::remove_file(pidfile);
+        return Err(error);
+    }
     let answer: Arc<str> = answer.into();
     let clients = Arc::new(AtomicUsize::new(0));
     loop {

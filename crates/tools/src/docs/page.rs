@@ -75,7 +75,10 @@ pub(super) fn agent_page(name: &str, agent: &Metadata) -> String {
     let mut out = String::new();
     head(&mut out, name, 7, &agent.shortdesc);
     let id = agent.name.to_lowercase();
-    let required = agent.parameters.iter().filter(|parameter| parameter.required);
+    // An agent such as `Check` requires one of several parameters: show the first.
+    let is_shown =
+        |(at, parameter): &(usize, &agents::meta::Parameter)| parameter.required || *at == 0;
+    let required = agent.parameters.iter().enumerate().filter(is_shown).map(|(_, one)| one);
     let required: Vec<String> =
         required.map(|parameter| format!(" {}=…", parameter.name)).collect();
     let params =
