@@ -10,7 +10,7 @@ PROFILE ?= release
 OUT      = target/$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
 TREE     = $(CURDIR)/target/tree
 
-.PHONY: all program help demo test test-clusters test-machines test-more test-all check acceptance bench install uninstall tree deb rpm fuzz clean
+.PHONY: all program help demo test test-clusters test-machines test-more test-all test-vms check acceptance bench install uninstall tree deb rpm fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
@@ -24,7 +24,7 @@ program:
 help:
 	@echo 'make demo [KEEP=1]   start three hosts, power one off, and show a web page failing over'
 	@echo 'make test            run the linters, unit tests, simulation and the demo (22 minutes on two cores)'
-	@echo 'make test-clusters, test-machines, test-more, test-all   run the other tests (docs/testing.md)'
+	@echo 'make test-clusters, test-machines, test-more, test-all, test-vms   run the other tests (docs/testing.md)'
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (docs/testing.md)'
 	@echo 'make bench           compare performance with the Debian packages'
@@ -70,7 +70,7 @@ test test-clusters test-machines test-more test-all: export FULL := $(FULL)
 test:
 	@.ci/steps $(if $(FULL),all,test)
 
-test-clusters test-machines test-more test-all:
+test-clusters test-machines test-more test-all test-vms:
 	@.ci/steps $(@:test-%=%)
 
 check:

@@ -19,7 +19,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in crates/lab/agents/receivers.py .ci/wording .ci/pgsql-failover; do
+    for script in crates/lab/agents/receivers.py .ci/wording .ci/pgsql-failover tests/vms/*.py; do
         flake8 --max-line-length 120 $script && mypy --strict --cache-dir target/mypy $script || return
     done
 }
@@ -196,6 +196,20 @@ upgrade() { # SUITE
     release=$(sed -n 's/^release=//p' .ci/upgrade)
     git cat-file -e "$release:Makefile" 2>/dev/null || { skip "this clone does not reach back to $release"; return; }
     on_machines "$1" .ci/upgrade $optimized
+}
+
+# ---- virtual machines
+
+install_qemu() {
+    can_be_root || { skip 'neither root nor sudo without a password'; return; }
+    command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
+    install_all qemu-system-x86 qemu-utils openipmi debootstrap e2fsprogs cpio iproute2 python3
+}
+
+virtual_machines() {
+    can_be_root || { skip 'no root'; return; }
+    [ "$(uname -m)" = x86_64 ] || { skip 'the machines are x86-64, and this one is not'; return; }
+    as_root env ACCEL="${ACCEL:-}" tests/vms/run target/packages/deb
 }
 
 # ---- more
