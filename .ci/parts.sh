@@ -20,7 +20,7 @@ python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
     for script in crates/lab/agents/receivers.py .ci/wording .ci/pgsql-failover tests/vms/*.py; do
-        flake8 --max-line-length 120 $script && mypy --strict --cache-dir target/mypy $script || return
+        flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
 
