@@ -8,11 +8,12 @@ use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use ais::ids::Nanos;
-use ais::protocol::{Command, Notice, Outcome, Reply, Request, VERSION};
+use ais::protocol::members::View;
+use ais::protocol::{Command, Level, Notice, Outcome, Reply, Request, VERSION};
 use ais::{Error, limits, wire};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, retry_on_intr};
@@ -47,6 +48,15 @@ pub fn wait_readable(fd: BorrowedFd<'_>, deadline: Option<Instant>) -> Result<bo
     ready.map(|count| count > 0).map_err(|_| Error::Library)
 }
 
+/// What [`Connection::is_fresh`] relies on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Evidence {
+    /// The last membership. A node that is cut off notices that only after the token timeout.
+    Local,
+    /// A message that all members confirm. This waits while the ring is broken.
+    Confirmed,
+}
+
 /// The replies that have arrived. One waiting thread at a time reads for all of them.
 struct Inbox {
     /// `None` while a thread reads.
@@ -64,6 +74,7 @@ pub struct Connection {
     arrival: Condvar,
     /// Received from the daemon, which makes it readable while notices wait.
     notices: OwnedFd,
+    level: OnceLock<Level>,
 }
 
 impl Connection {
@@ -80,14 +91,51 @@ impl Connection {
         let notices = receive_greeting(&socket)?;
         let reader = Some(BufReader::new(socket.try_clone().map_err(|_| Error::NoResources)?));
         let inbox = Mutex::new(Inbox { reader, outcomes: BTreeMap::new(), is_broken: false });
-        Ok(Connection { socket, sending: Mutex::new(()), inbox, arrival: Condvar::new(), notices })
+        let (sending, arrival, level) = Default::default();
+        Ok(Connection { socket, sending, inbox, arrival, notices, level })
+    }
+
+    /// What the daemon supports. It is older than this library until it restarts after an update.
+    fn level(&self) -> Result<Level, Error> {
+        if let Some(level) = self.level.get() {
+            return Ok(*level);
+        }
+        let level = match self.call(&Request::ask_level()) {
+            Ok(Reply::Number(number)) => Level { number: number.try_into().unwrap_or(u8::MAX) },
+            Ok(_) | Err(Error::NotExist) => Level::FIRST,
+            Err(error) => return Err(error),
+        };
+        Ok(*self.level.get_or_init(|| level))
+    }
+
+    /// The members of this node's partition.
+    pub fn view(&self) -> Result<View, Error> {
+        match self.call(&Request::View)? {
+            Reply::View { view, .. } => Ok(view),
+            _ => Err(Error::Library),
+        }
+    }
+
+    /// Whether the reads that follow reflect every change that was acknowledged before this call.
+    pub fn is_fresh(&self, evidence: Evidence) -> Result<bool, Error> {
+        match self.call(&Request::CheckFresh { asks_members: evidence == Evidence::Confirmed }) {
+            Err(Error::Version) => Ok(self.view()?.is_quorate),
+            Err(Error::TryAgain) => Ok(false),
+            other => other.map(|_| true),
+        }
     }
 
     /// Sends a request and waits for its outcome.
+    ///
+    /// # Errors
+    /// [`Error::Version`] if the request needs a newer daemon, on this node or on another.
     pub fn call(&self, request: &Request) -> Outcome {
         let (call, mut frame) = (next_number(), Vec::with_capacity(128));
         put_frame(&mut frame, call, request);
-        Error::TooBig.when(frame.len() - HEADER > limits::REQUEST_LEN)?;
+        let len = frame.len() - HEADER;
+        Error::TooBig.when(len > limits::FRAME_LEN)?;
+        Error::TooBig.when(len > limits::REQUEST_LEN && self.level()? == Level::FIRST)?;
+        Error::Version.when(request.level() > Level::FIRST && request.level() > self.level()?)?;
         self.send(&frame).map_err(|_| Error::Library)?;
         let mut inbox = lock(&self.inbox);
         loop {

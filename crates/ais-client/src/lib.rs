@@ -20,6 +20,7 @@
 //! Every call can fail with [`Error::Library`] if the daemon has ended; connect again then. Changes
 //! fail with [`Error::TryAgain`] without quorum, and with [`Error::Timeout`] if quorum was lost
 //! or partitions merged while they were in progress. After a timeout they may have been applied.
+//! Changes of a store wait while another partition may have quorum, until that one is fenced.
 
 #![warn(missing_docs)]
 
@@ -31,7 +32,8 @@ mod store;
 pub mod transport;
 
 pub use ais::Error;
+pub use ais::protocol::checkpoints::Condition;
 pub use ais::protocol::events::{CLUSTER_CHANNEL, Content, Event, Filter, LOST_ID};
 pub use channel::Channel;
 pub use locks::{Held, Locks, Wait};
-pub use store::{Change, Store, Watch};
+pub use store::{Change, Entry, Store, Watch};

@@ -5,8 +5,8 @@ use std::os::fd::BorrowedFd;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ais::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
-use ais::protocol::{Command, Notice, Reply, Request, Topic};
+use ais::protocol::locks::{LockCommand, LockList, LockStatus, Mode, Queueing, Terms};
+use ais::protocol::{Command, Notice, Query, Reply, Request, Topic};
 use ais::{Bytes, Error};
 
 use crate::connection::{Connection, lock, nanos, next_number};
@@ -71,6 +71,15 @@ impl Locks {
     /// As [`exclusive`](Self::exclusive).
     pub fn shared(&self, name: impl AsRef<[u8]>, wait: Wait) -> Result<Held, Error> {
         self.acquire(name.as_ref().into(), Mode::Shared, wait)
+    }
+
+    /// The held and the requested locks of all nodes whose names start with `prefix`.
+    pub fn list(&self, prefix: impl AsRef<[u8]>) -> Result<LockList, Error> {
+        let query = Query::Locks { prefix: prefix.as_ref().into() };
+        match self.0.connection.call(&Request::Query(query))? {
+            Reply::Locks(list) => Ok(list),
+            _ => Err(Error::Library),
+        }
     }
 
     /// The underlying connection.

@@ -12,7 +12,10 @@ use ais::wire::Wire;
 /// The size of a frame's header, which consists of the length field.
 pub const HEADER: usize = 4;
 
-/// The daemon's socket. The mode of its folder admits only root and the group `haclient`.
+/// The group whose members may use locks, stores, channels and queues, and nothing else.
+pub const GROUP: &str = "quorate-ais";
+
+/// The daemon's socket. Its folder admits only root and the groups `haclient` and [`GROUP`].
 pub fn socket_path() -> PathBuf {
     base::paths::RUN.path().join("quorate-ais/socket")
 }

@@ -10,7 +10,9 @@ use ais::{Error, limits, wire};
 use ais_client::transport::{HEADER, frame_len, put_frame};
 use qb::mainloop::Interest;
 use rustix::io::Errno;
-use rustix::net::{RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags, UCred};
+use rustix::net::{RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags};
+
+use crate::access::Rights;
 
 /// The most bytes to read from a client in one turn of the loop.
 const READ_MAX: usize = 64 << 10;
@@ -45,7 +47,7 @@ impl Buffer {
 pub(crate) struct Client {
     socket: UnixStream,
     pub pid: i32,
-    pub is_privileged: bool,
+    pub rights: Rights,
     /// The daemon's and the client's end of a socket pair. The client's end is readable while the
     /// daemon has [notices](ais::protocol::Notice) that the client has not fetched.
     signal: (UnixStream, UnixStream),
@@ -62,9 +64,8 @@ pub(crate) fn reject(socket: &UnixStream, error: Error) {
 }
 
 impl Client {
-    /// Sends a new client the protocol version and its end of the `signal` pair. The client is
-    /// privileged if it runs as root, as the daemon's user or as `cluster_uid`.
-    pub fn accept(socket: UnixStream, peer: UCred, cluster_uid: u32) -> io::Result<Client> {
+    /// Sends a new client the protocol version and its end of the `signal` pair.
+    pub fn accept(socket: UnixStream, pid: i32, rights: Rights) -> io::Result<Client> {
         socket.set_nonblocking(true)?;
         let signal = UnixStream::pair()?;
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
@@ -76,13 +77,10 @@ impl Client {
             &mut control,
             SEND_NONBLOCKING,
         )?;
-        let own = rustix::process::geteuid();
         Ok(Client {
             socket,
-            pid: peer.pid.as_raw_pid(),
-            is_privileged: peer.uid.is_root()
-                || peer.uid == own
-                || peer.uid.as_raw() == cluster_uid,
+            pid,
+            rights,
             signal,
             input: Buffer::default(),
             output: Buffer::default(),
@@ -112,13 +110,13 @@ impl Client {
     /// from [`next_request`](Self::next_request) means an invalid request.
     pub fn has_request(&self) -> bool {
         let rest = self.input.rest();
-        frame_len(rest).is_some_and(|len| len > limits::REQUEST_LEN || rest.len() >= HEADER + len)
+        frame_len(rest).is_some_and(|len| len > limits::FRAME_LEN || rest.len() >= HEADER + len)
     }
 
     /// The next request, with the call number that its reply must repeat. `None` if the input is
     /// invalid or incomplete.
     pub fn next_request(&mut self) -> Option<(u64, Request)> {
-        let len = frame_len(self.input.rest()).filter(|len| *len <= limits::REQUEST_LEN)?;
+        let len = frame_len(self.input.rest()).filter(|len| *len <= limits::FRAME_LEN)?;
         let request = wire::decode(self.input.rest().get(HEADER..HEADER + len)?);
         self.input.consume(HEADER + len);
         request

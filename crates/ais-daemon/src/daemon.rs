@@ -5,17 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
+use ais::ids::client_serial;
 use ais::node::{Input, Node, Output};
 use ais::protocol::Request;
-use ais::replica::ClusterInput;
+use ais::replica::{Availability, ClusterInput};
 use ais::{Clock, Error, Stamp, limits};
 use base::Time;
 use base::log::Priority;
 use corosync_client::CsError;
+use qb::access::ClusterIds;
 use qb::mainloop::{self, Event, Interest, Loop, Signals, Token};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::ClockId;
 
+use crate::access::Rights;
 use crate::clients::{self, Client};
 use crate::engine::{Engine, read_clock};
 use crate::listener::Listener;
@@ -26,10 +29,9 @@ use crate::systemd;
 /// The main loop's token for the listener. Tokens 0 to 2 are the connections to the engine.
 const LISTENER: u64 = 3;
 const SIGNALS: u64 = 4;
-/// Updates from the resource manager: the state of fencing and the cluster's events.
+/// Updates from the resource manager: the state of fencing and the cluster's events. A
+/// client's token is its number, which is greater.
 const SOURCES: u64 = 5;
-/// The first client's number. A client's number is also its token.
-const FIRST_CLIENT: u64 = 6;
 
 /// The most requests of one client in one turn of the loop.
 const REQUESTS_PER_TURN: usize = 16;
@@ -39,6 +41,8 @@ const BACKLOG_MAX: usize = 256 << 10;
 const SEND_RETRY: Duration = Duration::from_millis(2);
 /// The interval of the notifications for systemd's watchdog.
 const HEARTBEAT: Duration = Duration::from_secs(5);
+/// Asks systemd for 30 s more to start or stop.
+const EXTEND_TIMEOUT: &str = "EXTEND_TIMEOUT_USEC=30000000";
 /// How long the daemon waits for the engine to start.
 const ENGINE_START: Duration = Duration::from_secs(30);
 
@@ -73,7 +77,7 @@ fn connect_engine() -> Result<Engine, String> {
     }
 }
 
-pub(crate) fn run(max_locks: usize) -> Result<(), String> {
+pub(crate) fn run(max_locks: usize, max_clients: usize) -> Result<(), String> {
     // Each client needs three descriptors. If raising the limit fails, fewer clients are accepted.
     let maximum = getrlimit(Resource::Nofile).maximum;
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
@@ -91,21 +95,33 @@ pub(crate) fn run(max_locks: usize) -> Result<(), String> {
         events.add(fd, Token(token), Interest::READ).map_err(system_error)?;
     }
     base::log!(Priority::Notice, sub: "AIS", "Started on node {}", engine.process.node);
-    systemd::notify("READY=1");
     Daemon {
         node,
         engine,
         listener,
         sources,
         events,
-        cluster_uid: pacemaker_client::account::cluster_ids().uid,
+        signals,
+        stage: Stage::Starting,
+        cluster: pacemaker_client::account::cluster_ids(),
+        max_clients,
         clients: BTreeMap::new(),
-        next_client: FIRST_CLIENT,
+        accepted: 0,
         touched: BTreeSet::new(),
         processes: Processes::default(),
         is_full: false,
     }
     .serve()
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// Until the daemon has the state.
+    Starting,
+    Ready,
+    /// Until another daemon has the state.
+    Stopping,
+    Stopped,
 }
 
 struct Daemon {
@@ -114,10 +130,14 @@ struct Daemon {
     listener: Listener,
     sources: Sources,
     events: Loop,
-    /// The user id of `hacluster`, whose clients may make privileged requests.
-    cluster_uid: u32,
+    signals: Signals,
+    stage: Stage,
+    cluster: ClusterIds,
+    /// The most clients of one process.
+    max_clients: usize,
     clients: BTreeMap<u64, Client>,
-    next_client: u64,
+    /// The number of connections so far.
+    accepted: u64,
     /// The clients that may have requests to handle or replies to send.
     touched: BTreeSet<u64>,
     /// The processes that AMF components have asked the daemon to monitor.
@@ -139,10 +159,6 @@ impl Daemon {
             // CPG messages come first, so that a request sees all changes that have arrived.
             events.sort_by_key(|event| event.token);
             for event in &events {
-                if event.token == Token(SIGNALS) {
-                    base::log!(Priority::Notice, sub: "AIS", "Stopping on request");
-                    return Ok(());
-                }
                 self.on_event(event)?;
             }
             let now = clock();
@@ -152,10 +168,41 @@ impl Daemon {
             if heartbeat <= now.mono {
                 heartbeat = now.mono + HEARTBEAT;
                 systemd::notify("WATCHDOG=1");
+                if self.stage != Stage::Ready && self.node.is_transferring() {
+                    systemd::notify(EXTEND_TIMEOUT);
+                }
             }
             self.serve_clients()?;
+            match self.stage {
+                Stage::Starting if self.node.is_ready() => self.report_ready(),
+                Stage::Stopped => return Ok(()),
+                _ => {}
+            }
             let is_sent = self.engine.flush().map_err(engine_error)?;
             retry = (!is_sent).then_some(now.mono + SEND_RETRY);
+        }
+    }
+
+    fn report_ready(&mut self) {
+        // Waiting for quorum would delay the resource manager, which starts after this daemon.
+        if self.node.availability() == Availability::ReadOnly {
+            let text = "This node has no quorum, so it has not received the shared data yet. Do not \
+                        stop quorate-ais on the other nodes until it has";
+            base::log!(Priority::Notice, sub: "AIS", "{text}");
+        }
+        self.stage = Stage::Ready;
+        systemd::notify("READY=1");
+    }
+
+    fn on_signal(&mut self) {
+        if self.stage == Stage::Stopping {
+            let text = "Stopping on a second request, without handing over the shared data";
+            base::log!(Priority::Warning, sub: "AIS", "{text}");
+            self.stage = Stage::Stopped;
+        } else if self.stage != Stage::Stopped {
+            base::log!(Priority::Notice, sub: "AIS", "Stopping on request");
+            self.stage = Stage::Stopping;
+            self.node.handle_input(clock(), Input::Stop);
         }
     }
 
@@ -168,6 +215,11 @@ impl Daemon {
                 self.engine.dispatch(index, handle).map_err(engine_error)?;
             }
             LISTENER => self.accept(),
+            SIGNALS => {
+                if self.signals.read().is_some() {
+                    self.on_signal();
+                }
+            }
             SOURCES => {
                 for update in self.sources.take() {
                     let input = match update {
@@ -196,7 +248,8 @@ impl Daemon {
     fn accept(&mut self) {
         let Ok((socket, _)) = self.listener.socket.accept() else { return };
         let Ok(peer) = rustix::net::sockopt::socket_peercred(&socket) else { return };
-        let limit = self.reached_limit(peer.pid.as_raw_pid());
+        let pid = peer.pid.as_raw_pid();
+        let limit = self.reached_limit(pid);
         let was_full = std::mem::replace(&mut self.is_full, limit.is_some());
         if let Some(limit) = limit {
             if !was_full {
@@ -204,9 +257,10 @@ impl Daemon {
             }
             return clients::reject(&socket, Error::NoResources);
         }
-        let number = self.next_client;
-        self.next_client += 1;
-        if let Ok(client) = Client::accept(socket, peer, self.cluster_uid)
+        self.accepted += 1;
+        let number = client_serial(self.accepted, pid.unsigned_abs());
+        let rights = Rights::of(&socket, peer, self.cluster);
+        if let Ok(client) = Client::accept(socket, pid, rights)
             && self.events.add(client.fd(), Token(number), client.interest).is_ok()
         {
             self.clients.insert(number, client);
@@ -217,10 +271,10 @@ impl Daemon {
     /// Describes the limit that another connection of this process would exceed, with advice.
     fn reached_limit(&self, pid: i32) -> Option<String> {
         let of_process = self.clients.values().filter(|client| client.pid == pid).count();
-        if of_process >= limits::PROCESS_CLIENTS {
+        if of_process >= self.max_clients {
             return Some(format!(
                 "process {pid} has {of_process} connections, the limit for one process. Check \
-                 that it closes those that it no longer uses"
+                 that it closes those that it no longer uses, or raise --max-clients"
             ));
         }
         let all = self.clients.len();
@@ -286,7 +340,7 @@ impl Daemon {
                     );
                     self.disconnect(number);
                 }
-                Some((call, request)) if request.is_privileged() && !client.is_privileged => {
+                Some((call, request)) if !client.rights.allow(&request) => {
                     client.reply(call, &Err(Error::Access));
                 }
                 Some((call, request)) => {
@@ -334,6 +388,7 @@ impl Daemon {
                 }
                 Output::Log(priority, text) => base::log!(priority, sub: "AIS", "{text}"),
                 Output::Failed(text) => return Err(text),
+                Output::Stopped => self.stage = Stage::Stopped,
             }
         }
         Ok(())

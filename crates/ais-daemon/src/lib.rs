@@ -4,6 +4,7 @@
 //! One loop (`daemon`) serves the `clients` and the `engine`. Two threads (`sources`) read what
 //! could block it: the state of fencing from the CIB, and the journal of cluster events.
 
+mod access;
 mod clients;
 mod daemon;
 mod engine;
@@ -22,6 +23,7 @@ pub const ABOUT: &str = "the daemon behind cluster-wide locks, shared data and e
 
 pub const OPTIONS: &[Opt] = &[
     value("max-locks", ' ', "N", "", "locks that one client may hold or wait for (default: 4096)"),
+    value("max-clients", ' ', "N", "", "connections that one process may have (default: 256)"),
     flag("foreground", 'f', "", "log to standard error instead of syslog"),
     flag("help", 'h', "", "show this help"),
 ];
@@ -33,7 +35,7 @@ pub fn limits() -> [(&'static str, u64); 13] {
     [
         ("bytes of a name", NAME_LEN as u64),
         ("bytes of a key", SECTION_ID_LEN as u64),
-        ("bytes of a request, such as a key with its value", REQUEST_LEN as u64),
+        ("bytes of a key with its value", REQUEST_LEN as u64),
         ("bytes of all stores and checkpoints", CHECKPOINT_BYTES),
         ("stores and checkpoints together; channels have the same limit", OBJECTS as u64),
         ("locks in the cluster", LOCKS as u64),
@@ -55,7 +57,7 @@ pub fn applets() -> Vec<Applet> {
 fn usage() -> String {
     let options = OPTIONS.iter().map(|option| format!("  --{:<12} {}\n", option.long, option.help));
     format!(
-        "Usage: {NAME} [--max-locks N] [--foreground]\n\nRuns {ABOUT}.\n\n{}",
+        "Usage: {NAME} [--max-locks N] [--max-clients N] [--foreground]\n\nRuns {ABOUT}.\n\n{}",
         options.collect::<String>()
     )
 }
@@ -75,10 +77,17 @@ fn main(args: &[String]) -> i32 {
     } else if let Some(word) = parsed.rest.first() {
         return invalid(&format!("unexpected argument `{word}`"));
     }
-    let max_locks = parsed.value("max-locks").map_or(Ok(ais::limits::CLIENT_LOCKS), str::parse);
-    let Some(max_locks) = max_locks.ok().filter(|count| (1..=ais::limits::LOCKS).contains(count))
-    else {
-        return invalid(&format!("--max-locks needs a number from 1 to {}", ais::limits::LOCKS));
+    let number = |option: &str, default: usize, max: usize| {
+        let number = parsed.value(option).map_or(Ok(default), str::parse).ok();
+        let number = number.filter(|number| (1..=max).contains(number));
+        number.ok_or_else(|| format!("--{option} needs a number from 1 to {max}"))
+    };
+    let (max_locks, max_clients) = match (
+        number("max-locks", ais::limits::CLIENT_LOCKS, ais::limits::LOCKS),
+        number("max-clients", ais::limits::PROCESS_CLIENTS, ais::limits::CLIENTS),
+    ) {
+        (Ok(locks), Ok(clients)) => (locks, clients),
+        (Err(why), _) | (_, Err(why)) => return invalid(&why),
     };
     // Under systemd, standard error would repeat each line in the journal.
     let level = Some(base::log::Priority::Info);
@@ -88,7 +97,7 @@ fn main(args: &[String]) -> i32 {
         file: None,
     };
     qb::log::install(Config { ident: NAME.to_owned(), targets, ..Config::corosync() });
-    match daemon::run(max_locks) {
+    match daemon::run(max_locks, max_clients) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             base::log!(base::log::Priority::Error, sub: "AIS", "{error}");

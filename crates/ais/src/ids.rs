@@ -130,6 +130,17 @@ wire! {
     }
 }
 
+/// Linux has no wider process ids.
+const PID_BITS: u32 = 22;
+/// Marks a client's number that ends with a process id.
+const HAS_PID: u64 = 1 << 61;
+
+/// The number of a daemon's `count`th client. It includes the process id, so that all nodes can
+/// list the process that holds a lock. The result is below 2⁶².
+pub fn client_serial(count: u64, pid: u32) -> u64 {
+    HAS_PID | ((count << PID_BITS) % HAS_PID) | (u64::from(pid) % (1 << PID_BITS))
+}
+
 impl Session {
     /// All clients that this daemon can have.
     pub(crate) fn clients(self) -> RangeInclusive<ClientId> {
@@ -138,6 +149,12 @@ impl Session {
 }
 
 impl ClientId {
+    /// The process id that [`client_serial`] has included.
+    pub(crate) fn pid(self) -> Option<u32> {
+        let pid = (self.serial % (1 << PID_BITS)) as u32;
+        (self.serial & HAS_PID != 0 && pid != 0).then_some(pid)
+    }
+
     pub(crate) fn handle(self, number: u64) -> Handle {
         Handle { client: self, number }
     }

@@ -5,8 +5,12 @@
 
 /// Bytes of a name.
 pub const NAME_LEN: usize = 256;
-/// Bytes of a request. With our headers it still fits into one CPG message.
+/// Bytes of a key with its value. A daemon of [`Level::FIRST`](crate::protocol::Level::FIRST)
+/// accepts no longer request.
 pub const REQUEST_LEN: usize = (1 << 20) - 2048;
+/// Bytes of a request, with room for the name of a store and the other fields. With our headers it
+/// still fits into one CPG message.
+pub const FRAME_LEN: usize = REQUEST_LEN + 512;
 /// Bytes that one read of a section returns. Clients read larger sections in pieces.
 pub const READ_LEN: u64 = 1 << 20;
 /// Bytes of a reply, which can list a section that was written in pieces.
@@ -14,7 +18,8 @@ pub const REPLY_LEN: usize = CHECKPOINT_BYTES as usize + (1 << 20);
 
 /// Clients of one daemon.
 pub const CLIENTS: usize = 1024;
-/// Clients of one process, so that a program that leaks handles does not lock out the others.
+/// Clients of one process, so that a program that leaks handles does not lock out the others. This
+/// is the default of `--max-clients`.
 pub const PROCESS_CLIENTS: usize = 256;
 /// Bytes of one daemon's *backlog*: its changes that the CPG group has not delivered yet. Those of
 /// disconnected clients count, too.
@@ -45,6 +50,8 @@ pub const LOCKS: usize = 262_144;
 pub const OBJECTS: usize = 16_384;
 /// Bytes of a section id.
 pub const SECTION_ID_LEN: usize = 65_535;
+/// Conditions of one change.
+pub const CONDITIONS: usize = 8;
 /// Bytes of all checkpoints.
 pub const CHECKPOINT_BYTES: u64 = 128 << 20;
 /// Bytes that each section, retained event or message counts towards the total of its service, in

@@ -17,7 +17,7 @@ use base::log::Priority;
 use base::{NodeId, Time};
 
 use crate::components::{Action, Components};
-use crate::ids::{ClientId, Clock, Process};
+use crate::ids::{Call, ClientId, Clock, Process};
 use crate::limits;
 use crate::protocol::events::{Content, Event, RESERVED_IDS};
 use crate::protocol::{Notice, Outcome, Request};
@@ -26,6 +26,7 @@ use crate::state::context::Effect;
 use crate::state::protection::Assignments;
 use crate::state::{Operation, State};
 use client::Client;
+use ledger::Intent;
 use requests::{Handler, Timers};
 
 /// An event for the core. The shell numbers the clients and never reuses a number.
@@ -46,6 +47,8 @@ pub enum Input<'a> {
         pid: u32,
         exits: u32,
     },
+    /// Requests [`Output::Stopped`]. Clients are served until then.
+    Stop,
 }
 
 /// What the shell has to do.
@@ -68,6 +71,8 @@ pub enum Output {
     Log(Priority, String),
     /// Log this and exit.
     Failed(String),
+    /// Exit: another daemon has the state, or none is there to take it.
+    Stopped,
 }
 
 pub struct Node {
@@ -81,6 +86,10 @@ pub struct Node {
     timers: Timers,
     /// The clients whose requests are postponed until a membership change is complete.
     postponed: BTreeSet<u64>,
+    /// The clients whose writes are postponed until a lost node is fenced or has returned.
+    blocked: BTreeSet<u64>,
+    /// The outcomes of the writes that were in progress when that node was lost. It may lack them.
+    withheld: Vec<(Call, Outcome)>,
     /// The counter in the id of the last event on the cluster's own channel.
     cluster_event_counter: u32,
     /// The nodes for which "Waiting for the fencing" has been logged, and that still delay locks.
@@ -106,6 +115,8 @@ impl Node {
             max_locks,
             timers: Timers::default(),
             postponed: BTreeSet::new(),
+            blocked: BTreeSet::new(),
+            withheld: Vec::new(),
             cluster_event_counter: 0,
             awaited: BTreeSet::new(),
             outputs: VecDeque::new(),
@@ -114,6 +125,17 @@ impl Node {
 
     pub fn availability(&self) -> Availability {
         self.replica.availability()
+    }
+
+    /// Whether a daemon that has just started is ready: it has the state, or cannot get it because
+    /// its partition has no quorum.
+    pub fn is_ready(&self) -> bool {
+        self.availability() != Availability::Changing
+    }
+
+    /// Whether this daemon or another member is still receiving the state.
+    pub fn is_transferring(&self) -> bool {
+        self.replica.is_transferring()
     }
 
     /// Whether the shell may pass another request of this client.
@@ -142,6 +164,7 @@ impl Node {
             Input::Disconnected(client) => self.on_disconnect(client),
             Input::ProcessEnded { pid, exits } => self.components.handle_exit(pid, exits),
             Input::ClusterEvent(content) => self.on_cluster_event(content),
+            Input::Stop => self.replica.stop(now),
         }
         self.drain_replica();
     }
@@ -173,6 +196,10 @@ impl Node {
         {
             client.postponed.push_back((call, request, arrived));
             self.postponed.insert(serial);
+            return;
+        } else if request.is_write() && self.replica.awaits_fencing() {
+            client.postponed.push_back((call, request, arrived));
+            self.blocked.insert(serial);
             return;
         }
         let Node { now, max_locks, ref mut replica, ref mut components, ref mut timers, .. } =
@@ -263,6 +290,12 @@ impl Node {
             if self.replica.availability() == Availability::Changing {
                 return;
             }
+            if !self.replica.awaits_fencing() {
+                self.postponed.append(&mut self.blocked);
+                for (call, outcome) in std::mem::take(&mut self.withheld) {
+                    self.finish(call.client.serial, call.request_id, outcome);
+                }
+            }
             let Some(serial) = self.postponed.pop_first() else { break };
             let client = self.clients.get_mut(&serial);
             let requests = client.map(|client| std::mem::take(&mut client.postponed));
@@ -295,6 +328,7 @@ impl Node {
                 self.outputs.push_back(Output::Log(priority, text))
             }
             ReplicaOutput::Failed(text) => self.outputs.push_back(Output::Failed(text)),
+            ReplicaOutput::Stopped => self.outputs.push_back(Output::Stopped),
             ReplicaOutput::NeedsClaims => {
                 let claims = self.clients.iter().flat_map(|(serial, client)| {
                     client.ledger.claims().map(|(handle, claim)| ((*serial, handle), claim))
@@ -305,6 +339,7 @@ impl Node {
                 }
             }
             ReplicaOutput::Reset => {
+                self.withheld.clear();
                 let mut interrupted = Vec::new();
                 for (serial, client) in &mut self.clients {
                     for request_id in client.request_ids() {
@@ -326,10 +361,25 @@ impl Node {
         self.reply(serial, reply);
     }
 
+    fn intent(&mut self, call: Call) -> Option<&Intent> {
+        Some(&self.clients.get_mut(&call.client.serial)?.pending(call.request_id)?.intent)
+    }
+
     fn on_effect(&mut self, effect: Effect) {
         match effect {
             Effect::Reply(call, outcome) => {
-                self.finish(call.client.serial, call.request_id, outcome)
+                if self.replica.awaits_fencing() && matches!(self.intent(call), Some(Intent::Write))
+                {
+                    self.withheld.push((call, outcome));
+                } else {
+                    self.finish(call.client.serial, call.request_id, outcome);
+                }
+            }
+            Effect::NotWaiting(call) => {
+                if let Some(Intent::Check) = self.intent(call) {
+                    let outcome = requests::check_fresh(&self.replica);
+                    self.finish(call.client.serial, call.request_id, outcome);
+                }
             }
             Effect::Waiting(call) => {
                 let client = self.clients.get_mut(&call.client.serial);

@@ -16,17 +16,35 @@ use base::NodeId;
 
 use crate::error::Error;
 use crate::ids::{Bytes, Id, Nanos};
-use checkpoints::{CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionInfo};
+use checkpoints::{CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionInfo, Swap};
 use components::{
     Callback, ComponentRequest, ComponentStatus, ProtectionChange, ProtectionMember, Response,
 };
 use events::{Event, EventCommand, Filter, is_cluster_channel};
-use locks::{LockCommand, LockStatus, Mode};
+use locks::{LockCommand, LockList, LockStatus, Mode};
 use members::{MemberChange, View};
 use queues::{GroupChange, GroupInfo, QueueCommand, QueueQuery, QueueStatus, Received, Thresholds};
 
 /// The version of the protocols between clients and daemons, and among daemons.
 pub const VERSION: u8 = 1;
+
+wire! {
+    /// What a daemon supports within [`VERSION`]. Daemons of different levels work in one cluster:
+    /// they all follow the rules of the lowest level among them, and encode the state alike.
+    #[derive(Copy, Default, PartialOrd, Ord)]
+    pub struct Level {
+        pub number: u8,
+    }
+}
+
+impl Level {
+    /// Release 0.2.0.
+    pub const FIRST: Level = Level { number: 0 };
+    /// Adds [`Command::Swap`], the lists of locks and stores, and [`Request::CheckFresh`].
+    /// Revisions rise, and empty stores are freed.
+    pub const SECOND: Level = Level { number: 1 };
+    pub const OWN: Level = Level::SECOND;
+}
 
 pub type Outcome = Result<Reply, Error>;
 
@@ -39,6 +57,27 @@ wire! {
         Checkpoint(CheckpointCommand) = 2,
         Event(EventCommand) = 3,
         Queue(QueueCommand) = 4,
+        /// Fails with [`Error::Exist`] if a condition does not hold, and with [`Error::Version`]
+        /// while a daemon of [`Level::FIRST`] is a member.
+        Swap(Swap) = 5,
+    }
+}
+
+impl Command {
+    /// The level that all daemons need for it.
+    pub fn level(&self) -> Level {
+        if let Command::Swap(_) = self { Level::SECOND } else { Level::FIRST }
+    }
+
+    /// Whether it changes a store or checkpoint, and therefore waits for fencing.
+    pub(crate) fn is_write(&self) -> bool {
+        match self {
+            Command::Checkpoint(command) => !matches!(command, CheckpointCommand::Open { .. }),
+            Command::Swap(_) => true,
+            Command::Close { .. } | Command::Lock(_) | Command::Event(_) | Command::Queue(_) => {
+                false
+            }
+        }
     }
 }
 
@@ -47,6 +86,10 @@ wire! {
     pub enum Query {
         Checkpoint(CheckpointQuery) = 0,
         Queue(QueueQuery) = 1,
+        /// The locks whose names start with the prefix.
+        Locks { prefix: Bytes } = 2,
+        /// All stores and checkpoints that have a name.
+        Stores = 3,
     }
 }
 
@@ -64,6 +107,8 @@ wire! {
         Health = 3,
         /// [`Notice::Protection`] for this component service instance (`csi`).
         Protection(Bytes) = 4,
+        /// [`Notice::Revision`], in addition to the same [`Topic::Sections`].
+        Revisions { name: Bytes, prefix: Bytes } = 5,
     }
 }
 
@@ -96,10 +141,37 @@ wire! {
         /// The protection group of the component service instance `csi`: the components that have
         /// this instance.
         ProtectionMembers { csi: Bytes } = 13,
+        /// Fails with [`Error::TryAgain`] if reads may be stale: without quorum, and while writes
+        /// wait for fencing. With `asks_members`, all members must first confirm a message, which
+        /// exposes a partition that the engine has not noticed yet.
+        CheckFresh { asks_members: bool } = 14,
     }
 }
 
 impl Request {
+    /// The request for the daemon's level, which [`Reply::Number`] answers. A daemon of
+    /// [`Level::FIRST`] disconnects a client for an unknown request, but fails this one with
+    /// [`Error::NotExist`].
+    pub fn ask_level() -> Request {
+        Request::Unwatch(Topic::Sections { name: Bytes::default(), prefix: "\0level".into() })
+    }
+
+    /// The level that the client's own daemon needs to decode it.
+    pub fn level(&self) -> Level {
+        match self {
+            Request::Change { command, .. } | Request::Submit { command, .. } => command.level(),
+            Request::Query(Query::Locks { .. } | Query::Stores)
+            | Request::Watch(Topic::Revisions { .. })
+            | Request::Unwatch(Topic::Revisions { .. })
+            | Request::CheckFresh { .. } => Level::SECOND,
+            _ => Level::FIRST,
+        }
+    }
+
+    pub(crate) fn is_write(&self) -> bool {
+        matches!(self, Request::Change { command, .. } | Request::Submit { command, .. } if command.is_write())
+    }
+
     /// Whether only root and `hacluster` may send it. That includes opening
     /// [`events::CLUSTER_CHANNEL`], which carries the cluster's own events: ACLs do not filter
     /// them.
@@ -135,6 +207,8 @@ wire! {
         Notice { notice: Arc<Notice>, left: u64 } = 13,
         Component(ComponentStatus) = 14,
         ProtectionMembers(Vec<ProtectionMember>) = 15,
+        Locks(LockList) = 16,
+        Stores(Vec<(Bytes, CheckpointStatus)>) = 17,
     }
 }
 
@@ -160,5 +234,7 @@ wire! {
         Group { name: Bytes, change: GroupChange } = 9,
         Callback { invocation: u64, component: Bytes, callback: Callback } = 10,
         Protection { csi: Bytes, members: Vec<(ProtectionMember, ProtectionChange)> } = 11,
+        /// The revision of the section in the next [`Notice::Section`].
+        Revision { name: Bytes, id: Bytes, revision: u64 } = 12,
     }
 }

@@ -13,6 +13,7 @@
 
 mod election;
 mod group;
+mod handover;
 mod message;
 mod outbox;
 mod receipts;
@@ -21,6 +22,7 @@ mod store;
 
 pub use group::Ring;
 pub use message::Version;
+pub(crate) use message::ends_transfer;
 pub use response_timer::RESPONSE_TIMEOUT;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -29,17 +31,19 @@ use std::time::Duration;
 use base::log::Priority;
 use base::{NodeId, Time};
 
-use crate::ids::{Clock, Process, Session};
+use crate::error::Error;
+use crate::ids::{Call, ClientId, Clock, Process, Session};
 use crate::members::{self, Presence};
 use crate::protocol::members::{Identity, View};
-use crate::protocol::{Notice, Topic};
+use crate::protocol::{Level, Notice, Topic};
 use crate::state::context::{Claim, Effect};
 use crate::state::sessions::{Arrival, Fencing};
 use crate::state::{Operation, State};
 use crate::wire;
-use election::Statuses;
+use election::{Statuses, Supplements};
 use group::Group;
-use message::{Message, Status, add_header};
+use handover::{Handover, SUCCESSOR_WAIT, Verdict};
+use message::{Message, Settled, Status, Supplement, add_header};
 use outbox::Outbox;
 use receipts::Receipts;
 use response_timer::ResponseTimer;
@@ -94,25 +98,34 @@ pub(crate) enum ReplicaOutput {
     Log(Priority, String),
     /// This daemon cannot continue.
     Failed(String),
+    /// This daemon may exit, as [`Replica::stop`] has requested. It must send no more messages.
+    Stopped,
 }
 
 enum Phase {
     /// This daemon has not joined the group yet, or has left it.
     Outside,
     /// The daemons exchange statuses. `has_sent` is whether this one has sent its own.
-    Exchange {
-        round: u64,
-        statuses: Statuses,
-        has_sent: bool,
-    },
+    Exchange { round: u64, statuses: Statuses, supplements: Supplements, has_sent: bool },
     Inquorate {
         round: u64,
+        /// Whether another member has a state that clients have used.
+        has_other_copy: bool,
     },
     Quorate {
         round: u64,
         sessions: BTreeMap<Process, Session>,
         receipts: Receipts,
+        handover: Handover,
     },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Life {
+    Running,
+    /// With the time until which the last copy waits for another daemon.
+    Stopping(Time),
+    Stopped,
 }
 
 /// Whether the state agrees with what this daemon's clients hold.
@@ -134,7 +147,8 @@ pub(crate) struct Replica {
     /// The engine's last quorum notification: the ring's number, and whether it is quorate.
     quorum: Option<(u64, bool)>,
     /// The status that this daemon sent in this round, until it requests another round.
-    sent_status: Option<Status>,
+    sent_status: Option<(Status, Supplement)>,
+    life: Life,
     group: Group,
     phase: Phase,
     agreement: Agreement,
@@ -158,6 +172,7 @@ impl Replica {
             fencing: Fencing::default(),
             quorum: None,
             sent_status: None,
+            life: Life::Running,
             group: Group::default(),
             phase: Phase::Outside,
             agreement: Agreement::Unknown,
@@ -191,6 +206,61 @@ impl Replica {
             (Phase::Inquorate { .. }, _) => Availability::ReadOnly,
             (Phase::Quorate { .. }, Agreement::Established) => Availability::Serving,
             _ => Availability::Changing,
+        }
+    }
+
+    /// Whether this partition has quorum, but another one may have it, too. Writes are then neither
+    /// started nor acknowledged, and reads may be stale.
+    pub fn awaits_fencing(&self) -> bool {
+        matches!(self.phase, Phase::Quorate { .. }) && !self.state().is_some_and(State::may_grant)
+    }
+
+    /// The lowest level among the members of the last quorate round.
+    pub fn level(&self) -> Level {
+        self.store.level()
+    }
+
+    /// Whether a member is still receiving the state.
+    pub fn is_transferring(&self) -> bool {
+        let Phase::Quorate { receipts, handover, .. } = &self.phase else { return false };
+        handover.is_transferring(receipts.stable(self.store.received().position()))
+    }
+
+    /// Hands over the state if necessary, and then outputs [`ReplicaOutput::Stopped`].
+    pub fn stop(&mut self, now: Clock) {
+        self.now = now;
+        if self.life == Life::Running {
+            self.life = Life::Stopping(now.mono + SUCCESSOR_WAIT);
+            self.send_status();
+        }
+    }
+
+    /// Ends a requested stop, unless the state has to be handed over first.
+    fn check_stop(&mut self) {
+        let Life::Stopping(until) = self.life else { return };
+        let verdict = match &self.phase {
+            _ if !self.state().is_some_and(State::is_used) => Verdict::Stop,
+            Phase::Exchange { .. } => Verdict::Wait,
+            Phase::Inquorate { has_other_copy: false, .. } => Verdict::LastCopy,
+            Phase::Quorate { receipts, handover, .. } if self.store.is_current() => {
+                let may_get_successor =
+                    self.now.mono < until && self.group.ring_nodes().count() > 1;
+                match handover.verdict(receipts.stable(self.store.received().position())) {
+                    Verdict::LastCopy if may_get_successor => Verdict::Wait,
+                    verdict => verdict,
+                }
+            }
+            Phase::Outside | Phase::Inquorate { .. } | Phase::Quorate { .. } => Verdict::Stop,
+        };
+        if verdict == Verdict::LastCopy {
+            let text = "Stopping with the last copy of the shared data in this partition. It is \
+                        lost unless quorate-ais still runs in another partition. To keep the \
+                        stores, run `quorate kv dump` before stopping all nodes";
+            self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text.to_owned()));
+        }
+        if verdict != Verdict::Wait {
+            self.life = Life::Stopped;
+            self.outputs.push_back(ReplicaOutput::Stopped);
         }
     }
 
@@ -270,7 +340,10 @@ impl Replica {
         self.outbox.rewind();
         (self.response_timer, self.sent_status) = (None, None);
         self.phase = match self.group.round(self.process) {
-            Some(round) => Phase::Exchange { round, statuses: Statuses::new(), has_sent: false },
+            Some(round) => {
+                let (statuses, supplements) = Default::default();
+                Phase::Exchange { round, statuses, supplements, has_sent: false }
+            }
             None => Phase::Outside,
         };
     }
@@ -280,6 +353,7 @@ impl Replica {
         let quorum = self.quorum.filter(|(ring, _)| *ring == self.group.ring_number());
         let Some((_, is_quorate)) = quorum else { return };
         let Configuration { identity, nodes, has_quorum_provider } = &self.configuration;
+        let is_stopping = self.life != Life::Running;
         match self.phase {
             Phase::Exchange { round, has_sent: false, .. } => {
                 let status = Status {
@@ -295,17 +369,21 @@ impl Replica {
                     configured: nodes.clone(),
                     presence: Presence::new(self.process.node, identity.clone(), &self.view),
                 };
+                let supplement =
+                    Supplement { level: Level::OWN, settled: self.store.settled(), is_stopping };
+                self.outbox.send_control(round, &supplement.to_message());
                 self.outbox.send_control(round, &Message::Status(Box::new(status.clone())));
                 (self.sent_status, self.response_timer) =
-                    (Some(status), Some(ResponseTimer::start(self.now.mono, 0)));
+                    (Some((status, supplement)), Some(ResponseTimer::start(self.now.mono, 0)));
                 if let Phase::Exchange { has_sent, .. } = &mut self.phase {
                     *has_sent = true;
                 }
             }
-            Phase::Inquorate { round } | Phase::Quorate { round, .. } => {
-                let is_outdated = |status: &mut Status| {
+            Phase::Inquorate { round, .. } | Phase::Quorate { round, .. } => {
+                let is_outdated = |(status, supplement): &mut (Status, Supplement)| {
                     (status.is_quorate, &status.configured, status.presence.identity())
                         != (is_quorate, nodes, identity)
+                        || supplement.is_stopping != is_stopping
                 };
                 if self.sent_status.take_if(is_outdated).is_some() {
                     self.outbox.send_control(round, &Message::Restart);
@@ -319,7 +397,7 @@ impl Replica {
         match self.phase {
             Phase::Outside => None,
             Phase::Exchange { round, .. }
-            | Phase::Inquorate { round }
+            | Phase::Inquorate { round, .. }
             | Phase::Quorate { round, .. } => Some(round),
         }
     }
@@ -337,11 +415,15 @@ impl Replica {
             return;
         }
         match (message, &mut self.phase) {
-            (Message::Status(status), Phase::Exchange { statuses, .. }) => {
+            (Message::Piece { data, .. }, Phase::Exchange { supplements, .. }) => {
+                supplements.extend(Supplement::from_piece(&data).map(|it| (from, it)));
+            }
+            (Message::Status(status), Phase::Exchange { statuses, supplements, .. }) => {
                 statuses.insert(from, *status);
                 if self.group.members().all(|member| statuses.contains_key(&member)) {
-                    let statuses = std::mem::take(statuses);
-                    self.end_exchange(round, &statuses);
+                    let (statuses, supplements) =
+                        (std::mem::take(statuses), std::mem::take(supplements));
+                    self.end_exchange(round, &statuses, &supplements);
                 }
             }
             (Message::Probe, _) if from == self.process => {
@@ -368,12 +450,28 @@ impl Replica {
             (Message::Operation { stamp, operation }, Phase::Quorate { sessions, .. }) => {
                 let Some(session) = sessions.get(&from) else { return };
                 self.is_expiring &= from != self.process || operation != Operation::Expire;
-                self.store.apply(stamp, *session, operation);
+                match operation {
+                    // It was submitted before an older daemon joined. That daemon cannot decode it,
+                    // so all members skip it.
+                    Operation::Command { client, request_id, command }
+                        if command.level() > self.store.level() =>
+                    {
+                        let client = ClientId { session: *session, serial: client };
+                        if from == self.process {
+                            let call = Call { client, request_id };
+                            self.store.hold(Effect::Reply(call, Err(Error::Version)));
+                        }
+                    }
+                    operation => self.store.apply(stamp, *session, operation),
+                }
                 if from == self.process {
                     self.outbox.delivered(self.store.received().position(), true);
                 }
             }
-            (Message::Piece { data, is_last }, Phase::Quorate { .. }) => {
+            (Message::Piece { data, is_last }, Phase::Quorate { handover, .. }) => {
+                if is_last {
+                    handover.on_last_piece(self.store.received().position().saturating_add(1));
+                }
                 self.on_piece(from, &data, is_last);
             }
             _ => {}
@@ -420,23 +518,27 @@ impl Replica {
     }
 
     /// Ends the exchange of statuses.
-    fn end_exchange(&mut self, round: u64, statuses: &Statuses) {
+    fn end_exchange(&mut self, round: u64, statuses: &Statuses, supplements: &Supplements) {
         self.response_timer = None;
         let is_quorate = statuses.values().all(|status| status.is_quorate);
         self.update_view(statuses, is_quorate);
         let Some(own) = statuses.get(&self.process).filter(|_| is_quorate) else {
-            self.phase = Phase::Inquorate { round };
+            let has_other_copy = statuses.iter().any(|(at, it)| *at != self.process && it.is_used);
+            self.phase = Phase::Inquorate { round, has_other_copy };
             return self.reset();
         };
         let sessions = statuses.iter().map(|(at, status)| (*at, election::session(*at, status)));
         let receipts = Receipts::new(self.process, self.group.members());
-        self.phase = Phase::Quorate { round, sessions: sessions.collect(), receipts };
+        let handover = Handover::new(self.process, statuses, supplements);
+        self.phase = Phase::Quorate { round, sessions: sessions.collect(), receipts, handover };
 
-        let elected = election::elect(statuses);
+        self.report_broken_transfer(statuses);
+        let elected = election::elect(statuses, supplements);
+        let level = election::level(statuses, supplements);
         if election::arrival(own, elected) != Arrival::Continues {
-            // Warn of lost data: unless it lost quorum before, this daemon's partition may have
-            // accepted changes.
-            if own.is_used && !own.was_reset {
+            // Warn of lost data: unless it lost quorum before or waited for fencing, this daemon's
+            // partition may have accepted changes.
+            if own.is_used && !own.was_reset && own.version == Some(self.store.settled().version) {
                 let text =
                     "Replacing this node's locks, shared data and events with those of another \
                      partition. Changes made in this partition since the split are lost; repeat \
@@ -450,9 +552,14 @@ impl Replica {
         let holders = statuses.iter().filter(|(_, status)| status.version == elected);
         let holders: Vec<(&Process, &Status)> = holders.collect();
         let Some((sender, status)) = holders.first().filter(|_| own.version == elected) else {
-            return self.store.await_snapshot(start);
+            let settled = holders.first().map(|(sender, status)| match supplements.get(sender) {
+                Some(supplement) => supplement.settled,
+                None => Settled { is_used: status.is_used, version: elected.unwrap_or_default() },
+            });
+            return self.store.await_snapshot(start, level, settled.unwrap_or_default());
         };
-        self.store.enter(start, status.now, election::membership(statuses, elected, &self.group));
+        let membership = election::membership(statuses, elected, &self.group);
+        self.store.enter(start, level, status.now, membership);
         if self.store.holds_unconfirmed_grant() {
             // The clients never get the grant, so restoring their claims releases the lock.
             self.reset();
@@ -465,6 +572,20 @@ impl Replica {
         }
         if self.agreement == Agreement::Unknown {
             self.outputs.push_back(ReplicaOutput::NeedsClaims);
+        }
+    }
+
+    /// Logs an error if this daemon was receiving a state that no member has any more.
+    fn report_broken_transfer(&mut self, statuses: &Statuses) {
+        let newest = statuses.values().filter_map(|status| status.version).max();
+        if self.store.missing_data() > newest {
+            let text = format!(
+                "The transfer of the locks, shared data and events was interrupted, and no node of \
+                 this partition has them. Continuing with {} state. Unless a node with the data \
+                 returns, restore the stores with `quorate kv restore`",
+                if newest.is_some() { "an older" } else { "an empty" }
+            );
+            self.outputs.push_back(ReplicaOutput::Log(Priority::Error, text));
         }
     }
 
@@ -510,7 +631,12 @@ impl Replica {
 
     pub fn next_deadline(&self) -> Option<Time> {
         let response = self.response_timer.as_ref().and_then(ResponseTimer::next_deadline);
-        response.into_iter().chain(self.until_expiry().map(|left| self.now.mono + left)).min()
+        let expiry = self.until_expiry().map(|left| self.now.mono + left);
+        let stop = match self.life {
+            Life::Stopping(until) if until > self.now.mono => Some(until),
+            _ => None,
+        };
+        [response, expiry, stop].into_iter().flatten().min()
     }
 
     pub fn handle_timeout(&mut self, now: Clock) {
@@ -529,6 +655,7 @@ impl Replica {
     }
 
     pub fn poll_output(&mut self) -> Option<ReplicaOutput> {
+        self.check_stop();
         if let Some(output) = self.outputs.pop_front() {
             return Some(output);
         }
@@ -553,6 +680,9 @@ impl Replica {
 
     /// The next message for the group. One confirmation covers all inputs since the last call.
     pub fn poll_message(&mut self) -> Option<Vec<u8>> {
+        if self.life == Life::Stopped {
+            return None;
+        }
         if let Some(message) = self.outbox.next_control() {
             return Some(message);
         }

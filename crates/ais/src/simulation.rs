@@ -12,6 +12,7 @@ mod check;
 pub(crate) mod client;
 mod daemon;
 pub(crate) mod random;
+mod restart;
 #[cfg(test)]
 mod tests;
 
@@ -27,6 +28,7 @@ use crate::state::sessions::Fencing;
 use check::{Checker, PlacedDaemon};
 use daemon::{Daemon, Delivery, node_id};
 use random::Random;
+use restart::{Pace, RollingRestart};
 
 /// A time after all others, for draining a queue.
 const END_OF_TIME: Time = Time::from_nanos(u64::MAX);
@@ -61,6 +63,7 @@ pub struct World {
     hosts: Vec<Host>,
     /// The source of ring numbers, process ids and stored values.
     counter: u32,
+    restart: Option<RollingRestart>,
     checker: Checker,
     first_violation: Option<Time>,
 }
@@ -75,7 +78,8 @@ impl World {
             activity,
             hosts: (0..hosts).map(|_| Host::default()).collect(),
             counter: 0,
-            checker: Checker::default(),
+            restart: None,
+            checker: Checker::new(has_fencing),
             first_violation: None,
         }
     }
@@ -146,6 +150,7 @@ impl World {
     /// Powers on and connects all hosts, and checks that the services work again. Returns all
     /// violations of the run.
     pub fn finish(&mut self) -> Vec<String> {
+        self.restart = None;
         self.repartition(&vec![Some(Place { partition: 0, is_quorate: true }); self.hosts.len()]);
         let thawed = self.hosts.iter().map(|host| host.frozen_until).fold(self.now, Time::max);
         self.run_until(thawed + Duration::from_secs(60));
@@ -341,7 +346,7 @@ impl World {
         true
     }
 
-    /// A random client sends requests or is replaced, or its daemon is killed.
+    /// A random client sends requests or is replaced, its daemon is killed, or all daemons restart.
     fn act(&mut self) {
         let (at, client) = (self.random.below(self.hosts.len()), self.random.below(2));
         let value = self.next_number().into();
@@ -349,6 +354,9 @@ impl World {
             return;
         } else if self.random.one_in(12 * self.activity) {
             return self.kill_daemon(at);
+        } else if self.restart.is_none() && self.random.one_in(12 * self.activity) {
+            let pace = [Pace::Ready, Pace::Started, Pace::AllAtOnce][self.random.below(3)];
+            return self.restart_from(0, pace);
         }
         self.with_daemon(at, |daemon, clock, random| {
             if random.one_in(25) {
@@ -367,10 +375,14 @@ impl World {
         call(daemon, clock, &mut self.random);
         daemon.drain(clock, &mut self.random);
         let (is_up_to_date, has_failed) = (daemon.is_up_to_date(), daemon.has_failed);
-        let observations = std::mem::take(&mut daemon.observations);
+        let (observations, has_stopped) =
+            (std::mem::take(&mut daemon.observations), daemon.has_stopped);
         self.checker.check_state(at, daemon);
         if !observations.is_empty() {
-            observations.into_iter().for_each(|it| self.checker.observe(at, is_up_to_date, it));
+            let rivals = self.rivals(at);
+            for observed in observations {
+                self.checker.observe(at, is_up_to_date, &rivals, observed);
+            }
             self.untrack_losable_values();
         }
         if has_failed && !self.hosts[at].is_unresponsive {
@@ -379,6 +391,8 @@ impl World {
         }
         if has_failed && self.hosts[at].place.is_some() {
             self.kill_daemon(at);
+        } else if has_stopped && self.hosts[at].place.is_some() {
+            self.end_stopped_daemon(at);
         }
         // Without fencing, nothing stops the holder of a lock on a node that is cut off, so only
         // the daemons that are up to date are checked.
@@ -388,6 +402,14 @@ impl World {
         if !self.checker.violations.is_empty() {
             self.first_violation.get_or_insert(self.now);
         }
+    }
+
+    /// The daemons in other quorate partitions than this host's.
+    fn rivals(&self, at: usize) -> BTreeSet<Process> {
+        let Some(own) = self.hosts[at].place else { return BTreeSet::new() };
+        let is_rival = |place: Place| place.is_quorate && place.partition != own.partition;
+        let hosts = self.hosts.iter().filter(|host| host.place.is_some_and(is_rival));
+        hosts.filter_map(|host| Some(host.daemon.as_ref()?.process)).collect()
     }
 
     fn untrack_losable_values(&mut self) {
@@ -419,6 +441,7 @@ impl World {
             } else if !self.deliver_next(at, self.now) {
                 self.with_daemon(at, |daemon, clock, random| daemon.run(clock, clock.mono, random));
             }
+            self.continue_restart();
         }
         self.now = self.now.max(until);
     }

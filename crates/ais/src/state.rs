@@ -21,7 +21,8 @@ use crate::error::Error;
 use crate::ids::{Bytes, Call, ClientId, Handle, Id, Session, Stamp, calls_of};
 use crate::protocol::checkpoints::Attributes;
 use crate::protocol::events::Event;
-use crate::protocol::{Command, Outcome, Query, Reply};
+use crate::protocol::locks::{LockList, Owner};
+use crate::protocol::{Command, Level, Outcome, Query, Reply};
 use checkpoints::Checkpoints;
 use context::{Claim, Context, Effect, Observer};
 use events::Events;
@@ -73,8 +74,14 @@ wire! {
 
 impl State {
     /// Starts a new quorate membership.
-    pub fn enter(&mut self, observer: &mut Observer, now: Stamp, membership: Membership) {
-        let context = &mut Context { now, last_id: &mut self.last_id, observer };
+    pub fn enter(
+        &mut self,
+        observer: &mut Observer,
+        level: Level,
+        now: Stamp,
+        membership: Membership,
+    ) {
+        let context = &mut Context { now, level, last_id: &mut self.last_id, observer };
         let interrupted = self.sessions.enter(now, membership);
         // Pause granting, so that withdrawing one lost daemon's request does not grant the lock to
         // another lost daemon.
@@ -84,10 +91,18 @@ impl State {
             self.services.protection.replace(context, session, Assignments::new());
         }
         self.services.locks.set_paused(context, !self.sessions.may_grant());
+        self.services.checkpoints.free_empty_stores(context);
     }
 
-    pub fn apply(&mut self, observer: &mut Observer, now: Stamp, from: Session, op: Operation) {
-        let context = &mut Context { now, last_id: &mut self.last_id, observer };
+    pub fn apply(
+        &mut self,
+        observer: &mut Observer,
+        level: Level,
+        now: Stamp,
+        from: Session,
+        op: Operation,
+    ) {
+        let context = &mut Context { now, level, last_id: &mut self.last_id, observer };
         let services = &mut self.services;
         let client = |serial| ClientId { session: from, serial };
         match op {
@@ -110,6 +125,8 @@ impl State {
                 let call = Call { client: client(serial), request_id };
                 if services.cancel(context, &(call..=call)) {
                     context.reply(call, Err(Error::Timeout));
+                } else {
+                    context.emit(from, Effect::NotWaiting(call));
                 }
             }
             Operation::Disconnect { client: serial } => {
@@ -164,6 +181,15 @@ impl State {
         match query {
             Query::Checkpoint(query) => self.services.checkpoints.query(query),
             Query::Queue(query) => self.services.queues.query(client, query),
+            Query::Locks { prefix } => {
+                let locks = self.services.locks.list(prefix, |client| Owner {
+                    node: client.session.node,
+                    pid: client.pid(),
+                    is_lost: !self.sessions.is_present(client.session),
+                });
+                Ok(Reply::Locks(LockList { locks, awaited: self.awaited() }))
+            }
+            Query::Stores => Ok(Reply::Stores(self.services.checkpoints.list())),
         }
     }
 
@@ -199,6 +225,10 @@ impl Services {
             }
             Command::Event(command) => self.events.apply(context, call.client, command).map(Some),
             Command::Queue(command) => self.queues.apply(context, call, command),
+            Command::Swap(swap) => self
+                .checkpoints
+                .swap(context, swap, |token| self.locks.is_token_held(token))
+                .map(Some),
         }
     }
 

@@ -1,5 +1,7 @@
 //! The rules of the services, on one node that receives its own messages.
 
+mod stores;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -14,7 +16,7 @@ use crate::protocol::components::{ComponentRequest, Control, Definition, Healthc
 use crate::protocol::events::{Content, EventCommand, LOST_ID};
 use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
 use crate::protocol::queues::{Message, Policy, QueueAttributes, QueueCommand, QueueQuery};
-use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
+use crate::protocol::{Command, Level, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, ClusterInput, Configuration, Ring};
 use crate::simulation::random::Random;
 use crate::{Bytes, Clock, Error, limits, wire};
@@ -31,6 +33,8 @@ struct Alone {
     outcomes: BTreeMap<u64, Outcome>,
     /// All messages that the node has sent to its group.
     sent: Vec<Vec<u8>>,
+    /// Whether its statuses arrive as those of [`Level::FIRST`] do, without the supplement.
+    is_first_level: bool,
 }
 
 impl Alone {
@@ -39,8 +43,14 @@ impl Alone {
         let configuration =
             Configuration { identity: Default::default(), nodes, has_quorum_provider: true };
         let node = Node::new(now, PROCESS, configuration, 4);
-        let mut alone =
-            Alone { node, now, last_call: 0, outcomes: BTreeMap::new(), sent: Vec::new() };
+        let mut alone = Alone {
+            node,
+            now,
+            last_call: 0,
+            outcomes: BTreeMap::new(),
+            sent: Vec::new(),
+            is_first_level: false,
+        };
         alone.input(Input::Cluster(ClusterInput::Group([PROCESS].into())));
         alone.input(Input::Cluster(ClusterInput::Ring(Ring {
             number: 4,
@@ -64,6 +74,8 @@ impl Alone {
     fn drain(&mut self) {
         while let Some(output) = self.node.poll_output() {
             match output {
+                // The header has 9 bytes, and 3 is the tag of a piece.
+                Output::Send(bytes) if self.is_first_level && bytes[9] == 3 => {}
                 Output::Send(bytes) => {
                     let message = ClusterInput::Message { from: PROCESS, bytes: &bytes };
                     self.node.handle_input(self.now, Input::Cluster(message));

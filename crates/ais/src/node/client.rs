@@ -34,8 +34,8 @@ pub(super) struct Pending {
 pub(super) struct Client {
     pub ledger: Ledger,
     pub interests: Interests,
-    /// Requests that wait for a membership change to complete, each with its call number and its
-    /// time of arrival.
+    /// Requests that wait for a membership change to complete or for fencing, each with its call
+    /// number and its time of arrival.
     pub postponed: VecDeque<(u64, Request, Time)>,
     /// By request id.
     pending: BTreeMap<u64, Pending>,

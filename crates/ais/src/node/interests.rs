@@ -38,7 +38,8 @@ fn covers(topic: &Topic, notice: &Notice) -> bool {
         | (Topic::Sections { .. }, Notice::SectionsMissed) => true,
         (Topic::Group(watched), Notice::Group { name, .. })
         | (Topic::Protection(watched), Notice::Protection { csi: name, .. }) => watched == name,
-        (Topic::Sections { name: watched, prefix }, Notice::Section { name, id, .. }) => {
+        (Topic::Sections { name: watched, prefix }, Notice::Section { name, id, .. })
+        | (Topic::Revisions { name: watched, prefix }, Notice::Revision { name, id, .. }) => {
             watched == name && id.starts_with(prefix)
         }
         _ => false,

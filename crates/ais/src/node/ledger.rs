@@ -15,8 +15,8 @@ use crate::protocol::queues::QueueCommand;
 use crate::protocol::{Command, Outcome, Reply};
 use crate::state::context::Claim;
 
-/// How a request changes the ledger if it succeeds. `Read` is a query, and `Other` a command that
-/// does not change the ledger.
+/// How a request changes the ledger if it succeeds. `Read` is a query, and `Check` a
+/// `Request::CheckFresh`. `Write` and `Other` are commands that do not change the ledger.
 pub(super) enum Intent {
     Resource { handle: u64, name: Bytes },
     Checkpoint { handle: u64 },
@@ -26,6 +26,8 @@ pub(super) enum Intent {
     Unlock { lock: u64 },
     Close,
     Read,
+    Check,
+    Write,
     Other,
 }
 
@@ -49,6 +51,7 @@ impl Intent {
             Command::Queue(QueueCommand::Open { handle, notifies, .. }) => {
                 Intent::Queue { handle: *handle, notifies: *notifies }
             }
+            _ if command.is_write() => Intent::Write,
             _ => Intent::Other,
         }
     }
@@ -59,7 +62,7 @@ impl Intent {
     pub fn interrupted(&self) -> Outcome {
         match self {
             Intent::Close | Intent::Unlock { .. } => Ok(Reply::Done),
-            Intent::Other => Err(Error::Timeout),
+            Intent::Write | Intent::Other => Err(Error::Timeout),
             _ => Err(Error::TryAgain),
         }
     }
@@ -102,7 +105,7 @@ impl Ledger {
                 self.locks.insert(lock, (terms, None));
             }
             Intent::Unlock { lock } => drop(self.locks.remove(&lock).ok_or(Error::NotExist)?),
-            Intent::Close | Intent::Read | Intent::Other => {}
+            Intent::Close | Intent::Read | Intent::Check | Intent::Write | Intent::Other => {}
         }
         Ok(())
     }
@@ -126,7 +129,12 @@ impl Ledger {
                 }
                 return;
             }
-            Intent::Unlock { .. } | Intent::Close | Intent::Read | Intent::Other => return,
+            Intent::Unlock { .. }
+            | Intent::Close
+            | Intent::Read
+            | Intent::Check
+            | Intent::Write
+            | Intent::Other => return,
         };
         // A handle that the client has closed in the meantime stays closed.
         if self.objects.remove(&handle).is_some() && claim.is_some() {

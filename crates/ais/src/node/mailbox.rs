@@ -22,6 +22,7 @@ fn bytes(notice: &Notice) -> usize {
         Notice::Section { name, id, data } => {
             name.len() + id.len() + data.as_ref().map_or(0, |data| data.len())
         }
+        Notice::Revision { name, id, .. } => name.len() + id.len(),
         Notice::Members { changes, .. } => changes.len() * limits::NAME_LEN,
         Notice::Group { .. } | Notice::Protection { .. } => crate::wire::encode(notice).len(),
         Notice::Completed { outcome: Ok(Reply::Message(received)), .. } => {

@@ -15,7 +15,7 @@ use crate::limits;
 use crate::protocol::checkpoints::CheckpointCommand;
 use crate::protocol::events::{EventCommand, Filter, is_cluster_channel};
 use crate::protocol::queues::QueueQuery;
-use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
+use crate::protocol::{Command, Level, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, Replica};
 use crate::state::Operation;
 use crate::state::context::Effect;
@@ -55,6 +55,12 @@ pub(super) fn needs_round(request: &Request) -> bool {
     )
 }
 
+/// Fails if reads may be stale.
+pub(super) fn check_fresh(replica: &Replica) -> Outcome {
+    let is_fresh = replica.availability() == Availability::Serving && !replica.awaits_fencing();
+    Error::TryAgain.when(!is_fresh).map(|()| Reply::Done)
+}
+
 pub(super) struct Handler<'a> {
     pub now: Clock,
     /// When the request arrived. Its timeout counts from then, even if it was postponed.
@@ -73,6 +79,9 @@ impl Handler<'_> {
     pub fn handle(&mut self, call: u64, request: Request) -> Option<(u64, Outcome)> {
         let done = |()| Reply::Done;
         let outcome = match request {
+            Request::Unwatch(_) if request == Request::ask_level() => {
+                Ok(Reply::Number(Level::OWN.number.into()))
+            }
             Request::Change { command, timeout } => {
                 return self.change(call, Recipient::Call(call), command, timeout);
             }
@@ -121,6 +130,16 @@ impl Handler<'_> {
                 return None;
             }
             Request::ProtectionMembers { csi } => self.protection_members(&csi),
+            Request::CheckFresh { asks_members } => match check_fresh(self.replica) {
+                Ok(_) if asks_members => {
+                    // Daemons of every level order and confirm this operation. It has no effect.
+                    let request_id = self.add_pending(Recipient::Call(call), Intent::Check);
+                    let operation = Operation::Cancel { client: self.serial, request_id };
+                    self.replica.submit(self.now, operation);
+                    return None;
+                }
+                outcome => outcome,
+            },
         };
         Some((call, outcome))
     }
@@ -165,7 +184,7 @@ impl Handler<'_> {
             Topic::Group(name) => {
                 self.read(&Query::Queue(QueueQuery::Group { name: name.clone() }))?
             }
-            Topic::Sections { .. } => Reply::Done,
+            Topic::Sections { .. } | Topic::Revisions { .. } => Reply::Done,
             Topic::Protection(csi) => self.protection_members(csi)?,
         };
         if self.client.interests.watch(topic.clone())? {
@@ -252,6 +271,7 @@ impl Handler<'_> {
         command: Command,
         timeout: Nanos,
     ) -> Result<(), Error> {
+        Error::Version.when(command.level() > self.replica.level())?;
         let intent = Intent::of(&command);
         // A client at its limit must still be able to release what it has.
         let is_release = matches!(intent, Intent::Close | Intent::Unlock { .. });

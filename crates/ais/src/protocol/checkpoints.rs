@@ -78,6 +78,39 @@ wire! {
 }
 
 wire! {
+    /// What must be true for a [`Swap`].
+    pub enum Condition {
+        /// The key does not exist.
+        Absent = 0,
+        Value(Bytes) = 1,
+        Revision(u64) = 2,
+        /// The lock that was granted with this fencing token is still held.
+        Token(Id) = 3,
+    }
+}
+
+wire! {
+    /// Sets or deletes a key if all conditions hold.
+    pub struct Swap {
+        pub name: Bytes,
+        pub id: Bytes,
+        pub conditions: Vec<Condition>,
+        /// `None` deletes the key.
+        pub data: Option<Bytes>,
+        pub lifetime: Nanos,
+    }
+}
+
+/// The nanoseconds between two revisions.
+pub(crate) const REVISION_STEP: Nanos = 1000;
+
+/// A section's *revision* rises with each change of its data. It is the time of that change in
+/// microseconds, so it needs no room in the state, and JSON readers keep it exactly.
+pub fn revision(updated: Stamp) -> u64 {
+    u64::try_from(updated.0 / REVISION_STEP).unwrap_or(0)
+}
+
+wire! {
     pub enum CheckpointQuery {
         Status(Target) = 0,
         Read { target: Target, id: Bytes, offset: u64, len: u64 } = 1,

@@ -1,5 +1,9 @@
 //! Requests and replies of the lock service.
 
+use std::collections::BTreeSet;
+
+use base::NodeId;
+
 use crate::ids::{Bytes, Id};
 
 wire! {
@@ -70,5 +74,44 @@ wire! {
         Withdrawn = 5,
         /// The client already holds an exclusive lock through the same resource handle.
         DuplicateExclusive = 6,
+    }
+}
+
+wire! {
+    #[derive(Copy)]
+    pub enum LockState {
+        Held { token: Id } = 0,
+        Waiting = 1,
+        Orphaned = 2,
+    }
+}
+
+wire! {
+    #[derive(Copy)]
+    pub struct Owner {
+        pub node: NodeId,
+        /// `None` if that node's daemon does not report it.
+        pub pid: Option<u32>,
+        /// Its daemon has left the membership, and its locks are not released yet.
+        pub is_lost: bool,
+    }
+}
+
+wire! {
+    pub struct LockInfo {
+        pub name: Bytes,
+        pub mode: Mode,
+        pub state: LockState,
+        /// `None` for an orphan.
+        pub owner: Option<Owner>,
+    }
+}
+
+wire! {
+    pub struct LockList {
+        /// By name. For each name first the holders, then the requests in their order.
+        pub locks: Vec<LockInfo>,
+        /// The nodes whose fencing delays locks.
+        pub awaited: BTreeSet<NodeId>,
     }
 }

@@ -7,7 +7,7 @@ use base::NodeId;
 
 use crate::ids::{Bytes, Stamp};
 use crate::members::Presence;
-use crate::protocol::VERSION;
+use crate::protocol::{Level, VERSION};
 use crate::state::Operation;
 use crate::state::sessions::Fencing;
 use crate::wire::{self, Wire};
@@ -68,12 +68,44 @@ wire! {
 }
 
 wire! {
+    /// A state as it was when it could last acknowledge writes. Greater ones have more of them.
+    #[derive(Copy, Default, PartialOrd, Ord)]
+    pub(super) struct Settled {
+        pub is_used: bool,
+        pub version: Version,
+    }
+}
+
+wire! {
+    /// The part of a status that daemons of [`Level::FIRST`] neither send nor read. It precedes the
+    /// status as a [`Message::Piece`], which they ignore until they have all statuses.
+    #[derive(Copy)]
+    pub(super) struct Supplement {
+        pub level: Level,
+        pub settled: Settled,
+        pub is_stopping: bool,
+    }
+}
+
+impl Supplement {
+    pub fn to_message(self) -> Message {
+        Message::Piece { data: Bytes(wire::encode(&self)), is_last: false }
+    }
+
+    /// Ignores the fields that a higher level may append.
+    pub fn from_piece(mut data: &[u8]) -> Option<Supplement> {
+        Supplement::take(&mut data)
+    }
+}
+
+wire! {
     pub(super) enum Message {
         Status(Box<Status>) = 0,
         /// The sender's quorum, node list or identity has changed, so a new round begins.
         Restart = 1,
         Operation { stamp: Stamp, operation: Operation } = 2,
-        /// A piece of a snapshot: the encoded state as it was at the start of the round.
+        /// A piece of a snapshot: the encoded state as it was at the start of the round. Before its
+        /// sender's status, it is a [`Supplement`].
         Piece { data: Bytes, is_last: bool } = 3,
         /// The sender has received everything up to this position.
         Received { position: u64 } = 4,
@@ -93,4 +125,9 @@ pub(super) fn add_header(round: u64, message: &[u8]) -> Vec<u8> {
 pub(super) fn split_header(mut bytes: &[u8]) -> Option<(u64, Message)> {
     u8::take(&mut bytes).filter(|version| *version == VERSION)?;
     wire::decode(bytes)
+}
+
+/// Whether a message is the last piece of a snapshot.
+pub(crate) fn ends_transfer(bytes: &[u8]) -> bool {
+    matches!(split_header(bytes), Some((_, Message::Piece { is_last: true, .. })))
 }

@@ -1,10 +1,10 @@
 //! Checks the invariants of the services during a simulation run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::client::{Observation, STORE, key};
 use super::daemon::Daemon;
-use crate::ids::{ClientId, Id};
+use crate::ids::{ClientId, Id, Process};
 use crate::protocol::checkpoints::{CheckpointQuery, Target};
 use crate::protocol::locks::Mode;
 use crate::protocol::{Query, Reply};
@@ -12,7 +12,7 @@ use crate::replica::Version;
 use crate::wire;
 
 /// The value of a node's key in a daemon's copy of the state.
-fn stored(daemon: &Daemon, node: usize) -> u64 {
+pub(super) fn stored(daemon: &Daemon, node: usize) -> u64 {
     let replica = daemon.core.replica();
     let target = Target::Name(STORE.into());
     let query =
@@ -30,8 +30,16 @@ pub(super) struct PlacedDaemon<'a> {
     pub quorate_in: Option<usize>,
 }
 
+/// A value whose write was acknowledged.
+struct Acknowledged {
+    value: u64,
+    /// The daemons that must have it, whether or not they do.
+    heirs: BTreeSet<Process>,
+}
+
 #[derive(Default)]
 pub(super) struct Checker {
+    has_fencing: bool,
     /// The first violation of each rule.
     pub violations: BTreeMap<&'static str, String>,
     /// The encoding of each version that a daemon has had.
@@ -40,7 +48,7 @@ pub(super) struct Checker {
     checked: BTreeMap<usize, (Option<Version>, bool)>,
     /// By host index: the last value whose write was acknowledged, while the cluster has to keep
     /// it.
-    acknowledged: BTreeMap<usize, u64>,
+    acknowledged: BTreeMap<usize, Acknowledged>,
     /// The token of each resource's last exclusive grant.
     tokens: BTreeMap<u64, Id>,
     pub grants: u64,
@@ -48,25 +56,34 @@ pub(super) struct Checker {
 }
 
 impl Checker {
+    pub fn new(has_fencing: bool) -> Checker {
+        Checker { has_fencing, ..Checker::default() }
+    }
+
     pub fn report(&mut self, rule: &'static str, what: String) {
         self.violations.entry(rule).or_insert(what);
     }
 
     /// Records a reply. One from a daemon that is not up to date belongs to an earlier membership,
-    /// so it counts only if it is invalid.
+    /// so it counts only if it is invalid, or acknowledges a write in a cluster with fencing.
+    /// `rivals` are the daemons of other quorate partitions, which continue if this node is fenced.
     pub fn observe(
         &mut self,
         node: usize,
         is_up_to_date: bool,
+        rivals: &BTreeSet<Process>,
         observed: Result<Observation, String>,
     ) {
         match observed {
             Err(what) => self.report("WrongReply", format!("n{}: {what}", node + 1)),
-            Ok(_) if !is_up_to_date => {}
-            Ok(Observation::Stored(value)) => {
+            Ok(Observation::Stored(value)) if is_up_to_date || self.has_fencing => {
                 self.writes += 1;
-                self.acknowledged.insert(node, value);
+                let has_heirs = is_up_to_date && self.has_fencing;
+                let heirs = if has_heirs { rivals.clone() } else { BTreeSet::new() };
+                self.acknowledged.insert(node, Acknowledged { value, heirs });
             }
+            Ok(Observation::Stored(_)) => {}
+            Ok(_) if !is_up_to_date => {}
             Ok(Observation::Granted { mode: Mode::Shared, .. }) => {}
             Ok(Observation::Granted { resource, token, .. }) => {
                 self.grants += 1;
@@ -81,16 +98,30 @@ impl Checker {
         }
     }
 
-    /// Stops tracking the values that the cluster may lose: those that one of the `quorate`
-    /// partitions has no copy of, and all values if no partition has quorum.
+    /// Records that a daemon has stopped on request, while `heirs` were members with it.
+    pub fn hand_over(&mut self, daemon: &Daemon, heirs: &BTreeSet<Process>) {
+        for (node, acknowledged) in &mut self.acknowledged {
+            if stored(daemon, *node) >= acknowledged.value {
+                acknowledged.heirs.extend(heirs);
+            }
+        }
+    }
+
+    /// Stops tracking the values that the cluster may lose. With fencing, those are the values
+    /// whose last copy has failed. Without it, they are those that one of the `quorate` partitions
+    /// has no copy of, and all values if no partition has quorum.
     pub fn untrack_losable_values(&mut self, quorate: &[usize], daemons: &[PlacedDaemon<'_>]) {
-        self.acknowledged.retain(|node, value| {
-            let has_copy = |partition: &usize| {
-                let mut members =
-                    daemons.iter().filter(|placed| placed.quorate_in == Some(*partition));
-                members.any(|placed| stored(placed.daemon, *node) >= *value)
+        self.acknowledged.retain(|node, Acknowledged { value, heirs }| {
+            let keeps = |PlacedDaemon { daemon, .. }: &PlacedDaemon<'_>| {
+                heirs.contains(&daemon.process) || stored(daemon, *node) >= *value
             };
-            !quorate.is_empty() && quorate.iter().all(has_copy)
+            let has_copy = |partition: &usize| {
+                daemons.iter().any(|placed| placed.quorate_in == Some(*partition) && keeps(placed))
+            };
+            match self.has_fencing {
+                true => daemons.iter().any(keeps),
+                false => !quorate.is_empty() && quorate.iter().all(has_copy),
+            }
         });
     }
 
@@ -109,8 +140,12 @@ impl Checker {
                 format!("the state of n{} differs from another copy with the same version", at + 1),
             );
         }
-        let mut values = self.acknowledged.iter().filter(|_| daemon.is_up_to_date());
-        if let Some((node, value)) = values.find(|(node, value)| stored(daemon, **node) < **value) {
+        // A daemon that waits for fencing marks its reads as stale.
+        let is_fresh = daemon.is_up_to_date() && state.may_grant();
+        let mut values = self.acknowledged.iter().map(|(node, it)| (*node, it.value));
+        if is_fresh
+            && let Some((node, value)) = values.find(|(node, value)| stored(daemon, *node) < *value)
+        {
             let what = format!("n{} lacks the acknowledged value {value} of n{}", at + 1, node + 1);
             self.report("WriteLost", what);
         }

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use super::random::Random;
 use crate::error::Error;
 use crate::ids::{Bytes, Id, Nanos};
-use crate::protocol::checkpoints::{Attributes, CheckpointCommand, SectionChange, Target};
+use crate::protocol::checkpoints::{
+    Attributes, CheckpointCommand, Condition, SectionChange, Swap, Target,
+};
 use crate::protocol::events::{Content, EventCommand};
 use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
 use crate::protocol::queues::{Message, Policy, QueueAttributes, QueueCommand};
@@ -122,6 +124,10 @@ impl Client {
                 }
                 Command::Close { handle }
             }
+            9 if random.one_in(2) => Command::Swap(swap(random)),
+            10 if random.one_in(4) => {
+                return vec![self.request(Request::CheckFresh { asks_members: true })];
+            }
             9 | 10 => Command::Checkpoint(checkpoint_command(random)),
             11 if random.one_in(3) => {
                 return vec![self.request(Request::Subscribe {
@@ -160,6 +166,16 @@ impl Client {
 
 fn span(random: &mut Random) -> Nanos {
     random.below(4) as Nanos * SECOND
+}
+
+fn swap(random: &mut Random) -> Swap {
+    let condition = match random.below(3) {
+        0 => Condition::Absent,
+        _ => Condition::Value(key(random.below(2))),
+    };
+    let data = (!random.one_in(3)).then(|| key(random.below(2)));
+    let (name, conditions) = ("checkpoint".into(), vec![condition]);
+    Swap { name, id: key(random.below(2)), conditions, data, lifetime: span(random) }
 }
 
 fn checkpoint_command(random: &mut Random) -> CheckpointCommand {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
+use base::log::Priority;
 use base::{NodeId, Time};
 
 use super::client::{Client, Observation};
@@ -12,7 +13,11 @@ use crate::limits;
 use crate::node::{Input, Node, Output};
 use crate::protocol::Request;
 use crate::protocol::members::Identity;
-use crate::replica::{Availability, ClusterInput, Configuration, Ring};
+use crate::replica::{Availability, ClusterInput, Configuration, Ring, ends_transfer};
+
+/// The longest delay of a state transfer. The simulated states are small, so this stands for their
+/// size.
+const SLOW_TRANSFER_MICROS: usize = 400_000;
 
 /// An event of the CPG connection.
 #[derive(Clone)]
@@ -60,6 +65,10 @@ pub(super) struct Daemon {
     pub clients: [Client; 2],
     pub observations: Vec<Result<Observation, String>>,
     pub has_failed: bool,
+    /// Whether it has ended after `Input::Stop`.
+    pub has_stopped: bool,
+    /// The errors in its log.
+    pub errors: Vec<String>,
     /// The core's deadline, which is costly to ask for after every event of every node.
     pub deadline: Option<Time>,
 }
@@ -85,6 +94,8 @@ impl Daemon {
             clients,
             observations: Vec::new(),
             has_failed: false,
+            has_stopped: false,
+            errors: Vec::new(),
             deadline: None,
         }
     }
@@ -139,13 +150,19 @@ impl Daemon {
         loop {
             while let Some(output) = self.core.poll_output() {
                 match output {
-                    Output::Send(bytes) => self.sent.push(now.mono, random, bytes.into()),
+                    Output::Send(bytes) => {
+                        let is_slow = ends_transfer(&bytes) && random.one_in(2);
+                        let delay = random.micros(if is_slow { SLOW_TRANSFER_MICROS } else { 0 });
+                        self.sent.push(now.mono + delay, random, bytes.into());
+                    }
                     Output::Reply { client, call, outcome } => {
                         let observed = self.clients[client as usize % 2].on_reply(call, outcome);
                         self.observations.extend(observed.transpose());
                     }
                     Output::HasNotices { client, any } => has_notices[client as usize % 2] = any,
                     Output::Failed(_) => self.has_failed = true,
+                    Output::Stopped => self.has_stopped = true,
+                    Output::Log(Priority::Error, text) => self.errors.push(text),
                     Output::Ready(_) | Output::Log(..) => {}
                 }
             }

@@ -8,13 +8,13 @@ use std::ops::{Bound, RangeInclusive};
 use super::context::Context;
 use super::registry::Registry;
 use crate::error::Error;
-use crate::ids::{Bytes, ClientId, Handle, Id, Stamp};
+use crate::ids::{Bytes, ClientId, Handle, Id, Nanos, Stamp};
 use crate::limits;
 use crate::protocol::checkpoints::{
-    Attributes, CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionChange, SectionInfo,
-    Target, flags,
+    Attributes, CheckpointCommand, CheckpointQuery, CheckpointStatus, Condition, REVISION_STEP,
+    SectionChange, SectionInfo, Swap, Target, flags, revision,
 };
-use crate::protocol::{Notice, Outcome, Reply};
+use crate::protocol::{Level, Notice, Outcome, Reply};
 
 /// A reply to `CheckpointQuery::List` ends once it has this many bytes.
 const PAGE_BYTES: u64 = 256 << 10;
@@ -52,6 +52,14 @@ wire! {
 }
 
 impl Checkpoint {
+    fn status(&self) -> CheckpointStatus {
+        CheckpointStatus {
+            attributes: self.attributes,
+            sections: self.sections.len() as u64,
+            bytes: self.sections.values().map(|section| section.data.len() as u64).sum(),
+        }
+    }
+
     fn section(&self, id: &Bytes) -> Result<&Section, Error> {
         self.sections.get(id).filter(|_| self.is_usable).ok_or(Error::NotExist)
     }
@@ -132,32 +140,81 @@ impl Checkpoints {
                 return self.change(context, self.locate(&target)?, id, change);
             }
             CheckpointCommand::Put { name, id, data, lifetime } => {
-                Error::InvalidParam.when(id.is_empty())?;
-                let checkpoint_id = match self.registry.find(&name) {
-                    Ok(checkpoint_id) => checkpoint_id,
-                    // `Put` creates a missing checkpoint as a key-value store.
-                    Err(_) => self.create(context, name, Attributes::STORE)?,
-                };
-                let expires = context.now.after(lifetime);
-                if !self.registry.get(checkpoint_id)?.value.sections.contains_key(&id) {
-                    self.change(
-                        context,
-                        checkpoint_id,
-                        id,
-                        SectionChange::Create { data, expires },
-                    )?;
-                } else {
-                    self.change(
-                        context,
-                        checkpoint_id,
-                        id.clone(),
-                        SectionChange::Overwrite(data),
-                    )?;
-                    self.change(context, checkpoint_id, id, SectionChange::Expire(expires))?;
-                }
+                self.put(context, name, id, data, lifetime)?;
             }
         }
         Ok(Reply::Done)
+    }
+
+    /// Sets a key, and creates its store if necessary.
+    fn put(
+        &mut self,
+        context: &mut Context<'_>,
+        name: Bytes,
+        id: Bytes,
+        data: Bytes,
+        lifetime: Nanos,
+    ) -> Outcome {
+        Error::InvalidParam.when(id.is_empty())?;
+        let store = match self.registry.find(&name) {
+            Ok(store) => store,
+            Err(_) => self.create(context, name, Attributes::STORE)?,
+        };
+        let expires = context.now.after(lifetime);
+        if self.registry.get(store)?.value.sections.contains_key(&id) {
+            self.change(context, store, id.clone(), SectionChange::Overwrite(data))?;
+            return self.change(context, store, id, SectionChange::Expire(expires));
+        }
+        let created = self.change(context, store, id, SectionChange::Create { data, expires });
+        self.free_if_empty(context, store);
+        created
+    }
+
+    pub fn swap(
+        &mut self,
+        context: &mut Context<'_>,
+        Swap { name, id, conditions, data, lifetime }: Swap,
+        is_token_held: impl Fn(Id) -> bool,
+    ) -> Outcome {
+        let store = self.registry.find(&name);
+        let section = store.and_then(|store| self.registry.get(store)?.value.section(&id)).ok();
+        let holds = |condition: &Condition| match condition {
+            Condition::Absent => section.is_none(),
+            Condition::Value(value) => section.is_some_and(|it| it.data == *value),
+            Condition::Revision(number) => {
+                section.is_some_and(|it| revision(it.updated) == *number)
+            }
+            Condition::Token(token) => is_token_held(*token),
+        };
+        Error::InvalidParam.when(conditions.len() > limits::CONDITIONS)?;
+        Error::Exist.when(!conditions.iter().all(holds))?;
+        match data {
+            Some(data) => self.put(context, name, id, data, lifetime).map(|_| Reply::Done),
+            None => self.change(context, store?, id, SectionChange::Delete),
+        }
+    }
+
+    /// Removes a key-value store without keys, unless it is open. The next `Put` creates it again.
+    fn free_if_empty(&mut self, context: &mut Context<'_>, id: Id) {
+        let is_unused = self.registry.get(id).is_ok_and(|object| {
+            let Checkpoint { attributes, sections, .. } = &object.value;
+            *attributes == Attributes::STORE && sections.is_empty() && object.openers().is_empty()
+        });
+        if is_unused && context.level >= Level::SECOND {
+            self.remove(context, id);
+        }
+    }
+
+    /// Removes the stores that were emptied while a daemon of a lower level was a member.
+    pub fn free_empty_stores(&mut self, context: &mut Context<'_>) {
+        self.registry.ids().into_iter().for_each(|id| self.free_if_empty(context, id));
+    }
+
+    pub fn list(&self) -> Vec<(Bytes, CheckpointStatus)> {
+        self.registry
+            .named()
+            .map(|(name, checkpoint)| (name.clone(), checkpoint.status()))
+            .collect()
     }
 
     /// Finds a checkpoint. Its attributes must equal `expected`, except for the retention time.
@@ -204,7 +261,10 @@ impl Checkpoints {
         change: SectionChange,
     ) -> Outcome {
         let checkpoint = &self.registry.get(checkpoint_id)?.value;
-        let updated = context.now;
+        // The revision must rise even if the writer's clock is behind that of the last writer.
+        let last = checkpoint.sections.get(&id).filter(|_| context.level >= Level::SECOND);
+        let updated =
+            last.map_or(context.now, |it| it.updated.after(REVISION_STEP).max(context.now));
         let reserve = |old: u64, new: u64| {
             Error::NoResources.when(new > old && new - old > self.free_bytes())
         };
@@ -279,28 +339,36 @@ impl Checkpoints {
     }
 
     fn store(&mut self, context: &mut Context<'_>, checkpoint_id: Id, id: Bytes, section: Section) {
-        self.report(context, checkpoint_id, &id, Some(&section.data));
+        self.report(context, checkpoint_id, &id, Some(&section));
         self.insert(checkpoint_id, id, section);
     }
 
     fn delete(&mut self, context: &mut Context<'_>, checkpoint_id: Id, id: &Bytes) {
         self.report(context, checkpoint_id, id, None);
         self.take(checkpoint_id, id);
+        self.free_if_empty(context, checkpoint_id);
     }
 
-    /// Notifies the clients on this node that watch the checkpoint. `data` is `None` for a
+    /// Notifies the clients on this node that watch the checkpoint. `section` is `None` for a
     /// deletion.
     fn report(
         &self,
         context: &mut Context<'_>,
         checkpoint_id: Id,
         id: &Bytes,
-        data: Option<&Bytes>,
+        section: Option<&Section>,
     ) {
         if let Some(name) = self.registry.get(checkpoint_id).ok().and_then(|object| object.name())
             && context.observer.watched.contains_key(name)
         {
-            let (name, id, data) = (name.clone(), id.clone(), data.cloned());
+            if let Some(revision) = section.map(|section| revision(section.updated)) {
+                context.broadcast(Notice::Revision {
+                    name: name.clone(),
+                    id: id.clone(),
+                    revision,
+                });
+            }
+            let (name, id, data) = (name.clone(), id.clone(), section.map(|it| it.data.clone()));
             context.broadcast(Notice::Section { name, id, data });
         }
     }
@@ -324,6 +392,7 @@ impl Checkpoints {
         if self.registry.retire(id, context.now, retention) {
             self.remove(context, id);
         }
+        self.free_if_empty(context, id);
     }
 
     fn remove(&mut self, context: &mut Context<'_>, checkpoint_id: Id) {
@@ -356,14 +425,7 @@ impl Checkpoints {
     pub fn query(&self, query: &CheckpointQuery) -> Outcome {
         let get = |target| Ok::<_, Error>(&self.registry.get(self.locate(target)?)?.value);
         match query {
-            CheckpointQuery::Status(target) => {
-                let Checkpoint { attributes, sections, .. } = get(target)?;
-                Ok(Reply::CheckpointStatus(CheckpointStatus {
-                    attributes: *attributes,
-                    sections: sections.len() as u64,
-                    bytes: sections.values().map(|section| section.data.len() as u64).sum(),
-                }))
-            }
+            CheckpointQuery::Status(target) => Ok(Reply::CheckpointStatus(get(target)?.status())),
             CheckpointQuery::Read { target, id, offset, len } => {
                 let data = &get(target)?.section(id)?.data;
                 let rest = usize::try_from(*offset).ok().and_then(|offset| data.get(offset..));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::ids::{Bytes, Call, ClientId, Id, Session, Stamp};
 use crate::protocol::locks::Terms;
-use crate::protocol::{Notice, Outcome, Topic};
+use crate::protocol::{Level, Notice, Outcome, Topic};
 
 /// A result for the clients of this node.
 #[derive(Debug)]
@@ -12,6 +12,8 @@ pub(crate) enum Effect {
     Reply(Call, Outcome),
     /// The request is queued. Its reply follows later.
     Waiting(Call),
+    /// An `Operation::Cancel` found no waiting request.
+    NotWaiting(Call),
     Notice(ClientId, Notice),
     /// A notice for every client that watches its topic.
     Broadcast(Notice),
@@ -62,6 +64,8 @@ impl Observer {
 pub(crate) struct Context<'a> {
     /// The time on the node that sent the change.
     pub now: Stamp,
+    /// The lowest level among the members.
+    pub level: Level,
     pub last_id: &'a mut Id,
     pub observer: &'a mut Observer,
 }

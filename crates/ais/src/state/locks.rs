@@ -10,7 +10,9 @@ use super::registry::Registry;
 use crate::error::Error;
 use crate::ids::{Bytes, Call, ClientId, Handle, Id, handles_of};
 use crate::limits;
-use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
+use crate::protocol::locks::{
+    LockCommand, LockInfo, LockState, LockStatus, Mode, Owner, Queueing, Terms,
+};
 use crate::protocol::{Notice, Reply};
 
 wire! {
@@ -314,6 +316,31 @@ impl Locks {
     pub fn is_held(&self, lock: Handle, token: Id) -> bool {
         let holder = self.resource_of(lock).and_then(|resource| resource.holders.get(&lock));
         holder.is_some_and(|holder| holder.token == token)
+    }
+
+    /// Whether the lock that was granted with this token is still held.
+    pub fn is_token_held(&self, token: Id) -> bool {
+        let mut holders =
+            self.resources.named().flat_map(|(_, resource)| resource.holders.values());
+        holders.any(|holder| holder.token == token)
+    }
+
+    pub fn list(&self, prefix: &[u8], owner: impl Fn(ClientId) -> Owner) -> Vec<LockInfo> {
+        let mut list = Vec::new();
+        for (name, resource) in self.resources.named().filter(|(name, _)| name.starts_with(prefix))
+        {
+            let held = resource.holders.iter().map(|(lock, Holder { terms, token })| {
+                (terms.mode, LockState::Held { token: *token }, Some(lock.client))
+            });
+            let orphaned = resource.orphans.iter().map(|mode| (*mode, LockState::Orphaned, None));
+            let waiting = resource.queue.iter();
+            let waiting =
+                waiting.map(|it| (it.terms.mode, LockState::Waiting, Some(it.lock.client)));
+            list.extend(held.chain(orphaned).chain(waiting).map(|(mode, state, client)| {
+                LockInfo { name: name.clone(), mode, state, owner: client.map(&owner) }
+            }));
+        }
+        list
     }
 
     /// Adds a lock that another partition granted, unless a conflicting lock is newer. Older

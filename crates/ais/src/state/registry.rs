@@ -68,6 +68,11 @@ impl<T> Registry<T> {
         self.objects.keys().copied().collect()
     }
 
+    /// The objects that have a name, in the order of their names.
+    pub fn named(&self) -> impl Iterator<Item = (&Bytes, &T)> {
+        self.names.iter().filter_map(|(name, id)| Some((name, &self.objects.get(id)?.value)))
+    }
+
     pub fn handles(&self, clients: &RangeInclusive<ClientId>) -> impl Iterator<Item = Handle> {
         self.handles.range(handles_of(clients)).map(|(handle, _)| *handle)
     }

@@ -114,8 +114,13 @@ impl Sessions {
         self.unreported_nodes.remove(&session.node)
     }
 
+    /// False while another partition may grant locks or acknowledge writes.
     pub fn may_grant(&self) -> bool {
         self.unreported_nodes.is_empty()
+    }
+
+    pub fn is_present(&self, session: Session) -> bool {
+        self.present.contains_key(&session)
     }
 
     /// The nodes whose fencing delays locks.

@@ -21,7 +21,7 @@ mod client;
 mod conn;
 mod datagram;
 mod map;
-mod peer;
+pub mod peer;
 mod ring;
 mod semaphore;
 mod server;

@@ -31,7 +31,7 @@ pub(crate) fn credentials(stream: impl AsFd) -> Result<Credentials, Errno> {
 
 /// The peer's supplementary groups at the time it connected. Empty if the kernel does not support
 /// the query.
-pub(crate) fn groups(stream: impl AsFd) -> Vec<u32> {
+pub fn groups(stream: impl AsFd) -> Vec<u32> {
     let mut groups: Vec<libc::gid_t> = vec![0; 32];
     // If the buffer is too small, retry once with the size that the kernel reports.
     for _ in 0..2 {
