@@ -134,8 +134,8 @@ unsafe extern "C" fn saClmClusterTrack(
 ) -> Status {
     guard(|| {
         let split = buffer.map(|Items { view, count, items }| (view, Buffer { count, items }));
-        let flags = Flags::parse(flags, split.as_ref().map(|(_, buffer)| buffer))?;
         let session = Session::<Clm>::get(handle)?;
+        let flags = Flags::parse(flags, split.as_ref().map(|(_, buffer)| buffer))?;
         let Clm { callbacks, tracks } = &session.service;
         Error::Init.when(flags.needs_callback(split.is_some()) && callbacks.track.is_none())?;
         let (_, view) = view(tracks.start(&session, Topic::Members, Request::View, flags))?;

@@ -285,7 +285,6 @@ unsafe extern "C" fn saEvtEventDataGet(
 ) -> Status {
     guard(|| {
         let (size, owned) = (required(size)?, EVENTS.get(event)?);
-        Error::BadHandle.when(!owned.is_delivered)?;
         let data = &lock(&owned.event).content.data;
         let capacity = std::mem::replace(size, data.len() as u64);
         Error::NoSpace.when(buffer.is_null())?;

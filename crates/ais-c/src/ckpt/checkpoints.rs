@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ais::protocol::checkpoints::{Attributes, CheckpointCommand, CheckpointQuery};
-use ais::protocol::{Command, Reply};
+use ais::protocol::Command;
+use ais::protocol::checkpoints::{Attributes, CheckpointCommand};
 use ais::{Error, Id};
 use ais_client::connection::next_number;
 
@@ -69,7 +69,7 @@ extern "C" fn saCkptCheckpointOpen(
         let (checkpoint, command) = open(name, creation, flags)?;
         let session = Session::<Ckpt>::get(handle)?;
         let id = number(session.change(command))?;
-        CHECKPOINTS.insert(checkpoint, Checkpoint { session, id, flags });
+        CHECKPOINTS.insert(checkpoint, Checkpoint::new(session, id, flags));
         Ok(checkpoint)
     })
 }
@@ -89,7 +89,7 @@ extern "C" fn saCkptCheckpointOpenAsync(
         session.submit(command, move |session, outcome| {
             let id = number(outcome);
             if let Ok(id) = id {
-                CHECKPOINTS.insert(checkpoint, Checkpoint { session: session.clone(), id, flags });
+                CHECKPOINTS.insert(checkpoint, Checkpoint::new(session.clone(), id, flags));
             }
             callback(invocation, checkpoint, status(&id));
         })
@@ -151,18 +151,19 @@ extern "C" fn saCkptCheckpointSynchronizeAsync(handle: u64, invocation: u64) -> 
         let checkpoint = Checkpoint::get(handle, WRITE)?;
         let command =
             Command::Checkpoint(CheckpointCommand::Synchronize { checkpoint: checkpoint.id });
-        checkpoint.session.submit(command, move |_, outcome| callback(invocation, status(&outcome)))
+        checkpoint.session.submit(command, move |_, outcome| {
+            // Closing the checkpoint cancels the callback.
+            if CHECKPOINTS.get(handle).is_ok() {
+                callback(invocation, status(&outcome));
+            }
+        })
     })
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn saCkptCheckpointStatusGet(handle: u64, descriptor: Out<'_, Descriptor>) -> Status {
     answer(descriptor, || {
-        let checkpoint = CHECKPOINTS.get(handle)?;
-        let query = CheckpointQuery::Status(checkpoint.target());
-        let Reply::CheckpointStatus(found) = checkpoint.query(query)? else {
-            return Err(Error::Library);
-        };
+        let found = CHECKPOINTS.get(handle)?.status()?;
         let Attributes { flags, size, retention, max_sections, max_section_size, max_id_size } =
             found.attributes;
         let creation =

@@ -1,9 +1,11 @@
 //! The objects behind the handles of the checkpoint service.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
-use ais::protocol::checkpoints::{CheckpointCommand, CheckpointQuery, SectionChange, Target};
-use ais::protocol::{Command, Notice, Outcome, Query, Request};
+use ais::protocol::checkpoints::{
+    CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionChange, Target,
+};
+use ais::protocol::{Command, Notice, Outcome, Query, Reply, Request};
 use ais::{Bytes, Error, Id};
 
 use crate::boundary::{Out, Status, Version, assert_sizes, guard};
@@ -28,9 +30,30 @@ pub struct Checkpoint {
     pub session: Arc<Session<Ckpt>>,
     pub id: Id,
     pub flags: u32,
+    max_section_size: OnceLock<u64>,
 }
 
 impl Checkpoint {
+    pub fn new(session: Arc<Session<Ckpt>>, id: Id, flags: u32) -> Checkpoint {
+        Checkpoint { session, id, flags, max_section_size: OnceLock::new() }
+    }
+
+    pub fn status(&self) -> Result<CheckpointStatus, Error> {
+        match self.query(CheckpointQuery::Status(self.target()))? {
+            Reply::CheckpointStatus(status) => Ok(status),
+            _ => Err(Error::Library),
+        }
+    }
+
+    /// This attribute never changes, so the daemon is asked only once.
+    pub fn max_section_size(&self) -> Result<u64, Error> {
+        if let Some(size) = self.max_section_size.get() {
+            return Ok(*size);
+        }
+        let size = self.status()?.attributes.max_section_size;
+        Ok(*self.max_section_size.get_or_init(|| size))
+    }
+
     /// Finds a checkpoint that was opened with these rights.
     pub fn get(handle: u64, rights: u32) -> Result<Arc<Checkpoint>, Error> {
         let checkpoint = CHECKPOINTS.get(handle)?;

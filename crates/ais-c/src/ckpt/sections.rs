@@ -200,6 +200,8 @@ unsafe extern "C" fn saCkptCheckpointRead(
             (SectionId::read(Some(&element.id))?, element)
         };
         let len = if element.buffer.is_null() { u64::MAX } else { element.size };
+        Error::InvalidParam
+            .when(!element.buffer.is_null() && len > checkpoint.max_section_size()?)?;
         let (session, target) = (&checkpoint.session, checkpoint.target());
         let read = session.connection.read_section(&target, &id, element.offset, len);
         let data = session.checked(read)?;

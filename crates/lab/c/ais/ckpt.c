@@ -59,7 +59,7 @@ static void sections(SaCkptCheckpointHandleT checkpoint)
 	SaCkptSectionIdT generated = SA_CKPT_GENERATED_SECTION_ID;
 	char buffer[32];
 	SaCkptIOVectorElementT writes[] = { { one, "z", 1, 4, 0 }, { one, "z", 1, 16, 0 } };
-	SaCkptIOVectorElementT read = { one, buffer, sizeof(buffer), 1, 0 };
+	SaCkptIOVectorElementT read = { one, buffer, 16, 1, 0 }, oversized = { one, buffer, 17, 0, 0 };
 	SaCkptSectionIterationHandleT iteration;
 	SaCkptSectionDescriptorT section;
 	SaCkptCheckpointDescriptorT status;
@@ -74,6 +74,7 @@ static void sections(SaCkptCheckpointHandleT checkpoint)
 	FAILS(INVALID_PARAM, saCkptCheckpointWrite(checkpoint, writes, 2, &failed));
 	OK(saCkptCheckpointRead(checkpoint, &read, 1, NULL));
 	TRUE(failed == 1 && read.readSize == 4 && memcmp(buffer, "b\0\0z", 4) == 0);
+	FAILS(INVALID_PARAM, saCkptCheckpointRead(checkpoint, &oversized, 1, NULL));
 	OK(saCkptSectionOverwrite(checkpoint, &one, "xyz", 3));
 	OK(saCkptCheckpointStatusGet(checkpoint, &status));
 	TRUE(status.numberOfSections == 2 && status.memoryUsed == 3);
@@ -125,7 +126,11 @@ int main(int argc, char **argv)
 	FAILS(BAD_OPERATION, saCkptCheckpointRetentionDurationSet(checkpoint, 0));
 	OK(saCkptCheckpointOpen(handle, name("c"), &attributes, ALL, 0, &other));
 	OK(saCkptCheckpointRetentionDurationSet(other, 0));
+	OK(saCkptActiveReplicaSet(other));
+	/* The callback would fail for this invocation. */
+	OK(saCkptCheckpointSynchronizeAsync(other, 6));
 	OK(saCkptCheckpointClose(other));
+	OK(saCkptDispatch(handle, SA_DISPATCH_ALL));
 	FAILS(NOT_EXIST, saCkptCheckpointUnlink(handle, name("c")));
 	return passed();
 }

@@ -71,5 +71,8 @@ int main(int argc, char **argv)
 	OK(node_result);
 	OK(saClmDispatch(handle, SA_DISPATCH_ALL));
 	FAILS(NOT_EXIST, node_result);
+	OK(saClmFinalize(deaf));
+	small.numberOfItems = 0;
+	FAILS(BAD_HANDLE, saClmClusterTrack(deaf, SA_TRACK_CURRENT, &small));
 	return passed();
 }

@@ -32,8 +32,11 @@ static SaEvtEventIdT publish(SaEvtChannelHandleT channel, const char *text, int 
 	SaEvtEventPatternArrayT patterns = { 0, 1, &pattern };
 	SaEvtEventHandleT event;
 	SaEvtEventIdT id;
+	SaSizeT size = 1;
 
 	OK(saEvtEventAllocate(channel, &event));
+	FAILS(NO_SPACE, saEvtEventDataGet(event, NULL, &size));
+	EQUAL(size, 0);
 	OK(saEvtEventAttributesSet(event, &patterns, priority, retention, name("publisher")));
 	OK(saEvtEventPublish(event, text, strlen(text), &id));
 	OK(saEvtEventFree(event));
