@@ -1,11 +1,14 @@
 //! The description of a command, from which its help, manual page and completions are generated.
 
+use std::io::Write;
 use std::time::Duration;
 
 use base::CrmExit;
 use base::options::{Arg, Opt, Parsed, UsageError, flag};
 
+use crate::arguments;
 use crate::failure::Failure;
+use crate::output::print;
 
 pub(crate) const HELP: Opt = flag("help", 'h', "", "show this help");
 
@@ -15,6 +18,8 @@ const STATUSES: &[(CrmExit, &str)] = &[
     (CrmExit::Usage, "invalid command line"),
     (CrmExit::Dataerr, "a name or value is invalid or too long"),
     (CrmExit::Cantcreat, "a limit of the service is reached"),
+    (CrmExit::Ioerr, "cannot read the input or write the output"),
+    (CrmExit::Protocol, "the request needs a newer quorate-ais, on this node or another"),
     (CrmExit::Disconnect, "quorate-ais is not running on this node"),
     (CrmExit::Quorum, "this node has no quorum, or a membership change interrupted the request"),
 ];
@@ -51,7 +56,9 @@ impl Command {
     }
 
     fn help(&self) -> String {
-        let options = self.options.iter().map(|it| format!("  {:<22} {}\n", spelling(it), it.help));
+        let options: Vec<_> = self.options.iter().map(|it| (spelling(it), it.help)).collect();
+        let width = options.iter().map(|(name, _)| name.len()).fold(22, usize::max);
+        let options = options.iter().map(|(name, help)| format!("  {name:<width$} {help}\n"));
         let statuses =
             self.statuses().into_iter().map(|(code, text)| format!("  {code:<4} {text}\n"));
         format!(
@@ -73,27 +80,86 @@ impl Command {
             if !parsed.has(HELP.long) {
                 return work(&parsed);
             }
-            print!("{}", self.help());
-            Ok(CrmExit::Ok.code())
+            print(self.help().as_bytes()).map(|()| CrmExit::Ok.code())
         });
         result.unwrap_or_else(|Failure { status, message }| {
-            eprintln!("quorate {}: {}", self.name, base::text::escape_line(&message));
+            if !message.is_empty() {
+                self.warn(&message);
+            }
             if status == CrmExit::Usage.code() {
-                eprintln!("Usage: {}", self.usage.join("\n       "));
+                let _ = writeln!(std::io::stderr(), "Usage: {}", self.usage.join("\n       "));
             }
             status
         })
     }
+
+    /// Prints a message, which can include [`arguments::words`], to standard error.
+    pub(crate) fn warn(&self, message: &str) {
+        let text = base::text::from_bytes(&arguments::bytes(message)).into_owned();
+        // If this fails, the exit status remains.
+        let _ = writeln!(
+            std::io::stderr(),
+            "quorate {}: {}",
+            self.name,
+            base::text::escape_line(&text)
+        );
+    }
+}
+
+/// Reads a time span of the configuration. It may also have a fraction, or the unit `d` for days.
+fn parse_span(text: &str) -> Option<Duration> {
+    let text = text.trim();
+    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let (number, unit) = text.split_at(end);
+    let unit = match unit.trim_start() {
+        "d" | "D" => Duration::from_secs(24 * 3600),
+        unit => base::interval::parse(&format!("1 {unit}")).ok()?,
+    };
+    let micros = number.parse::<f64>().ok()? * unit.as_micros() as f64;
+    // The conversion saturates.
+    Some(Duration::from_micros(micros.round() as u64))
 }
 
 /// The value of an option that takes a time span.
 pub(crate) fn span(parsed: &Parsed, option: &str) -> Result<Option<Duration>, Failure> {
-    let span = parsed.value(option).map(base::interval::parse).transpose();
-    span.map_err(|error| Failure::usage(format!("invalid --{option}: {error}")))
+    let invalid = |text| {
+        Failure::usage(format!(
+            "invalid --{option}: expected a number with an optional unit (us, ms, s, min, h, d), \
+             found `{text}`"
+        ))
+    };
+    parsed.value(option).map(|text| parse_span(text).ok_or_else(|| invalid(text))).transpose()
+}
+
+/// The value of an option that takes a number.
+pub(crate) fn number<T: std::str::FromStr>(
+    parsed: &Parsed,
+    option: &str,
+    expected: &str,
+) -> Result<Option<T>, Failure> {
+    let number = parsed.value(option).map(str::parse).transpose();
+    number.map_err(|_| Failure::usage(format!("invalid --{option}: expected {expected}")))
 }
 
 /// The value of `--count`. Without it there is no limit.
 pub(crate) fn count(parsed: &Parsed) -> Result<u64, Failure> {
-    let count = parsed.value("count").map_or(Ok(u64::MAX), str::parse);
-    count.map_err(|_| Failure::usage("invalid --count: expected a number"))
+    Ok(number(parsed, "count", "a number")?.unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_span_may_have_a_fraction_or_days() {
+        for (text, millis) in
+            [("30", 30_000), ("0.5", 500), (".007", 7), ("1.5 min", 90_000), ("1d", 86_400_000)]
+        {
+            assert_eq!(parse_span(text), Some(Duration::from_millis(millis)), "{text}");
+        }
+        for text in ["", ".", "s", "-1", "1.2.3", "1e3", "inf", "1 2", "1w"] {
+            assert_eq!(parse_span(text), None, "{text}");
+        }
+        assert_eq!(parse_span(&"9".repeat(400)), Some(Duration::from_micros(u64::MAX)));
+    }
 }

@@ -1,15 +1,17 @@
 //! `quorate events`: follows or publishes the events of a channel.
 
 use ::events::At;
+use ais::{Bytes, Error};
 use ais_client::connection::nanos;
 use ais_client::{CLUSTER_CHANNEL, Channel, Content, Event, Filter, LOST_ID};
 use base::CrmExit;
 use base::options::{self, Parsed, flag, value};
 use serde_json::Value;
 
+use crate::arguments::{self, bytes};
 use crate::command::{Command, HELP, count, span};
 use crate::failure::Failure;
-use crate::output::{field, object};
+use crate::output::{field, object, print_line};
 
 pub(crate) const COMMAND: Command = Command {
     name: "events",
@@ -41,7 +43,9 @@ equal the event's first pattern, and so on. An empty argument ('') matches any p
 };
 
 pub(crate) fn main(args: &[String]) -> i32 {
-    COMMAND.run(options::parse(COMMAND.options, &args[1..]), |parsed| run(parsed).map(|()| 0))
+    COMMAND.run(options::parse(COMMAND.options, &arguments::words(args)), |parsed| {
+        run(parsed).map(|()| 0)
+    })
 }
 
 fn run(parsed: &Parsed) -> Result<(), Failure> {
@@ -56,17 +60,27 @@ fn run(parsed: &Parsed) -> Result<(), Failure> {
     }
 }
 
+fn open(name: &str) -> Result<Channel, Failure> {
+    Channel::open(bytes(name)).map_err(|error| match error {
+        Error::Access if name == CLUSTER_CHANNEL => Failure::new(
+            CrmExit::InsufficientPriv,
+            format!("{error}. Only root and hacluster may follow the cluster's own events"),
+        ),
+        other => other.into(),
+    })
+}
+
 fn publish(parsed: &Parsed, name: &str, text: &str) -> Result<(), Failure> {
     let content = Content {
-        patterns: parsed.rest.iter().map(|pattern| pattern.as_str().into()).collect(),
+        patterns: parsed.rest.iter().map(|pattern| Bytes(bytes(pattern))).collect(),
         retention: nanos(Some(span(parsed, "retain")?.unwrap_or_default())),
         publisher: base::paths::host_name().as_str().into(),
-        data: text.into(),
+        data: Bytes(bytes(text)),
         ..Content::default()
     };
-    let id = Channel::open(name)?.publish(content)?;
+    let id = open(name)?.publish(content)?;
     if parsed.has("json") {
-        println!("{}", serde_json::json!({ "id": id.to_string() }));
+        print_line(serde_json::json!({ "id": id.to_string() }))?;
     }
     Ok(())
 }
@@ -81,9 +95,9 @@ fn follow(parsed: &Parsed, name: &str) -> Result<(), Failure> {
     }
     let filter = |word: &String| match word.as_str() {
         "" => Filter::All,
-        word => Filter::Exact(word.into()),
+        word => Filter::Exact(Bytes(bytes(word))),
     };
-    let (mut left, channel) = (count(parsed)?, Channel::open(name)?);
+    let (mut left, channel) = (count(parsed)?, open(name)?);
     channel.subscribe(parsed.rest.iter().map(filter).collect())?;
     while left > 0 {
         let Some(event) = channel.receive(None)? else { continue };
@@ -95,7 +109,7 @@ fn follow(parsed: &Parsed, name: &str) -> Result<(), Failure> {
             continue;
         }
         left -= 1;
-        println!("{}", render(&event, is_cluster, parsed.has("json")));
+        print_line(render(&event, is_cluster, parsed.has("json")))?;
     }
     Ok(())
 }

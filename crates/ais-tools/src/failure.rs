@@ -3,8 +3,10 @@
 use ais::Error;
 use base::CrmExit;
 
+#[derive(Debug)]
 pub(crate) struct Failure {
     pub status: i32,
+    /// Empty for a silent exit.
     pub message: String,
 }
 
@@ -26,11 +28,14 @@ impl From<Error> for Failure {
                             --now quorate-ais`";
                 return Failure::new(CrmExit::Disconnect, text);
             }
-            Error::Version => (CrmExit::Protocol, "Run `systemctl restart quorate-ais`"),
+            Error::Version => {
+                let text = "this request needs a newer quorate-ais on this node or another. Update \
+                            all nodes, then run `systemctl restart quorate-ais` on one after the other";
+                return Failure::new(CrmExit::Protocol, text);
+            }
             Error::Access => (
                 CrmExit::InsufficientPriv,
-                "Run the command as root or as a member of haclient. Only root and hacluster may \
-                 follow the cluster's own events, and no user may publish to that channel",
+                "Run the command as root or as a member of the group quorate-ais or haclient",
             ),
             Error::TryAgain => (
                 CrmExit::Quorum,

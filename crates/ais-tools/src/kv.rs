@@ -1,17 +1,24 @@
 //! `quorate kv`: the replicated key-value store.
 
-use std::io::{self, IsTerminal, Read, Write};
+mod dump;
 
-use ais::limits::REQUEST_LEN;
-use ais_client::{Change, Store};
+use std::io::{self, IsTerminal, Read};
+
+use ais::Bytes;
+use ais::limits::{REQUEST_LEN, SECTION_ID_LEN};
+use ais::protocol::checkpoints::Attributes;
+use ais_client::connection::{Connection, Evidence};
+use ais_client::{Change, Condition, Entry, Error, Store};
 use base::CrmExit;
 use base::options::{self, Parsed, flag, value};
 use base::os_error::with_remedy;
-use serde_json::Value;
+use serde_json::{Map, Value, json};
 
-use crate::command::{Command, HELP, count, span};
+use crate::arguments::{self, bytes};
+use crate::command::{Command, HELP, count, number, span};
+use crate::deadline::within;
 use crate::failure::Failure;
-use crate::output::{field, object};
+use crate::output::{BROKEN_PIPE, field, object, print, print_line};
 
 pub(crate) const COMMAND: Command = Command {
     name: "kv",
@@ -22,17 +29,34 @@ pub(crate) const COMMAND: Command = Command {
         "quorate kv [OPTIONS] delete KEY",
         "quorate kv [OPTIONS] list [PREFIX]",
         "quorate kv [OPTIONS] watch [PREFIX]",
+        "quorate kv [OPTIONS] stores",
+        "quorate kv [OPTIONS] dump >FILE",
+        "quorate kv [OPTIONS] restore <FILE",
     ],
-    subcommands: &["get", "put", "delete", "list", "watch"],
+    subcommands: &["get", "put", "delete", "list", "watch", "stores", "dump", "restore"],
     description: "\
 The store is in the memory of all nodes. It is lost when quorate-ais stops on all of them.
 
 `put` without a value reads it from standard input. `get` prints the value unchanged. `list` prints
 a key, a tab and the value on each line, with escapes. `watch` prints the existing keys and then each
-change, as `put KEY VALUE` or `delete KEY`. After missed changes it prints `reset` and all keys.",
+change, as `put KEY VALUE` or `delete KEY`. After missed changes it prints `reset` and all keys.
+
+`stores` prints the name, the number of keys and the bytes of the values of each store. `dump` prints
+all stores, or that of --store. `restore` sets the keys of a dump, and leaves other keys as they are.
+
+Without quorum, and while writes wait for fencing, a read may be stale. It then prints a warning,
+and JSON has \"stale\":true.",
     options: &[
         value("store", ' ', "NAME", "", "the store to use (default: default)"),
         value("ttl", ' ', "TIME", "", "with put: delete the key after this time, such as 30s"),
+        flag("if-absent", ' ', "", "with put: only if the key does not exist"),
+        value("if-value", ' ', "VALUE", "", "with put or delete: only if the key has this value"),
+        value("if-revision", ' ', "N", "", "with put or delete: only if the key has this revision"),
+        value("if-token", ' ', "N", "", "with put or delete: only while this token's lock is held"),
+        flag("prefix", ' ', "", "with delete: delete each key that starts with KEY"),
+        flag("revision", ' ', "", "with get, list or watch: print the revision before the value"),
+        flag("fresh", ' ', "", "fail instead of reading data that may be stale"),
+        value("timeout", 'w', "TIME", "", "fail if the command has not ended in this time"),
         value("count", ' ', "N", "", "with watch: exit after N lines"),
         flag("json", ' ', "", "print JSON; with watch, one object per line"),
         HELP,
@@ -40,102 +64,313 @@ change, as `put KEY VALUE` or `delete KEY`. After missed changes it prints `rese
     own_statuses: &[
         (CrmExit::Nosuch, "the key does not exist"),
         (CrmExit::Indeterminate, "the membership changed; the request may have been applied"),
+        (CrmExit::Unsatisfied, "a condition (--if-...) does not hold; nothing was changed"),
+        (CrmExit::Timeout, "--timeout has passed; a change may have been applied"),
     ],
 };
 
+/// The options that apply only to some subcommands.
+const RESTRICTED: &[(&str, &[&str])] = &[
+    ("ttl", &["put"]),
+    ("if-absent", &["put"]),
+    ("if-value", &["put", "delete"]),
+    ("if-revision", &["put", "delete"]),
+    ("if-token", &["put", "delete"]),
+    ("prefix", &["delete"]),
+    ("revision", &["get", "list", "watch"]),
+    ("fresh", &["get", "list", "stores", "dump"]),
+    ("count", &["watch"]),
+];
+
 pub(crate) fn main(args: &[String]) -> i32 {
-    COMMAND.run(options::parse(COMMAND.options, &args[1..]), |parsed| run(parsed).map(|()| 0))
+    let parsed = options::parse(COMMAND.options, &arguments::words(args));
+    COMMAND.run(parsed, |parsed| {
+        let (limit, own) = (span(parsed, "timeout")?, parsed.clone());
+        within(limit, move || run(&own))?.ok_or_else(|| timed_out(parsed))?.map(|()| 0)
+    })
 }
 
-fn io_failure(error: io::Error) -> Failure {
-    Failure::new(CrmExit::Ioerr, format!("cannot read or print the value: {}", with_remedy(&error)))
+fn timed_out(parsed: &Parsed) -> Failure {
+    let why = match parsed.rest.first().map(String::as_str) {
+        Some("put" | "delete" | "restore") => {
+            "The membership may be changing, or a lost node may not be fenced yet. Check whether \
+             the change took effect before you repeat it"
+        }
+        Some("watch") => "Raise --timeout to watch longer",
+        _ => "The membership may be changing. Raise --timeout to wait longer",
+    };
+    Failure::new(CrmExit::Timeout, format!("the command did not end in time. {why}"))
+}
+
+fn input_failure(error: io::Error) -> Failure {
+    Failure::new(CrmExit::Ioerr, format!("cannot read the input: {}", with_remedy(&error)))
 }
 
 fn run(parsed: &Parsed) -> Result<(), Failure> {
     let words: Vec<&str> = parsed.rest.iter().map(String::as_str).collect();
-    for (option, subcommand) in [("ttl", "put"), ("count", "watch")] {
-        if parsed.has(option) && words.first() != Some(&subcommand) {
-            return Err(Failure::usage(format!("--{option} applies only to `{subcommand}`")));
+    for (option, subcommands) in RESTRICTED {
+        if parsed.has(option) && !words.first().is_some_and(|word| subcommands.contains(word)) {
+            let names = subcommands.join("`, `");
+            return Err(Failure::usage(format!("--{option} applies only to `{names}`")));
         }
     }
-    let open = || Store::open(parsed.value("store").unwrap_or("default"));
-    let missing = |key| Failure::new(CrmExit::Nosuch, format!("the key `{key}` does not exist"));
-    let is_json = parsed.has("json");
-    let confirm = |change: &str, key: &str| {
-        if is_json {
-            println!("{}", serde_json::json!({ "change": change, "key": key }));
-        }
-    };
+    let prefix = bytes(words.get(1).unwrap_or(&""));
     match words[..] {
-        ["get" | "put" | "delete", "", ..] => {
-            return Err(Failure::usage("the key must not be empty"));
+        ["get", key] => get(parsed, &checked_key(key)?),
+        ["put", key] => put(parsed, &checked_key(key)?, None),
+        ["put", key, value] => put(parsed, &checked_key(key)?, Some(bytes(value))),
+        ["delete", _] if parsed.has("prefix") => delete_all(parsed, &prefix),
+        ["delete", key] => delete(parsed, &checked_key(key)?),
+        ["list"] | ["list", _] => list(parsed, &prefix),
+        ["watch"] | ["watch", _] => watch(parsed, &prefix),
+        ["stores"] => stores(parsed),
+        ["dump"] => {
+            let connection = Connection::open()?;
+            freshness(parsed, &connection)?;
+            dump::dump(&connection, parsed.value("store").map(bytes))
         }
-        ["get", key] => print_value(key, &open()?.get(key)?.ok_or_else(|| missing(key))?, is_json)?,
-        ["put", key] | ["put", key, _] => {
-            let lifetime = span(parsed, "ttl")?;
-            let value =
-                words.get(2).map_or_else(read_value, |value| Ok(value.as_bytes().to_vec()))?;
-            open()?.put_for(key, value, lifetime)?;
-            confirm("put", key);
-        }
-        ["delete", key] if open()?.delete(key)? => confirm("delete", key),
-        ["delete", key] => return Err(missing(key)),
-        ["list"] | ["list", _] => print_list(&open()?.list(words.get(1).unwrap_or(&""))?, is_json),
-        ["watch"] | ["watch", _] => {
-            let lines = count(parsed)?;
-            let mut watch = open()?.watch(words.get(1).unwrap_or(&""))?;
-            for _ in 0..lines {
-                watch.receive(None)?.iter().for_each(|change| print_change(change, is_json));
-            }
-        }
-        _ => {
-            return Err(Failure::usage(
-                "expected get, put, delete, list or watch with its arguments",
-            ));
-        }
+        ["restore"] => dump::restore(parsed.value("store").map(bytes)),
+        _ => Err(Failure::usage(
+            "expected get, put, delete, list, watch, stores, dump or restore with its arguments",
+        )),
     }
-    Ok(())
 }
 
-/// Reads the value from standard input. It stops one byte past the limit for a request, so that an
-/// oversized value is rejected instead of truncated.
+fn checked_key(word: &str) -> Result<Vec<u8>, Failure> {
+    match bytes(word) {
+        key if key.is_empty() => Err(Failure::usage("the key must not be empty")),
+        key if key.len() > SECTION_ID_LEN => Err(Failure::new(
+            CrmExit::Dataerr,
+            format!("the key is too long: {} bytes, and the limit is {SECTION_ID_LEN}", key.len()),
+        )),
+        key => Ok(key),
+    }
+}
+
+fn open(parsed: &Parsed) -> Result<Store, Failure> {
+    Ok(Store::open(bytes(parsed.value("store").unwrap_or("default")))?)
+}
+
+fn missing(key: &[u8]) -> Failure {
+    Failure::new(
+        CrmExit::Nosuch,
+        format!("the key `{}` does not exist", base::text::from_bytes(key)),
+    )
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Freshness {
+    Fresh,
+    Stale,
+}
+
+impl Freshness {
+    pub fn mark(self, mut object: Map<String, Value>) -> Value {
+        if self == Freshness::Stale {
+            object.insert("stale".into(), true.into());
+        }
+        object.into()
+    }
+}
+
+/// Why a read may be stale.
+pub(crate) const STALE: &str = "this node has no quorum, or waits for the fencing of a lost node";
+
+/// Checks the reads that follow. If they may be stale, it warns, or fails with `--fresh`.
+fn freshness(parsed: &Parsed, connection: &Connection) -> Result<Freshness, Failure> {
+    let evidence = if parsed.has("fresh") { Evidence::Confirmed } else { Evidence::Local };
+    if connection.is_fresh(evidence)? {
+        return Ok(Freshness::Fresh);
+    } else if parsed.has("fresh") {
+        let advice = "Repeat the request later or on another node, or omit --fresh";
+        return Err(Failure::new(
+            CrmExit::Quorum,
+            format!("the data may be stale: {STALE}. {advice}"),
+        ));
+    }
+    COMMAND
+        .warn(&format!("warning: the data may be stale: {STALE}. With --fresh this is an error"));
+    Ok(Freshness::Stale)
+}
+
+fn entry_json(parsed: &Parsed, entry: &Entry, freshness: Freshness) -> Value {
+    let mut members = object(&[("key", &entry.key), ("value", &entry.value)]);
+    if parsed.has("revision") {
+        members.insert("revision".into(), entry.revision.into());
+    }
+    freshness.mark(members)
+}
+
+/// The field that precedes a value with `--revision`.
+fn revision_field(parsed: &Parsed, revision: u64) -> String {
+    if parsed.has("revision") { format!("{revision}\t") } else { String::new() }
+}
+
+fn get(parsed: &Parsed, key: &[u8]) -> Result<(), Failure> {
+    let store = open(parsed)?;
+    let freshness = freshness(parsed, store.connection())?;
+    let entry = match parsed.has("revision") {
+        true => store.entry(key)?,
+        // This reads no other keys.
+        false => store.get(key)?.map(|value| Entry {
+            key: key.into(),
+            value,
+            revision: 0,
+            expires: None,
+        }),
+    };
+    let entry = entry.ok_or_else(|| missing(key))?;
+    let revision = revision_field(parsed, entry.revision);
+    if parsed.has("json") {
+        print_line(entry_json(parsed, &entry, freshness))
+    } else if io::stdout().is_terminal() {
+        let text = base::text::from_bytes(&entry.value);
+        print_line(revision + base::text::escape_lines(&text).trim_end_matches('\n'))
+    } else {
+        let printed = print(&[revision.as_bytes(), &entry.value].concat());
+        printed.or_else(|failure| if failure.status == BROKEN_PIPE { Ok(()) } else { Err(failure) })
+    }
+}
+
+fn conditions(parsed: &Parsed) -> Result<Vec<Condition>, Failure> {
+    let conditions = [
+        parsed.has("if-absent").then_some(Condition::Absent),
+        parsed.value("if-value").map(|value| Condition::Value(Bytes(bytes(value)))),
+        number(parsed, "if-revision", "a number")?.map(Condition::Revision),
+        number(parsed, "if-token", "a number")?.map(Condition::Token),
+    ];
+    Ok(conditions.into_iter().flatten().collect())
+}
+
+fn unsatisfied(key: &[u8], conditions: &[Condition]) -> Failure {
+    let reasons = conditions.iter().map(|condition| match condition {
+        Condition::Absent => "it exists",
+        Condition::Value(_) => "it does not have the expected value",
+        Condition::Revision(_) => "it does not have the expected revision",
+        Condition::Token(_) => "the lock with this token is not held",
+    });
+    let (key, reasons) = (base::text::from_bytes(key), reasons.collect::<Vec<_>>().join(", or "));
+    Failure::new(CrmExit::Unsatisfied, format!("the key `{key}` was not changed: {reasons}"))
+}
+
+fn confirm(parsed: &Parsed, change: &str, key: &[u8]) -> Result<(), Failure> {
+    if !parsed.has("json") {
+        return Ok(());
+    }
+    print_line(Value::from(object(&[("change", change.as_bytes()), ("key", key)])))
+}
+
+fn put(parsed: &Parsed, key: &[u8], value: Option<Vec<u8>>) -> Result<(), Failure> {
+    let (lifetime, conditions) = (span(parsed, "ttl")?, conditions(parsed)?);
+    let value = value.map_or_else(read_value, Ok)?;
+    if conditions.is_empty() {
+        open(parsed)?.put_for(key, value, lifetime)?;
+    } else if !open(parsed)?.swap(key, &conditions, Some(&value), lifetime)? {
+        return Err(unsatisfied(key, &conditions));
+    }
+    confirm(parsed, "put", key)
+}
+
+/// Reads the value from standard input. It stops one byte past the limit, so that an oversized
+/// value is rejected instead of truncated.
 fn read_value() -> Result<Vec<u8>, Failure> {
     let mut value = Vec::new();
-    io::stdin().take(REQUEST_LEN as u64 + 1).read_to_end(&mut value).map_err(io_failure)?;
+    io::stdin().take(REQUEST_LEN as u64 + 1).read_to_end(&mut value).map_err(input_failure)?;
     Ok(value)
 }
 
-fn print_value(key: &str, value: &[u8], is_json: bool) -> Result<(), Failure> {
-    let mut out = io::stdout();
-    if is_json {
-        println!("{}", Value::from(object(&[("key", key.as_bytes()), ("value", value)])));
-    } else if out.is_terminal() {
-        let text = base::text::from_bytes(value);
-        println!("{}", base::text::escape_lines(&text).trim_end_matches('\n'));
-    } else if let Err(error) = out.write_all(value).and_then(|()| out.flush())
-        && error.kind() != io::ErrorKind::BrokenPipe
-    {
-        return Err(io_failure(error));
+fn delete(parsed: &Parsed, key: &[u8]) -> Result<(), Failure> {
+    let (conditions, store) = (conditions(parsed)?, open(parsed)?);
+    if conditions.is_empty() {
+        return if store.delete(key)? { confirm(parsed, "delete", key) } else { Err(missing(key)) };
+    }
+    match store.swap(key, &conditions, None, None) {
+        Ok(true) => confirm(parsed, "delete", key),
+        Ok(false) => Err(unsatisfied(key, &conditions)),
+        Err(Error::NotExist) => Err(missing(key)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn delete_all(parsed: &Parsed, prefix: &[u8]) -> Result<(), Failure> {
+    if !conditions(parsed)?.is_empty() {
+        return Err(Failure::usage("--prefix cannot be combined with a condition"));
+    }
+    let store = open(parsed)?;
+    // A stale list could lack keys, and the command would succeed without deleting them.
+    Error::TryAgain.when(!store.connection().is_fresh(Evidence::Confirmed)?)?;
+    for Entry { key, .. } in store.entries(prefix)? {
+        if store.delete(&key)? {
+            confirm(parsed, "delete", &key)?;
+        }
     }
     Ok(())
 }
 
-fn print_list(entries: &[(Vec<u8>, Vec<u8>)], is_json: bool) {
-    if is_json {
-        let objects = entries.iter().map(|(key, value)| object(&[("key", key), ("value", value)]));
-        return println!("{}", objects.collect::<Value>());
+fn list(parsed: &Parsed, prefix: &[u8]) -> Result<(), Failure> {
+    let store = open(parsed)?;
+    let freshness = freshness(parsed, store.connection())?;
+    let entries = store.entries(prefix)?;
+    if parsed.has("json") {
+        return print_line(
+            entries.iter().map(|it| entry_json(parsed, it, freshness)).collect::<Value>(),
+        );
     }
-    for (key, value) in entries {
-        println!("{}\t{}", field(key), field(value));
-    }
+    entries.iter().try_for_each(|Entry { key, value, revision, .. }| {
+        print_line(format!("{}\t{}{}", field(key), revision_field(parsed, *revision), field(value)))
+    })
 }
 
-fn print_change(change: &Change, is_json: bool) {
-    let members: &[(&str, &[u8])] = match change {
-        Change::Put { key, value } => &[("change", b"put"), ("key", key), ("value", value)],
-        Change::Delete { key } => &[("change", b"delete"), ("key", key)],
-        Change::Reset => &[("change", b"reset")],
-    };
-    let fields = || members.iter().map(|(_, bytes)| field(bytes)).collect::<Vec<_>>().join("\t");
-    println!("{}", if is_json { Value::from(object(members)).to_string() } else { fields() });
+fn watch(parsed: &Parsed, prefix: &[u8]) -> Result<(), Failure> {
+    let (lines, store) = (count(parsed)?, open(parsed)?);
+    if !store.connection().is_fresh(Evidence::Local)? {
+        COMMAND.warn(&format!("warning: the data may be stale: {STALE}"));
+    }
+    let has_revisions = parsed.has("revision");
+    let mut watch =
+        if has_revisions { store.watch_revisions(prefix) } else { store.watch(prefix) }?;
+    drop(store);
+    for _ in 0..lines {
+        let Some(change) = watch.receive(None)? else { continue };
+        let members: &[(&str, &[u8])] = match &change {
+            Change::Put { key, value } => &[("change", b"put"), ("key", key), ("value", value)],
+            Change::Delete { key } => &[("change", b"delete"), ("key", key)],
+            Change::Reset => &[("change", b"reset")],
+        };
+        let is_put = matches!(change, Change::Put { .. });
+        let revision = watch.revision().filter(|_| has_revisions && is_put);
+        if parsed.has("json") {
+            let mut members = object(members);
+            members.extend(revision.map(|revision| ("revision".into(), revision.into())));
+            print_line(Value::from(members))?;
+        } else {
+            let mut fields: Vec<String> = members.iter().map(|(_, bytes)| field(bytes)).collect();
+            revision.into_iter().for_each(|revision| fields.insert(2, revision.to_string()));
+            print_line(fields.join("\t"))?;
+        }
+    }
+    Ok(())
+}
+
+fn stores(parsed: &Parsed) -> Result<(), Failure> {
+    let connection = Connection::open()?;
+    let freshness = freshness(parsed, &connection)?;
+    let stores = connection.stores()?;
+    let kind = |attributes| if attributes == Attributes::STORE { "store" } else { "checkpoint" };
+    if parsed.has("json") {
+        let objects = stores.iter().map(|(name, status)| {
+            let mut members =
+                object(&[("name", name), ("kind", kind(status.attributes).as_bytes())]);
+            members.extend([
+                ("keys".into(), json!(status.sections)),
+                ("bytes".into(), json!(status.bytes)),
+            ]);
+            freshness.mark(members)
+        });
+        return print_line(objects.collect::<Value>());
+    }
+    stores.iter().try_for_each(|(name, status)| {
+        let (keys, bytes, kind) = (status.sections, status.bytes, kind(status.attributes));
+        print_line(format!("{}\t{keys}\t{bytes}\t{kind}", field(name)))
+    })
 }

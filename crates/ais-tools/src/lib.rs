@@ -2,7 +2,9 @@
 //! the helper of the resource agent `ocf:quorate:amf`.
 
 mod amf;
+mod arguments;
 pub mod command;
+mod deadline;
 mod events;
 mod failure;
 mod kv;
@@ -23,6 +25,7 @@ pub const COMMANDS: [&Command; 3] = [LOCK, KV, EVENTS];
 pub fn applets() -> Vec<Applet> {
     vec![
         Applet { name: lock::COMMAND.name, dir: "", run: lock::main },
+        Applet { name: lock::supervisor::NAME, dir: "", run: lock::supervisor::main },
         Applet { name: kv::COMMAND.name, dir: "", run: kv::main },
         Applet { name: events::COMMAND.name, dir: "", run: events::main },
         Applet { name: amf::COMMAND.name, dir: "", run: amf::main },

@@ -1,187 +1,225 @@
 //! `quorate lock`: runs a command while holding a cluster-wide lock.
+//!
+//! Two processes do this. The `front` is the one that the user has started: it forwards signals and
+//! exits when the command does. Its child, the `supervisor`, holds the lock, runs the command, and
+//! remains until the command's last descendant has ended. If one of the two is killed, the other
+//! still keeps the command from running without the lock.
 
-use std::io::{self, ErrorKind};
-use std::os::fd::AsFd;
-use std::time::{Duration, Instant};
+mod acquire;
+mod descendants;
+mod front;
+mod list;
+pub(crate) mod supervisor;
+mod system;
 
-use ais_client::connection::wait_readable;
-use ais_client::processes::process_tree;
-use ais_client::{Error, Held, Locks, Wait};
+use std::time::Duration;
+
+use ais::protocol::locks::Mode;
+use ais_client::Wait;
 use base::CrmExit;
-use base::options::{self, Parsed, UsageError, flag, value};
-use base::os_error::with_remedy;
-use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
-use rustix::io::{FdFlags, fcntl_setfd};
-use rustix::process::{Pid, Signal, kill_process};
+use base::options::{self, Arg, Opt, Parsed, UsageError, flag, hidden_alias, value};
 
-use crate::command::{Command, HELP, span};
+use crate::arguments;
+use crate::command::{Command, HELP, number, span};
 use crate::failure::Failure;
 
 pub(crate) const COMMAND: Command = Command {
     name: "lock",
     about: "run a command while holding a cluster-wide lock",
-    usage: &["quorate lock [OPTIONS] NAME COMMAND [ARGUMENT...]"],
+    usage: &[
+        "quorate lock [OPTIONS] NAME COMMAND [ARGUMENT...]",
+        "quorate lock [OPTIONS] NAME -c TEXT",
+        "quorate lock --list [--json] [PREFIX]",
+    ],
     subcommands: &[],
     description: "\
-Waits for the lock NAME, runs the command, releases the lock, and exits with the command's status.
-QUORATE_LOCK_TOKEN in the command's environment is a number that rises with each grant.
+Waits for the lock NAME, runs the command, and exits with the command's status. As with flock(1),
+the lock is held until the command and all its descendants have ended. Signals are forwarded to the
+command. QUORATE_LOCK_TOKEN in its environment is a number that rises with each grant.
 
 If this node loses quorum or quorate-ais ends, the command and its descendants get SIGTERM, and
 SIGKILL 0.5 s later. If this node is cut off, other nodes get the lock only after it is fenced. That
-needs stonith-enabled=true, and pacemaker running on this node and on one of those nodes.",
+needs stonith-enabled=true, and pacemaker running on this node and on one of those nodes.
+
+--once-per divides the time since 1970 (UTC) into periods. If any node has started a command under
+this lock with --once-per in the current period, the command is skipped with status 0.
+
+--list prints for each lock its name, state, mode, node, process and token. SIGTERM to the listed
+process of a `quorate lock` reaches the command and all its descendants.",
     options: &[
         flag("shared", 's', "", "take a shared lock, which excludes only exclusive ones"),
-        flag("no-wait", 'n', "", "fail if the lock is not free"),
+        flag("exclusive", 'x', "", "take an exclusive lock (default; also -e)"),
+        flag("no-wait", 'n', "", "fail if the lock is not free (also --nonblock, --nb)"),
         value(
             "timeout",
             'w',
             "TIME",
             "",
-            "fail if the lock is not granted in this time, such as 30s",
+            "fail if the lock is not granted in this time (also --wait)",
         ),
+        value(
+            "conflict-exit-code",
+            'E',
+            "N",
+            "",
+            "exit with N instead of 75 or 124, and if skipped",
+        ),
+        value("command", 'c', "TEXT", "", "run TEXT with $SHELL -c"),
+        flag(
+            "close",
+            'o',
+            "",
+            "release the lock when the command ends, even if descendants remain",
+        ),
+        flag("standby", ' ', "", "also wait for quorum, and for quorate-ais to start"),
+        value(
+            "once-per",
+            ' ',
+            "TIME",
+            "",
+            "run at most once per period in the cluster, such as 1d",
+        ),
+        flag("list", 'l', "", "list the locks with their holders and waiters"),
+        flag("verbose", ' ', "", "report the grant or the skip on standard error"),
         flag("json", ' ', "", "print the name, mode and token as JSON before the command runs"),
         HELP,
     ],
     own_statuses: &[
+        (CrmExit::Oserr, "the command cannot be supervised, or its supervisor was killed"),
         (CrmExit::Tempfail, "the lock is not free (--no-wait)"),
         (CrmExit::Expired, "the lock was lost, and the command was stopped"),
         (CrmExit::Timeout, "the lock was not granted in time"),
     ],
 };
 
-/// The time between SIGTERM and SIGKILL. It must be less than the 1 s after which the other nodes
-/// release the locks of a lost daemon, so that the command has ended by then.
-const KILL_DELAY: Duration = Duration::from_millis(500);
+/// More spellings of flock(1). `--no-fork` has no effect: signals reach the command anyway.
+const UNLISTED: &[Opt] = &[
+    hidden_alias("exclusive", 'e', "exclusive", Arg::None),
+    hidden_alias("nonblock", ' ', "no-wait", Arg::None),
+    hidden_alias("nonblocking", ' ', "no-wait", Arg::None),
+    hidden_alias("nb", ' ', "no-wait", Arg::None),
+    hidden_alias("wait", ' ', "timeout", Arg::Required("TIME")),
+    flag("no-fork", 'F', "hidden", ""),
+];
 
 /// Parses options only up to COMMAND, the program to run. The remaining words are its arguments.
 fn parse(words: &[String]) -> Result<Parsed, UsageError> {
+    let known = [COMMAND.options, UNLISTED].concat();
     for end in 1..words.len() {
-        if let Ok(mut parsed) = options::parse(COMMAND.options, &words[..end])
+        if let Ok(mut parsed) = options::parse(&known, &words[..end])
             && parsed.rest.len() == 2
         {
             parsed.rest.extend_from_slice(&words[end..]);
             return Ok(parsed);
         }
     }
-    options::parse(COMMAND.options, words)
+    options::parse(&known, words)
+}
+
+/// What to lock and to run. The texts are [`arguments::words`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Job {
+    name: String,
+    program: String,
+    arguments: Vec<String>,
+    mode: Mode,
+    wait: Wait,
+    conflict_status: Option<u8>,
+    is_standby: bool,
+    period: Option<Duration>,
+}
+
+impl Job {
+    fn new(parsed: &Parsed) -> Result<Job, Failure> {
+        let (name, program, arguments) = match (&parsed.rest[..], parsed.value("command")) {
+            ([name], Some(text)) => {
+                let shell = std::env::var("SHELL").ok().filter(|shell| !shell.is_empty());
+                (name, shell.unwrap_or("/bin/sh".into()), vec!["-c".into(), text.into()])
+            }
+            (_, Some(_)) => {
+                return Err(Failure::usage("-c requires the name of a lock and one argument"));
+            }
+            ([name, program, arguments @ ..], None) => (name, program.clone(), arguments.to_vec()),
+            _ => return Err(Failure::usage("expected the name of a lock and a command")),
+        };
+        // As with flock(1), the last mode counts, and --no-wait overrides --timeout.
+        let mode = parsed.items.iter().rfind(|item| matches!(item.name, "shared" | "exclusive"));
+        let is_shared = mode.is_some_and(|item| item.name == "shared");
+        let timeout = span(parsed, "timeout")?.map_or(Wait::Indefinitely, Wait::For);
+        let period = span(parsed, "once-per")?;
+        if period.is_some_and(|period| period < Duration::from_secs(1)) {
+            return Err(Failure::usage("invalid --once-per: expected at least 1s"));
+        } else if period.is_some() && (is_shared || name.is_empty()) {
+            return Err(Failure::usage("--once-per requires an exclusive lock with a name"));
+        } else if parsed.has("standby") && parsed.has("no-wait") {
+            return Err(Failure::usage("--standby cannot be combined with --no-wait"));
+        }
+        Ok(Job {
+            name: name.clone(),
+            program,
+            arguments,
+            mode: if is_shared { Mode::Shared } else { Mode::Exclusive },
+            wait: if parsed.has("no-wait") { Wait::Never } else { timeout },
+            conflict_status: number(parsed, "conflict-exit-code", "a number from 0 to 255")?,
+            is_standby: parsed.has("standby"),
+            period,
+        })
+    }
+
+    fn cannot_supervise(&self, error: &std::io::Error) -> Failure {
+        let why = base::os_error::with_remedy(error);
+        Failure::new(CrmExit::Oserr, format!("cannot supervise {}: {why}", self.program))
+    }
+}
+
+fn mode_name(mode: Mode) -> &'static str {
+    match mode {
+        Mode::Shared => "shared",
+        Mode::Exclusive => "exclusive",
+    }
 }
 
 pub(crate) fn main(args: &[String]) -> i32 {
-    COMMAND.run(parse(&args[1..]), run)
-}
-
-fn run(parsed: &Parsed) -> Result<i32, Failure> {
-    let [name, program, arguments @ ..] = &parsed.rest[..] else {
-        return Err(Failure::usage("expected the name of a lock and a command"));
-    };
-    let wait = match (parsed.has("no-wait"), span(parsed, "timeout")?) {
-        (true, Some(_)) => {
-            return Err(Failure::usage("--no-wait cannot be combined with --timeout"));
-        }
-        (true, None) => Wait::Never,
-        (false, timeout) => timeout.map_or(Wait::Indefinitely, Wait::For),
-    };
-    let (locks, is_shared) = (Locks::connect()?, parsed.has("shared"));
-    let held = if is_shared { locks.shared(name, wait) } else { locks.exclusive(name, wait) };
-    let held = held.map_err(|error| match error {
-        Error::Busy => Failure::new(
-            CrmExit::Tempfail,
-            format!("the lock `{name}` is not free. Omit --no-wait to wait for it"),
-        ),
-        Error::Timeout => Failure::new(
-            CrmExit::Timeout,
-            format!(
-                "the lock `{name}` was not granted in time. Another client may hold it, or a lost \
-                 node may not be fenced yet. Raise --timeout to wait longer"
-            ),
-        ),
-        other => other.into(),
-    })?;
-    if parsed.has("json") {
-        let mode = if is_shared { "shared" } else { "exclusive" };
-        println!("{}", serde_json::json!({ "name": name, "mode": mode, "token": held.token() }));
-    }
-    let system = |error: io::Error| {
-        Failure::new(CrmExit::Oserr, format!("cannot supervise {program}: {}", with_remedy(&error)))
-    };
-    // The command inherits the connection, so the lock outlasts a SIGKILL to this process.
-    fcntl_setfd(locks.connection().socket(), FdFlags::empty())
-        .map_err(|error| system(error.into()))?;
-    let mut command = std::process::Command::new(program);
-    let child = command.args(arguments).env("QUORATE_LOCK_TOKEN", held.token().to_string()).spawn();
-    let child = child.map_err(|error| Failure {
-        // The exit statuses that a shell uses.
-        status: if error.kind() == ErrorKind::NotFound { 127 } else { 126 },
-        message: format!("cannot run {program}: {}", base::text::strerror(&error)),
-    })?;
-    supervise(child.id(), &held).map_err(system)?.map_err(|error| {
-        let why = match error {
-            Error::NotExist => "the other nodes released it while this node was cut off".to_owned(),
-            Error::TryAgain => "this node has no quorum".to_owned(),
-            other => other.to_string(),
-        };
-        Failure::new(
-            CrmExit::Expired,
-            format!("lost the lock `{name}`: {why}. {program} was stopped"),
-        )
+    let words = arguments::words(args);
+    COMMAND.run(parse(&words), |parsed| match parsed.has("list") {
+        true => list::run(parsed).map(|()| 0),
+        false => front::run(&Job::new(parsed)?, &words),
     })
-}
-
-/// Waits for the command. Returns its status, or why it was stopped.
-fn supervise(pid: u32, held: &Held) -> io::Result<Result<i32, Error>> {
-    // The command was started first, so that it does not inherit blocked signals.
-    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGQUIT])?;
-    let (child, events) = (ChildWatch::new(pid)?, Loop::new()?);
-    for fd in [signals.as_fd(), child.as_fd(), held.fd()] {
-        events.add(fd, Token(0), Interest::READ)?;
-    }
-    loop {
-        match child.try_reap()? {
-            Some(ChildExit::Code(code)) => return Ok(Ok(code)),
-            Some(ChildExit::Signal(signal)) => return Ok(Ok(128 + signal)),
-            None => {}
-        }
-        if let Err(error) = held.check() {
-            stop(&child);
-            return Ok(Err(error));
-        }
-        // Forward signals, except those with the sender pid 0: they come from the terminal, which
-        // sends them to the command, too.
-        if let Some((signal, 1..)) = signals.read()
-            && let Some(signal) = Signal::from_named_raw(signal)
-        {
-            child.kill(signal)?;
-        }
-        events.wait(None, &mut Vec::new())?;
-    }
-}
-
-fn stop(child: &ChildWatch) {
-    let send = |pids: &[u32], signal| {
-        for pid in pids.iter().filter_map(|pid| Pid::from_raw(i32::try_from(*pid).ok()?)) {
-            // It may have ended already.
-            let _ = kill_process(pid, signal);
-        }
-    };
-    let (pids, deadline) = (process_tree(child.pid(), usize::MAX), Instant::now() + KILL_DELAY);
-    send(&pids, Signal::TERM);
-    // Only the command's own exit can be watched, so descendants always get the whole delay.
-    if pids.len() > 1 || wait_readable(child.as_fd(), Some(deadline)).is_err() {
-        std::thread::sleep(deadline.saturating_duration_since(Instant::now()));
-    }
-    send(&[pids, process_tree(child.pid(), usize::MAX)].concat(), Signal::KILL);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn parse_line(line: &str) -> Parsed {
+        parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>()).unwrap()
+    }
+
     #[test]
     fn options_after_the_commands_name_belong_to_the_command() {
         for line in ["-w 3 a ls -l --json", "a -w 3 ls -l --json", "-w 3 a -- ls -l --json"] {
-            let parsed = parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>()).unwrap();
+            let parsed = parse_line(line);
             assert_eq!(parsed.rest, ["a", "ls", "-l", "--json"], "{line}");
             assert_eq!((parsed.value("timeout"), parsed.has("json")), (Some("3"), false), "{line}");
+        }
+    }
+
+    #[test]
+    fn the_spellings_of_flock_are_accepted() {
+        let job = |line| Job::new(&parse_line(line));
+        for (line, same) in [
+            ("-xn a true", "--no-wait a true"),
+            ("-s -e --nb -w 3 a true", "--no-wait a true"),
+            ("-x -s --nonblock a true", "--shared --no-wait a true"),
+            ("--wait 0.5 -F a true", "--timeout 500ms a true"),
+        ] {
+            assert_eq!(job(line).unwrap(), job(same).unwrap(), "{line}");
+        }
+        assert_eq!(job("a -c true").unwrap().arguments, ["-c", "true"]);
+        for line in
+            ["a -c true b", "-E 256 a true", "-s --once-per 1h a true", "--once-per 0 a true"]
+        {
+            assert_eq!(job(line).unwrap_err().status, 64, "{line}");
         }
     }
 }

@@ -1,6 +1,31 @@
 //! Prints keys, values and events, which can contain any bytes.
 
+use std::io::{self, Write};
+
+use base::CrmExit;
+use base::os_error::with_remedy;
 use serde_json::{Map, Value};
+
+use crate::failure::Failure;
+
+/// The exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
+pub(crate) const BROKEN_PIPE: i32 = 141;
+
+/// Writes to standard output.
+pub(crate) fn print(bytes: &[u8]) -> Result<(), Failure> {
+    let mut out = io::stdout().lock();
+    out.write_all(bytes).and_then(|()| out.flush()).map_err(|error| match error.kind() {
+        io::ErrorKind::BrokenPipe => Failure { status: BROKEN_PIPE, message: String::new() },
+        _ => Failure::new(
+            CrmExit::Ioerr,
+            format!("cannot write the output: {}", with_remedy(&error)),
+        ),
+    })
+}
+
+pub(crate) fn print_line(line: impl std::fmt::Display) -> Result<(), Failure> {
+    print(format!("{line}\n").as_bytes())
+}
 
 /// Formats bytes as one field of a tab-separated line. Tabs, line ends, other control characters
 /// and invalid UTF-8 are escaped.
@@ -25,6 +50,17 @@ pub(crate) fn object(members: &[(&str, &[u8])]) -> Map<String, Value> {
         }
     };
     members.iter().map(member).collect()
+}
+
+/// Reads a member that [`object`] has written.
+pub(crate) fn member(object: &Value, name: &str) -> Option<Vec<u8>> {
+    if let Some(text) = object.get(name) {
+        return Some(text.as_str()?.into());
+    }
+    let (pairs, rest) = object.get(format!("{name}_hex"))?.as_str()?.as_bytes().as_chunks();
+    let digit = |byte: u8| char::from(byte).to_digit(16);
+    let bytes = pairs.iter().map(|[high, low]| Some((digit(*high)? * 16 + digit(*low)?) as u8));
+    bytes.collect::<Option<_>>().filter(|_| rest.is_empty())
 }
 
 #[cfg(test)]

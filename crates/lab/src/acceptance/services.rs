@@ -4,6 +4,9 @@
 //!
 //! `docs/services.md` lists the exit statuses that the steps expect.
 
+mod jobs;
+mod stores;
+
 use std::io;
 use std::path::Path;
 use std::process::Command;
@@ -54,11 +57,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         expect(runner, &format!("the checks of {program}.c pass"), 2, &line, &["passed"]);
     }
     commands(runner)?;
+    jobs::run(runner)?;
+    stores::run(runner);
     components(runner)?;
     proxied_component(runner);
     misbehaving_clients(runner)?;
     killed_daemon(runner)?;
     frozen_daemon(runner)?;
+    rolling_restart(runner)?;
     if runner.can("services: a partition", FAILING_NETWORK) {
         partition(runner)?;
     }
@@ -336,7 +342,10 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
 fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
     spawn(runner, 3, "job", "quorate lock job sh -c 'echo running; sleep 600'")?;
     prints(runner, "a command runs under a lock", 3, "job", &["running"]);
+    jobs::start_detached(runner, 3)?;
     kill(runner, 3, "ais")?;
+    jobs::expect_detached_stopped(runner, 3);
+    spawn(runner, 3, "standby", "quorate lock --standby job echo took over")?;
     prints(
         runner,
         "  the command is stopped when its node's daemon is killed",
@@ -346,6 +355,7 @@ fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
     );
     expect(runner, "  another node gets the lock", 1, "quorate lock -w 30s job true", &[]);
     start_daemon(runner, 3)?;
+    prints(runner, "  a standby has waited for the daemon", 3, "standby", &["took over"]);
     eventually(runner, "  the restarted daemon has the data", 3, "/run/lab/ckpt read", &["passed"]);
     expect(
         runner,
@@ -360,6 +370,15 @@ fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
 fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     hold(runner, 3, "frozen")?;
     runner.lab.sh(3, "kill -STOP $(cat /run/ais.pid)")?;
+    let line = "for words in 'lock -w 0.2 free true' 'lock -n free true' 'kv -w 0.2 get a'; do \
+                timeout -s KILL 8 quorate $words; s=\"$s $?\"; done; echo \"statuses:$s\"";
+    expect(
+        runner,
+        "  timeouts are kept while the daemon hangs",
+        3,
+        line,
+        &["statuses: 124 75 124"],
+    );
     expect(
         runner,
         "  other nodes continue while the holder's daemon hangs",
@@ -376,12 +395,32 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
+/// Each daemon is told to stop as soon as the previous one has started again, before that one has
+/// the data.
+fn rolling_restart(runner: &mut Runner) -> io::Result<()> {
+    let line = "for n in $(seq 8); do head -c 1000000 /dev/zero | quorate kv put ballast/$n; done";
+    expect(runner, "the stores hold 11 MB", 1, line, &[]);
+    for n in 1..=3 {
+        let line = "kill $(cat /run/ais.pid); \
+                    while timeout 1 quorate kv stores >/dev/null; [ $? != 102 ]; do sleep 0.05; done";
+        runner.lab.sh(n, line)?;
+        start_daemon(runner, n)?;
+    }
+    eventually(runner, "  they survive a rolling restart", 3, "/run/lab/ckpt read", &["passed"]);
+    let line = "quorate kv delete --prefix ballast/ && echo left: $(quorate kv list ballast/).";
+    expect(runner, "  keys are deleted by prefix", 1, line, &["left: ."]);
+    spawn(runner, 1, "members", "/run/lab/clm track")
+}
+
 fn partition(runner: &mut Runner) -> io::Result<()> {
     hold(runner, 3, "split")?;
     spawn(runner, 3, "cut-watch", "quorate kv watch")?;
     prints(runner, "a watch runs on pacemaker03", 3, "cut-watch", &["put\tn\t15"]);
     spawn(runner, 3, "minority", "quorate lock minority sh -c 'echo running; sleep 600'")?;
     prints(runner, "a command runs under a lock on pacemaker03", 3, "minority", &["running"]);
+    spawn(runner, 3, "waiter", "quorate lock minority echo granted")?;
+    let waiting = ["minority\theld\texclusive\tpacemaker03", "minority\twaiting"];
+    eventually(runner, "  another one waits for it", 1, "quorate lock --list", &waiting);
     runner.lab.partition(&[3])?;
     prints(
         runner,
@@ -398,6 +437,9 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         &["status 106"],
     );
     expect(runner, "  reads still work on that node", 3, "/run/lab/ckpt read", &["passed"]);
+    let line = "quorate kv get a --json; quorate kv get a --fresh; echo status $?";
+    let stale = ["may be stale", "\"stale\":true", "status 106"];
+    expect(runner, "  they are marked as stale, and fail with --fresh", 3, line, &stale);
     let line = "quorate lock -w 30s split quorate kv put w/b majority";
     expect(runner, "  without fencing, the majority gets the lock", 1, line, &[]);
     runner.lab.heal()?;
@@ -408,6 +450,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         "cut-watch",
         &["reset", "w/b*majority"],
     );
+    prints(runner, "  the waiting command gets its lock", 3, "waiter", &["granted"]);
     runner.lab.sh(3, "echo >/run/split.fifo")?;
     // 12 is SA_AIS_ERR_NOT_EXIST.
     prints(runner, "  the old holder has lost its lock", 3, "split", &["unlock: 12"]);
