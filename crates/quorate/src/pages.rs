@@ -89,7 +89,10 @@ fn services() -> String {
     limits
         .fold(page, |page, (what, limit)| page.item(what, &limit.to_string()))
         .section("Files")
-        .item("/run/quorate-ais/socket", "the socket for root and the group haclient")
+        .item(
+            "/run/quorate-ais/socket",
+            "the socket for root and the groups quorate-ais and haclient",
+        )
         .item(
             "/etc/default/quorate-ais, /etc/sysconfig/quorate-ais",
             "the variable OPTIONS sets the options with which systemd starts the daemon",

@@ -10,6 +10,7 @@ const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
                         echo $1:x:$2:$3::/tmp/$1:/bin/sh >>/etc/passwd; }; \
                         add member 1501 $(getent group haclient | cut -d: -f3); \
                         add helper 1502 1500; add stranger 1503 1500; \
+                        getent group quorate-ais || echo quorate-ais:x:1504: >>/etc/group; \
                         id -un 1501 1502 1503";
 
 /// Shell functions that run a command as each user. `cluster` is `hacluster`. `member` has
@@ -59,6 +60,15 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             .has(&[&wanted])
             .check();
     }
+    let line = format!(
+        "{USER_WRAPPERS} app() {{ as 1503 quorate-ais --clear-groups timeout 30 \"$@\"; }}; \
+         app quorate lock marker quorate kv put marker 2; a=$?; app crm_mon -1; b=$?; \
+         app quorate events; echo \"statuses: $a $b $?.\""
+    );
+    runner
+        .step("the group quorate-ais may use only locks and stores", 1, &line)
+        .has(&["statuses: 0 4 4."])
+        .check();
     refusals(runner);
     roles(runner);
     files(runner);
