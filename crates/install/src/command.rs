@@ -9,17 +9,19 @@ use base::options::{self, Opt, flag, value};
 
 use crate::contents::{Content, Entry};
 use crate::files::{self, below, with_path};
-use crate::libraries;
 use crate::machine::Machine;
 use crate::prefix::Prefix;
+use crate::settings::{self, Selection};
+use crate::{libraries, program};
 
 const INSTALL: &str = "\
 Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--now]]
 
 Installs this executable with its commands, units, agents, schemas, manual pages and completions,
-and creates the user, the group and the folders that a cluster needs. Existing settings in /etc are
-kept. It is safe to run again; a newer executable updates the installation. The C libraries are
-installed if `make` has built them into the folder `libraries` next to this executable.
+and creates the user, the group and the folders that a cluster needs. Only the first installation
+creates settings in /etc, and it keeps existing ones. It is safe to run again; a newer executable
+updates the installation. The C libraries are installed if `make` has built them into the folder
+`libraries` next to this executable.
 
   --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
   --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
@@ -28,6 +30,7 @@ installed if `make` has built them into the folder `libraries` next to this exec
   --now                with --enable: also start them now
   --no-files           only create the missing user, group, folders, keys and settings (for
                        packages, which contain the files)
+  --settings FILE,...  create only these settings if they are missing (for packages)
 
 To remove the installation, run `quorate uninstall`.
 ";
@@ -39,6 +42,8 @@ Removes the files that `quorate install` wrote. Settings in /etc, the cluster co
 and the user hacluster are kept.
 ";
 
+const NEED_COROSYNC_CONF: [&str; 3] = ["corosync", "corosync-notifyd", "pacemaker"];
+
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Args {
     root: PathBuf,
@@ -46,6 +51,7 @@ struct Args {
     enable: Vec<String>,
     now: bool,
     no_files: bool,
+    settings: Option<Vec<PathBuf>>,
     help: bool,
 }
 
@@ -56,6 +62,7 @@ const OPTIONS: &[Opt] = &[
     value("enable", ' ', "SERVICE", "", ""),
     flag("now", ' ', "", ""),
     flag("no-files", ' ', "", ""),
+    value("settings", ' ', "FILES", "", ""),
     flag("help", 'h', "", ""),
 ];
 
@@ -86,6 +93,9 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         enable: parsed.values("enable").map(str::to_owned).collect(),
         now: parsed.has("now"),
         no_files: parsed.has("no-files"),
+        settings: parsed.value("settings").map(|list| {
+            list.split(',').filter(|path| !path.is_empty()).map(PathBuf::from).collect()
+        }),
         help: parsed.has("help"),
     };
     if args.now && args.enable.is_empty() {
@@ -131,7 +141,10 @@ fn do_install(args: &Args) -> io::Result<()> {
     fs::create_dir_all(&args.root).map_err(with_path(&args.root))?;
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
     let prefix = args.prefix.clone().unwrap_or_default();
-    let entries = [crate::all_entries(&prefix), libraries::entries(&root, &prefix)?].concat();
+    let mut entries = crate::all_entries(&prefix);
+    if !args.no_files {
+        entries.extend(libraries::entries(&root, &prefix)?);
+    }
     let machine = Machine::at(&root);
     let services = services(&entries);
     if let Some(unknown) = args.enable.iter().find(|name| !services.contains(&unit_of(name))) {
@@ -159,10 +172,15 @@ fn do_install(args: &Args) -> io::Result<()> {
             Err(reason) => return Err(io::Error::other(format!("{reason}. Nothing was replaced"))),
         }
     }
+    let enable: Vec<&str> = args.enable.iter().map(|name| unit_of(name)).collect();
+    let selection = Selection::new(&root, &prefix, &entries, args.settings.as_deref(), &enable)?;
     if !args.no_files {
         put_files(&root, &prefix, &entries, machine.as_ref())?;
     }
     let Some(machine) = machine else {
+        if !args.no_files {
+            selection.create(&root, &entries)?;
+        }
         println!(
             "{} is not a system root (it has no /etc/passwd): users, folders and services must be \
              set up on the target host.",
@@ -170,11 +188,14 @@ fn do_install(args: &Args) -> io::Result<()> {
         );
         return Ok(());
     };
-    let mut created = machine.prepare(&entries)?;
-    if args.no_files {
-        created.extend(paths(&files::settings(&root, &entries)?.changed));
-    }
+    let mut created = machine.make_account()?;
+    // The folders come last, because they show a later run that this one was complete.
+    created.extend(paths(&selection.create(&root, &entries)?));
+    created.extend(machine.make_folders(&entries)?);
     print_list("made", &created);
+    if let Some(reason) = selection.no_cluster_because {
+        println!("corosync.conf was not created: {reason}.");
+    }
     if machine.has_systemd() && !args.no_files {
         machine.systemctl(&["daemon-reload"])?;
     }
@@ -187,7 +208,17 @@ fn do_install(args: &Args) -> io::Result<()> {
         }
         words.extend(args.enable.iter().map(String::as_str));
         machine.systemctl(&words)?;
-        print_list(if starts { "enabled and started" } else { "enabled" }, &args.enable);
+        // systemd skips these units without an error if the file is missing.
+        let is_skipped = enable.iter().any(|unit| NEED_COROSYNC_CONF.contains(unit))
+            && !settings::has_corosync_conf(&root);
+        let has_started = starts && !is_skipped;
+        print_list(if has_started { "enabled and started" } else { "enabled" }, &args.enable);
+        if is_skipped {
+            println!(
+                "The cluster does not start without corosync.conf. `quorate cluster create` or \
+                 `quorate cluster join` creates the file."
+            );
+        }
     }
     Ok(())
 }
@@ -205,7 +236,7 @@ fn put_files(
     }
     let owners = machine.map(|machine| machine.owners(&replaced)).unwrap_or_default();
     let running = machine.map(|m| m.running(&["corosync", "pacemaker"])).unwrap_or_default();
-    let done = files::put(root, prefix, entries, Path::new("/proc/self/exe"))?;
+    let done = files::put(root, prefix, entries, &program::source()?)?;
     println!(
         "Quorate {} is in {}: {} files written, {} were as they should be.",
         env!("CARGO_PKG_VERSION"),
@@ -213,8 +244,8 @@ fn put_files(
         done.changed.len(),
         done.unchanged
     );
-    print_list("kept your settings", &paths(&done.settings));
-    print_list("kept files installed by other software", &paths(&done.foreign));
+    print_list("kept your settings", &paths(&settings::existing(root, entries)));
+    print_list("kept files installed by other software or changed by you", &paths(&done.foreign));
     if prefix.is_default() && !owners.is_empty() {
         let names: Vec<String> = owners.into_iter().collect();
         println!(
@@ -311,7 +342,7 @@ fn reinstall_command(root: &Path) -> &'static str {
 
 /// The prefix that this executable is installed in, or the default.
 fn own_prefix(root: &Path) -> io::Result<Prefix> {
-    let exe = fs::read_link("/proc/self/exe")?;
+    let exe = program::path()?;
     let folder = exe.parent().and_then(Path::parent).and_then(Path::to_str).unwrap_or("");
     let Ok(prefix) = Prefix::parse(folder) else { return Ok(Prefix::default()) };
     let is_installed = !files::read_manifest(root, &prefix)?.is_empty();
@@ -397,6 +428,10 @@ mod tests {
         assert_eq!(args.root, Path::new("/mnt"));
         assert_eq!(args.prefix, Some(Prefix::parse("/opt/q").unwrap()));
         assert_eq!((args.enable, args.now), (vec!["corosync".into(), "pacemaker".into()], true));
+        assert_eq!(args.settings, None);
+        assert_eq!(parse_line("--settings=").unwrap().settings, Some(Vec::new()));
+        let two = parse_line("--settings=/a,/b").unwrap().settings;
+        assert_eq!(two, Some(vec!["/a".into(), "/b".into()]));
         // `make install` passes an empty DESTDIR.
         assert_eq!(parse_line("--root= --no-files").unwrap().root, Path::new("/"));
     }

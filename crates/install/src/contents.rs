@@ -35,7 +35,8 @@ pub enum Content {
     Link(PathBuf),
     /// A file that is replaced on update and removed on uninstall.
     File { text: Cow<'static, [u8]>, is_executable: bool },
-    /// A file that administrators may edit. It is only created if missing, and never removed.
+    /// A file that administrators may edit. Only a first installation creates it, and it is never
+    /// removed.
     Settings(Cow<'static, [u8]>),
 }
 

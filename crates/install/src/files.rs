@@ -25,8 +25,6 @@ pub struct Outcome {
     pub changed: Vec<PathBuf>,
     /// The number of files that were already up to date.
     pub unchanged: usize,
-    /// Existing settings files, which were kept.
-    pub settings: Vec<PathBuf>,
     /// Files that were kept because they belong to other software or were modified.
     pub foreign: Vec<PathBuf>,
 }
@@ -64,7 +62,7 @@ pub fn conflicting_files(
         .collect())
 }
 
-/// Writes all entries below `root`. `program` is the executable to be installed.
+/// Writes all entries except the settings below `root`. `program` is the executable to be installed.
 pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> io::Result<Outcome> {
     let previous = read_manifest(root, prefix)?;
     let program = fs::read(program).map_err(with_path(program))?;
@@ -82,7 +80,11 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
         // With a non-default prefix, some files still go to standard locations. Keep a file that
         // another package has installed there.
         let is_shared = !prefix.is_default() && !entry.path.starts_with(prefix.as_str());
-        let is_ours = previous.contains_key(&entry.path);
+        let is_ours = match entry.path.starts_with("/etc") {
+            // The administrator may have edited or masked a unit there.
+            true => previous.get(&entry.path) == found.as_ref(),
+            false => previous.contains_key(&entry.path),
+        };
         if found.as_ref().is_some_and(|found| *found != wanted) && is_shared && !is_ours {
             outcome.foreign.push(entry.path.clone());
             continue;
@@ -103,7 +105,6 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
         }
         manifest.insert(entry.path.clone(), wanted);
     }
-    put_settings(root, entries, &mut outcome)?;
     // Remove files that only the previous version had.
     let gone = previous.into_iter().filter(|(path, _)| !manifest.contains_key(path)).collect();
     remove_unmodified(root, &gone)?;
@@ -111,34 +112,6 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
         manifest.iter().map(|(path, digest)| format!("{digest}  {}\n", path.display())).collect();
     write(&below(root, &prefix.path(MANIFEST)), text.as_bytes(), false)?;
     Ok(outcome)
-}
-
-/// Writes only the settings files that are missing.
-pub fn settings(root: &Path, entries: &[Entry]) -> io::Result<Outcome> {
-    let mut outcome = Outcome::default();
-    put_settings(root, entries, &mut outcome)?;
-    Ok(outcome)
-}
-
-fn put_settings(root: &Path, entries: &[Entry], outcome: &mut Outcome) -> io::Result<()> {
-    for entry in entries {
-        let Content::Settings(text) = &entry.content else { continue };
-        // Use /etc/sysconfig on distributions that have it.
-        let mut target = entry.path.clone();
-        if let Ok(name) = entry.path.strip_prefix("/etc/default")
-            && below(root, Path::new("/etc/sysconfig")).is_dir()
-        {
-            target = Path::new("/etc/sysconfig").join(name);
-        }
-        let path = below(root, &target);
-        if fs::symlink_metadata(&path).is_ok() {
-            outcome.settings.push(target);
-        } else {
-            write(&path, text, false)?;
-            outcome.changed.push(target);
-        }
-    }
-    Ok(())
 }
 
 /// Removes the unmodified files that [`put`] wrote. Settings are kept.
@@ -191,7 +164,11 @@ pub(crate) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
 }
 
 fn digest(bytes: &[u8]) -> String {
-    Md5::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex(&Md5::digest(bytes))
+}
+
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Hashes a link's target. The `->` prefix distinguishes it from a file's digest.
@@ -240,7 +217,7 @@ fn link(path: &Path, target: &Path) -> io::Result<()> {
 }
 
 /// Returns an unused path in the same folder, creating the folder if necessary.
-fn temp_path(path: &Path) -> io::Result<PathBuf> {
+pub(crate) fn temp_path(path: &Path) -> io::Result<PathBuf> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other(format!("{}: not a valid file path", path.display())));
     };
@@ -253,4 +230,4 @@ fn temp_path(path: &Path) -> io::Result<PathBuf> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

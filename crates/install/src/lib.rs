@@ -4,6 +4,8 @@
 //!   are all built from it.
 //! * `libraries`: the AIS C libraries (`libSa*`), the only files that are not in the executable.
 //! * [`files`]: writes those files under a root folder, records them, and removes them again.
+//! * `settings`: creates the default files in `/etc` at a first installation, among them the
+//!   [`remote_key`].
 //! * [`machine`]: accounts, folders, systemd, and queries to the package manager.
 //! * [`command`]: `quorate install` and `quorate uninstall`.
 
@@ -11,10 +13,13 @@ pub mod contents;
 pub mod files;
 pub mod machine;
 pub mod prefix;
+pub mod remote_key;
 
 mod command;
 mod folders;
 mod libraries;
+mod program;
+mod settings;
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -53,5 +58,7 @@ fn can_join() -> Result<Option<String>, String> {
 pub fn lay_out(root: &Path) -> std::io::Result<()> {
     let prefix = Prefix::default();
     let entries = [all_entries(&prefix), libraries::entries(root, &prefix)?].concat();
-    files::put(root, &prefix, &entries, Path::new("/proc/self/exe")).map(drop)
+    let settings = settings::Selection::new(root, &prefix, &entries, None, &[])?;
+    files::put(root, &prefix, &entries, &program::source()?)?;
+    settings.create(root, &entries).map(drop)
 }

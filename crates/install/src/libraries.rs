@@ -25,7 +25,7 @@ const LIBRARIES: [(&str, u32); 7] = [
 /// builds them, or from the installation that this executable belongs to. If neither has a library,
 /// the copy installed below `root` is listed, so that an update does not remove it.
 pub(crate) fn entries(root: &Path, prefix: &Prefix) -> io::Result<Vec<Entry>> {
-    let program = fs::read_link("/proc/self/exe")?;
+    let program = crate::program::path()?;
     let (built, installed) =
         (program.with_file_name("libraries"), program.with_file_name("../lib"));
     from_folders(&[&built, &installed, &below(root, &prefix.path("lib"))], prefix)

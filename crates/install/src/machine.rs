@@ -1,9 +1,8 @@
-//! Prepares the target system: the cluster's user and group, its folders, the Pacemaker Remote key,
-//! and systemd.
+//! Prepares the target system: the cluster's user and group, its folders, and systemd.
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{self, Read};
+use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -11,17 +10,13 @@ use std::process::{Command, Stdio};
 use nix::unistd::{Group, User};
 
 use crate::contents::{Content, Entry};
-use crate::files::{below, with_path, write};
+use crate::files::{below, with_path};
 use crate::folders;
 
 /// The user that most daemons run as, and the group that may connect to them.
 const USER: &str = "hacluster";
-const GROUP: &str = "haclient";
+pub(crate) const GROUP: &str = "haclient";
 const HOME: &str = "/var/lib/pacemaker";
-/// The key that the cluster shares with its remote nodes.
-const REMOTE_KEY: &str = "/etc/pacemaker/authkey";
-const REMOTE_KEY_BYTES: u64 = 4096;
-const READABLE_BY_GROUP: u32 = 0o640;
 
 /// The target system: either the running one, or one mounted in a folder.
 #[derive(Clone, Debug)]
@@ -41,9 +36,9 @@ impl Machine {
         self.root == Path::new("/")
     }
 
-    /// Creates missing accounts, folders and the key. Returns a description of each item created.
-    pub fn prepare(&self, entries: &[Entry]) -> io::Result<Vec<String>> {
-        let mut created = self.make_account()?;
+    /// Creates the missing folders, after [`Machine::make_account`]. Returns a description of each.
+    pub(crate) fn make_folders(&self, entries: &[Entry]) -> io::Result<Vec<String>> {
+        let mut created = Vec::new();
         for folder in wanted_folders(entries) {
             // Folders under /run are created at boot.
             if !self.is_this_host() && folder.path.starts_with("/run") {
@@ -57,6 +52,10 @@ impl Machine {
                 .create(&path)
                 .map_err(with_path(&path))?;
             let (uid, gid) = (self.uid(&folder.user)?, self.gid(&folder.group)?);
+            // Keep the group and mode that the administrator gave a folder of the right owner.
+            if !is_new && fs::metadata(&path).map_err(with_path(&path))?.uid() == uid {
+                continue;
+            }
             chown(&path, Some(uid), Some(gid)).map_err(with_path(&path))?;
             let mode = fs::Permissions::from_mode(folder.mode);
             fs::set_permissions(&path, mode).map_err(with_path(&path))?;
@@ -64,19 +63,25 @@ impl Machine {
                 created.push(format!("folder {}", folder.path.display()));
             }
         }
-        if self.make_remote_key()? {
-            created.push(format!("{REMOTE_KEY}, the key of this cluster's remote nodes"));
-        }
         Ok(created)
     }
 
+    fn os_release(&self) -> String {
+        let read = |path| fs::read_to_string(below(&self.root, Path::new(path))).ok();
+        read("/etc/os-release").or_else(|| read("/usr/lib/os-release")).unwrap_or_default()
+    }
+
+    /// Whether the distribution's packages are RPM packages.
+    pub(crate) fn uses_rpm(&self) -> bool {
+        let has = |path| below(&self.root, Path::new(path)).exists();
+        let has_database = has("/var/lib/rpm") || has("/usr/lib/sysimage/rpm");
+        reserved_id(&self.os_release()).is_some() || has_database && !has("/var/lib/dpkg/status")
+    }
+
     /// Creates the group and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
-    fn make_account(&self) -> io::Result<Vec<String>> {
+    pub(crate) fn make_account(&self) -> io::Result<Vec<String>> {
         let (has_group, has_user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
-        let release = ["/etc/os-release", "/usr/lib/os-release"]
-            .iter()
-            .find_map(|path| fs::read_to_string(below(&self.root, Path::new(path))).ok());
-        let id = release.and_then(|text| reserved_id(&text)).unwrap_or("");
+        let id = reserved_id(&self.os_release()).unwrap_or("");
         let mut created = Vec::new();
         if !has_group {
             self.run_with_id(
@@ -135,7 +140,7 @@ impl Machine {
             }
             let output = match command.args(&words[1..]).stdin(Stdio::null()).output() {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                other => other?,
+                other => other.map_err(with_path(Path::new(words[0])))?,
             };
             if output.status.success() {
                 return Ok(());
@@ -153,15 +158,15 @@ impl Machine {
 
     fn uid(&self, name: &str) -> io::Result<u32> {
         if self.is_this_host() {
-            let user = User::from_name(name).map_err(io::Error::from)?;
+            let user = User::from_name(name).map_err(|error| in_file("/etc/passwd", error))?;
             return user.map(|user| user.uid.as_raw()).ok_or_else(|| missing("user", name));
         }
         self.id_in("/etc/passwd", name).ok_or_else(|| missing("user", name))
     }
 
-    fn gid(&self, name: &str) -> io::Result<u32> {
+    pub(crate) fn gid(&self, name: &str) -> io::Result<u32> {
         if self.is_this_host() {
-            let group = Group::from_name(name).map_err(io::Error::from)?;
+            let group = Group::from_name(name).map_err(|error| in_file("/etc/group", error))?;
             return group.map(|group| group.gid.as_raw()).ok_or_else(|| missing("group", name));
         }
         self.id_in("/etc/group", name).ok_or_else(|| missing("group", name))
@@ -174,24 +179,6 @@ impl Machine {
         lines.find_map(|mut fields| {
             (fields.next() == Some(name)).then(|| fields.nth(1)?.parse().ok()).flatten()
         })
-    }
-
-    /// Returns whether a key was created.
-    fn make_remote_key(&self) -> io::Result<bool> {
-        let path = below(&self.root, Path::new(REMOTE_KEY));
-        if path.exists() {
-            return Ok(false);
-        }
-        let mut key = Vec::new();
-        fs::File::open("/dev/urandom")?.take(REMOTE_KEY_BYTES).read_to_end(&mut key)?;
-        // Set the owner and mode before writing the secret.
-        let temp = path.with_extension("new");
-        write(&temp, b"", false)?;
-        fs::set_permissions(&temp, fs::Permissions::from_mode(READABLE_BY_GROUP))?;
-        chown(&temp, Some(0), Some(self.gid(GROUP)?))?;
-        fs::write(&temp, key)?;
-        fs::rename(&temp, &path).map_err(with_path(&path))?;
-        Ok(true)
     }
 
     /// Whether the target is the running system and was booted with systemd.
@@ -288,6 +275,10 @@ fn packages_in(line: &str) -> Vec<&str> {
         }
         _ => Vec::new(),
     }
+}
+
+fn in_file(path: &str, error: nix::Error) -> io::Error {
+    with_path(Path::new(path))(error.into())
 }
 
 fn missing(kind: &str, name: &str) -> io::Error {

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use super::*;
 
-struct Root(PathBuf);
+pub(crate) struct Root(pub PathBuf);
 
 impl Root {
-    fn new(name: &str) -> Root {
+    pub(crate) fn new(name: &str) -> Root {
         let root = std::env::temp_dir().join(format!("quorate-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);
         fs::create_dir_all(&root).unwrap();
@@ -20,7 +20,7 @@ impl Root {
         put(&self.0, &prefix, entries, &self.0.join("program")).unwrap()
     }
 
-    fn read(&self, path: &str) -> Option<String> {
+    pub(crate) fn read(&self, path: &str) -> Option<String> {
         fs::read_to_string(self.0.join(path)).ok()
     }
 }
@@ -55,17 +55,17 @@ fn sample_entries() -> Vec<Entry> {
 fn installing_twice_changes_nothing() {
     let root = Root::new("twice");
     let first = root.put("/usr", &sample_entries());
-    assert_eq!((first.changed.len(), first.unchanged, first.settings.len()), (4, 0, 0));
+    assert_eq!((first.changed.len(), first.unchanged), (3, 0));
     assert_eq!(root.read("usr/sbin/corosync").as_deref(), Some("the program"));
     let second = root.put("/usr", &sample_entries());
-    assert_eq!((second.changed.len(), second.unchanged, second.settings.len()), (0, 3, 1));
+    assert_eq!((second.changed.len(), second.unchanged), (0, 3));
 }
 
 #[test]
 fn settings_outlive_updates_and_removal() {
     let root = Root::new("settings");
     root.put("/usr", &sample_entries());
-    fs::write(root.0.join("etc/default/corosync"), "OPTIONS=-x\n").unwrap();
+    write(&root.0.join("etc/default/corosync"), b"OPTIONS=-x\n", false).unwrap();
     root.put("/usr", &sample_entries());
     let removed = remove(&root.0, &Prefix::default()).unwrap();
     assert_eq!(removed.changed.len(), 3);
@@ -110,21 +110,24 @@ fn foreign_files_outside_the_prefix_are_kept() {
 }
 
 #[test]
+fn an_update_keeps_a_masked_unit() {
+    let root = Root::new("masked");
+    let unit = "/etc/systemd/system/corosync.service";
+    root.put("/opt/q", &[file(unit, "old")]);
+    assert_eq!(root.put("/opt/q", &[file(unit, "new")]).changed, [Path::new(unit)]);
+    link(&below(&root.0, Path::new(unit)), Path::new("/dev/null")).unwrap();
+    for _ in 0..2 {
+        assert_eq!(root.put("/opt/q", &[file(unit, "new")]).foreign, [Path::new(unit)]);
+    }
+}
+
+#[test]
 fn a_folder_at_a_file_path_is_an_error() {
     let root = Root::new("folder");
     fs::create_dir_all(root.0.join("usr/sbin/corosync")).unwrap();
     let error =
         put(&root.0, &Prefix::default(), &sample_entries(), &root.0.join("program")).unwrap_err();
     assert!(error.to_string().contains("usr/sbin/corosync: expected a file"), "{error}");
-}
-
-#[test]
-fn settings_go_to_sysconfig_if_it_exists() {
-    let root = Root::new("sysconfig");
-    fs::create_dir_all(root.0.join("etc/sysconfig")).unwrap();
-    let created = settings(&root.0, &sample_entries()).unwrap();
-    assert_eq!(created.changed, [Path::new("/etc/sysconfig/corosync")]);
-    assert!(!root.0.join("etc/default").exists() && !root.0.join("usr").exists());
 }
 
 /// Later versions read this file to update or remove the installation.
