@@ -10,27 +10,22 @@ use std::path::Path;
 
 use md5::{Digest, Md5};
 
+use crate::release::{self, Release, gzipped};
 use crate::scripts;
-use crate::table::{PROGRAM, Package};
+use crate::table::{PACKAGES, PROGRAM, Package};
 use crate::tree::{Content, File, required_glibc};
 
-/// Makes our versions sort above Debian's.
-const EPOCH: u32 = 1;
-/// A fixed modification time makes the packages reproducible.
-const MTIME: u64 = 0;
-
 /// Writes the packages and their index to `folder`. Returns the packages' file names.
-pub fn write_all(
-    packages: &[(&'static Package, Vec<File>)],
-    version: &str,
-    folder: &Path,
-) -> io::Result<Vec<String>> {
+pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<Vec<String>> {
     let mut index = String::new();
     let mut names = Vec::new();
-    for (package, files) in packages {
-        let control_file = control(package, files, version);
-        let bytes = archive(package, files, &control_file)?;
-        let name = format!("{}_{version}_{}.deb", package.name, architecture(package));
+    for package in PACKAGES {
+        let mut files = documents(package, release)?;
+        files.extend(tree.iter().filter(|file| package.has(&file.path)).cloned());
+        let control_file = control(package, &files, release);
+        let bytes = archive(package, &files, &control_file, release.time, release::COMPRESSES)?;
+        let name =
+            format!("{}_{}_{}.deb", package.name, release.name(), architecture(package, release));
         fs::write(folder.join(&name), &bytes)?;
         let sum = ring::digest::digest(&ring::digest::SHA256, &bytes);
         index += &format!(
@@ -40,7 +35,7 @@ pub fn write_all(
         );
         names.push(name);
     }
-    fs::write(folder.join("Release"), release(&index))?;
+    fs::write(folder.join("Release"), release_file(&index))?;
     fs::write(folder.join("Packages"), index)?;
     Ok(names)
 }
@@ -48,7 +43,7 @@ pub fn write_all(
 /// Generates the `Release` file. Without it, apt requests many index variants that do not exist.
 /// The date is fixed because apt rejects an index older than the previous one, which would prevent
 /// downgrades.
-fn release(index: &str) -> String {
+fn release_file(index: &str) -> String {
     let sum = ring::digest::digest(&ring::digest::SHA256, index.as_bytes());
     format!(
         "Origin: Quorate\nLabel: Quorate\nDate: Sat, 01 Jan 2000 00:00:00 UTC\nSHA256:\n {} {} Packages\n",
@@ -59,25 +54,54 @@ fn release(index: &str) -> String {
 
 /// Only the executable depends on the architecture. Even so, a package is `all` only if Debian's
 /// package of that name is.
-fn architecture(package: &Package) -> &'static str {
-    match (package.name, std::env::consts::ARCH) {
-        ("pacemaker-common" | "pacemaker-resource-agents" | "crmsh", _) => "all",
-        (_, "x86_64") => "amd64",
-        (_, "aarch64") => "arm64",
-        (_, "powerpc64") => "ppc64el",
-        (_, other) => other,
+fn architecture(package: &Package, release: &Release) -> &'static str {
+    match package.name {
+        "pacemaker-common" | "pacemaker-resource-agents" | "crmsh" => "all",
+        _ => release.architecture.debian,
     }
 }
 
-fn control(package: &Package, files: &[File], version: &str) -> String {
-    let version = format!("{EPOCH}:{version}");
+/// The files in `/usr/share/doc` that Debian's policy requires.
+fn documents(package: &Package, release: &Release) -> io::Result<Vec<File>> {
+    let path = |name| format!("/usr/share/doc/{}/{name}", package.name);
+    let copyright = format!(
+        "Quorate is licensed under the Apache License 2.0, which is in\n\
+         /usr/share/common-licenses/Apache-2.0, or at your option under this one:\n\n{}",
+        release::LICENSE_MIT
+    );
+    let changelog = format!(
+        "{} ({}) unstable; urgency=medium\n\n  * See /usr/share/doc/quorate/changelog.gz.\n\n \
+         -- {}  {}\n",
+        package.name,
+        release.full_name(),
+        release::MAINTAINER,
+        release.date()?
+    );
+    let mut files = vec![
+        File::text(path("copyright"), copyright),
+        gzipped(&path("changelog.Debian"), changelog.as_bytes())?,
+    ];
+    if package.name == PROGRAM {
+        files.push(gzipped(&path("changelog"), release::CHANGELOG.as_bytes())?);
+    }
+    Ok(files)
+}
+
+/// The lines of deb-shlibs(5), from which programs that use the C libraries get their dependency.
+fn shlibs(files: &[File]) -> String {
+    let libraries = files.iter().filter_map(|file| file.soname()?.split_once(".so."));
+    libraries.map(|(name, major)| format!("{name} {major} {PROGRAM}\n")).collect()
+}
+
+fn control(package: &Package, files: &[File], release: &Release) -> String {
+    let version = release.full_name();
     let bytes: usize = files.iter().map(|file| file_bytes(file).map_or(0, <[u8]>::len)).sum();
     let mut depends: Vec<String> = package.depends.iter().map(|name| (*name).into()).collect();
     let mut lines = vec![
         format!("Package: {}", package.name),
         format!("Version: {version}"),
-        format!("Architecture: {}", architecture(package)),
-        "Maintainer: Quorate <packages@quorate.invalid>".to_owned(),
+        format!("Architecture: {}", architecture(package, release)),
+        format!("Maintainer: {}", release::MAINTAINER),
         format!("Installed-Size: {}", bytes.div_ceil(1024)),
         "Section: admin".to_owned(),
         "Priority: optional".to_owned(),
@@ -107,11 +131,7 @@ fn control(package: &Package, files: &[File], version: &str) -> String {
         }
     }
     lines.push(format!("Description: {}", package.summary));
-    lines.push(
-        " Part of Quorate, the high-availability cluster stack in Rust. Takes the place of the"
-            .into(),
-    );
-    lines.push(" package of the same name and reads the same configuration.".into());
+    lines.extend(release::DESCRIPTION.lines().map(|line| format!(" {line}")));
     lines.join("\n") + "\n"
 }
 
@@ -122,8 +142,14 @@ fn file_bytes(file: &File) -> Option<&[u8]> {
     }
 }
 
-fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<Vec<u8>> {
-    let mut control = Tar::new();
+fn archive(
+    package: &Package,
+    files: &[File],
+    control_file: &str,
+    time: u32,
+    is_compressed: bool,
+) -> io::Result<Vec<u8>> {
+    let mut control = Tar::new(time);
     control.folder("")?;
     control.file("control", control_file.as_bytes(), false)?;
     let sums: String = files
@@ -134,6 +160,11 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
         })
         .collect();
     control.file("md5sums", sums.as_bytes(), false)?;
+    let shlibs = shlibs(files);
+    if !shlibs.is_empty() {
+        control.file("shlibs", shlibs.as_bytes(), false)?;
+        control.file("triggers", b"activate-noawait ldconfig\n", false)?;
+    }
     for (name, script) in [
         ("preinst", scripts::before_install(package)),
         ("postinst", scripts::after_install(package)),
@@ -144,18 +175,10 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
             control.file(name, script.as_bytes(), true)?;
         }
     }
-    let mut data = Tar::new();
+    let mut data = Tar::new(time);
     data.folder("")?;
     let mut folders = BTreeSet::new();
-    let doc = format!("/usr/share/doc/{}/copyright", package.name);
-    let licences = concat!(
-        "Quorate is licensed under either of these, at your option.\n\n",
-        include_str!("../../../LICENSE-MIT"),
-        "\n\n",
-        include_str!("../../../LICENSE-APACHE")
-    );
-    let copyright = Content::Regular { bytes: licences.into(), is_executable: false };
-    for file in files.iter().chain([&File { path: doc, content: copyright }]) {
+    for file in files {
         let path = packaged_path(&file.path);
         let name = path.trim_start_matches('/');
         for (end, _) in name.match_indices('/') {
@@ -169,13 +192,15 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
         }
     }
     let mut out = b"!<arch>\n".to_vec();
-    for (name, bytes) in [
-        ("debian-binary", b"2.0\n".to_vec()),
-        ("control.tar.xz", control.packed()?),
-        ("data.tar.xz", data.packed()?),
-    ] {
+    let data = match is_compressed {
+        true => ("data.tar.xz", data.packed()?),
+        false => ("data.tar", data.builder.into_inner()?),
+    };
+    for (name, bytes) in
+        [("debian-binary", b"2.0\n".to_vec()), ("control.tar.xz", control.packed()?), data]
+    {
         // The header of an `ar` member: name, time, uid, gid, mode (octal digits) and size.
-        writeln!(out, "{name:<16}{MTIME:<12}{:<6}{:<6}{:<8}{:<10}`", 0, 0, 100_644, bytes.len())?;
+        writeln!(out, "{name:<16}{time:<12}{:<6}{:<6}{:<8}{:<10}`", 0, 0, 100_644, bytes.len())?;
         out.extend(&bytes);
         // Members begin at even offsets.
         if out.len() % 2 == 1 {
@@ -199,44 +224,47 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 /// A tar archive of files that belong to root.
-struct Tar(tar::Builder<Vec<u8>>);
+struct Tar {
+    builder: tar::Builder<Vec<u8>>,
+    time: u32,
+}
 
 impl Tar {
-    fn new() -> Tar {
-        Tar(tar::Builder::new(Vec::new()))
+    fn new(time: u32) -> Tar {
+        Tar { builder: tar::Builder::new(Vec::new()), time }
     }
 
-    fn header(kind: tar::EntryType, mode: u32, size: usize) -> tar::Header {
+    fn header(&self, kind: tar::EntryType, mode: u32, size: usize) -> tar::Header {
         let mut header = tar::Header::new_gnu();
         header.set_entry_type(kind);
         header.set_mode(mode);
         header.set_size(size as u64);
-        header.set_mtime(MTIME);
+        header.set_mtime(self.time.into());
         header.set_uid(0);
         header.set_gid(0);
         header
     }
 
     fn folder(&mut self, name: &str) -> io::Result<()> {
-        let mut header = Tar::header(tar::EntryType::Directory, 0o755, 0);
-        self.0.append_data(&mut header, format!("./{name}/").replace("//", "/"), io::empty())
+        let mut header = self.header(tar::EntryType::Directory, 0o755, 0);
+        self.builder.append_data(&mut header, format!("./{name}/").replace("//", "/"), io::empty())
     }
 
     fn file(&mut self, name: &str, bytes: &[u8], is_executable: bool) -> io::Result<()> {
         let mode = if is_executable { 0o755 } else { 0o644 };
-        let mut header = Tar::header(tar::EntryType::Regular, mode, bytes.len());
-        self.0.append_data(&mut header, format!("./{name}"), bytes)
+        let mut header = self.header(tar::EntryType::Regular, mode, bytes.len());
+        self.builder.append_data(&mut header, format!("./{name}"), bytes)
     }
 
     fn link(&mut self, name: &str, target: &str) -> io::Result<()> {
-        let mut header = Tar::header(tar::EntryType::Symlink, 0o777, 0);
-        self.0.append_link(&mut header, format!("./{name}"), target)
+        let mut header = self.header(tar::EntryType::Symlink, 0o777, 0);
+        self.builder.append_link(&mut header, format!("./{name}"), target)
     }
 
     fn packed(self) -> io::Result<Vec<u8>> {
         let options = lzma_rust2::XzOptions::with_preset(6);
         let mut encoder = lzma_rust2::XzWriter::new(Vec::new(), options)?;
-        encoder.write_all(&self.0.into_inner()?)?;
+        encoder.write_all(&self.builder.into_inner()?)?;
         encoder.finish()
     }
 }
@@ -254,12 +282,12 @@ mod tests {
     #[test]
     fn a_package_depends_on_quorate_and_has_an_epoch() {
         let package = package_of("/usr/sbin/corosync").unwrap();
-        let text = control(package, &[file("/usr/sbin/corosync", "x")], "0.1.0-1");
+        let text = control(package, &[file("/usr/sbin/corosync", "x")], &release::sample());
         for line in [
             "Package: corosync",
-            "Version: 1:0.1.0-1",
+            concat!("Version: 1:", env!("CARGO_PKG_VERSION"), "-1"),
             "Pre-Depends: quorate",
-            "Depends: quorate (= 1:0.1.0-1)",
+            concat!("Depends: quorate (= 1:", env!("CARGO_PKG_VERSION"), "-1)"),
         ] {
             assert!(text.lines().any(|found| found == line), "{line}\n{text}");
         }
@@ -267,7 +295,7 @@ mod tests {
 
     #[test]
     fn the_release_file_has_the_sum_of_the_index() {
-        let text = release("abc");
+        let text = release_file("abc");
         let sum = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
         assert!(text.ends_with(&format!("SHA256:\n {sum} 3 Packages\n")), "{text}");
     }
@@ -276,7 +304,7 @@ mod tests {
     fn an_archive_has_its_three_members() {
         let package = package_of("/usr/sbin/corosync").unwrap();
         let files = [file("/usr/lib/systemd/system/corosync.service", "[Unit]\n")];
-        let bytes = archive(package, &files, "Package: corosync\n").unwrap();
+        let bytes = archive(package, &files, "Package: corosync\n", 1, true).unwrap();
         let mut rest = bytes.strip_prefix(b"!<arch>\n").unwrap();
         let mut names = Vec::new();
         let mut paths = Vec::new();

@@ -1,7 +1,8 @@
-//! Builds Debian or RPM packages from an installed tree, without any distribution's tools:
+//! Builds Debian or RPM packages from an installed tree, with no other tool than `strip`:
 //! `packages deb|rpm TREE FOLDER [REVISION]`.
 
 mod deb;
+mod release;
 mod rpm;
 mod scripts;
 mod table;
@@ -21,15 +22,14 @@ fn main() -> io::Result<()> {
             std::process::exit(64);
         }
     };
-    let version = format!("{}-{revision}", env!("CARGO_PKG_VERSION"));
-    let files = tree::files(Path::new(tree))?;
-    let packages = tree::group_by_package(&files)
-        .map_err(|error| io::Error::other(format!("{tree}: {error}")))?;
+    let release = release::Release::new(revision)?;
     let folder = Path::new(folder);
     std::fs::create_dir_all(folder)?;
+    let files = tree::files(Path::new(tree), &folder.join(".stripped"))
+        .map_err(|error| io::Error::other(format!("{tree}: {error}")))?;
     let names = match kind {
-        "deb" => deb::write_all(&packages, &version, folder)?,
-        _ => rpm::write_all(&packages, &files, &version, folder)?,
+        "deb" => deb::write_all(&files, &release, folder)?,
+        _ => rpm::write_all(&files, &release, folder)?,
     };
     for name in names {
         println!("{}", folder.join(name).display());

@@ -5,8 +5,8 @@ use cib::FeatureSet;
 
 use crate::table::{PROGRAM, Package};
 
-/// On a first installation, `preinst` creates the file with this path plus `-SERVICE`, so that
-/// `postinst` can distinguish that from an update.
+/// If the package is not installed yet, `preinst` creates the file with this path plus `-SERVICE`.
+/// `postinst` cannot otherwise distinguish an update from an installation after a removal.
 const FIRST_INSTALL_MARKER: &str = "/run/quorate-new";
 
 /// A script that exits with 1 if this node could not rejoin its cluster with this release. It reads
@@ -44,6 +44,11 @@ fi
     )
 }
 
+/// The command that creates the user, the folders, and those of `settings` that are missing.
+pub fn prepare(settings: &[&str]) -> String {
+    format!("quorate install --no-files --settings={}\n", settings.join(","))
+}
+
 /// `preinst`.
 pub fn before_install(package: &Package) -> Option<String> {
     if package.name == PROGRAM {
@@ -56,33 +61,41 @@ pub fn before_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// `postinst`. An update never restarts services: that could move resources on all nodes at once.
+/// `postinst`. Its second argument is the version that was configured before, also that of Debian's
+/// package. An update never restarts services: that could move resources on all nodes at once.
 pub fn after_install(package: &Package) -> Option<String> {
-    if package.name == PROGRAM {
-        return Some(
-            "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\nquorate install --no-files\n\
-             if [ -d /run/systemd/system ] && systemctl is-active --quiet corosync; then\n    \
-             echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
-             echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n"
-                .into(),
-        );
+    let settings = [package.settings, package.created].concat();
+    if settings.is_empty() && package.service.is_none() {
+        return None;
     }
-    let service = package.service.as_ref()?;
-    let (name, new) = (service.name, format!("{FIRST_INSTALL_MARKER}-{}", service.name));
-    let (enable, start) = if service.starts_on_install {
-        (
-            format!("if [ -e {new} ]; then deb-systemd-helper enable {name}.service; fi\n"),
-            format!("    if [ -e {new} ]; then deb-systemd-invoke start {name}.service || :; fi\n"),
-        )
-    } else {
-        (String::new(), String::new())
+    let is_first = match package.name {
+        // Earlier releases did not have this package's settings.
+        PROGRAM => "dpkg --compare-versions \"$2\" lt 1:0.2.0",
+        _ => "[ -z \"$2\" ]",
     };
+    let mut first = format!("    {}", prepare(&settings));
+    let mut last = String::new();
+    if let Some(service) = &package.service {
+        let (name, new) = (service.name, format!("{FIRST_INSTALL_MARKER}-{}", service.name));
+        let mut start = String::from("    systemctl daemon-reload || :\n");
+        if service.starts_on_install {
+            first += &format!("    deb-systemd-helper enable {name}.service\n");
+            // This command starts no disabled unit.
+            start += &format!(
+                "    if [ -e {new} ]; then deb-systemd-invoke start {name}.service || :; fi\n"
+            );
+        }
+        last = format!("if [ -d /run/systemd/system ]; then\n{start}fi\nrm -f {new}\n");
+    } else if package.name == PROGRAM {
+        last += "if [ -d /run/systemd/system ] && systemctl is-active --quiet corosync; then\n    \
+                 echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
+                 echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n";
+    }
     Some(format!(
-        "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\n\
-         # Recreate the empty folders that were removed with the previous package.\n\
-         quorate install --no-files\n{enable}\
-         if [ -d /run/systemd/system ]; then\n    systemctl daemon-reload || :\n{start}fi\n\
-         rm -f {new}\n"
+        "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\nif {is_first}; then\n{first}else\n    \
+         # Recreate the empty folders that were removed with the previous package.\n    \
+         {}fi\n{last}",
+        prepare(&[])
     ))
 }
 
@@ -106,7 +119,8 @@ pub fn before_removal(package: &Package) -> Option<String> {
 
 /// `postrm`. The user `hacluster` is kept, since it may own files anywhere.
 pub fn after_removal(package: &Package) -> Option<String> {
-    if package.service.is_none() && package.state.is_empty() {
+    let state = [package.settings, package.created, package.state].concat();
+    if package.service.is_none() && state.is_empty() {
         return None;
     }
     let mut text = String::from("#!/bin/sh\nset -e\n");
@@ -117,8 +131,8 @@ pub fn after_removal(package: &Package) -> Option<String> {
             service.name
         );
     }
-    if !package.state.is_empty() {
-        let state = package.state.join(" ");
+    if !state.is_empty() {
+        let state = state.join(" ");
         text += &format!("if [ \"$1\" = purge ]; then rm -rf {state}; fi\n");
     }
     Some(text)
@@ -142,6 +156,33 @@ mod tests {
         std::fs::remove_dir_all(&folder).unwrap();
         let output = [ran.stdout, ran.stderr].concat();
         (ran.status.code(), String::from_utf8(output).unwrap())
+    }
+
+    /// Runs a package's `postinst configure PREVIOUS`, and returns the commands that it called.
+    fn configure(name: &str, previous: &str) -> String {
+        let package = crate::table::PACKAGES.iter().find(|package| package.name == name).unwrap();
+        let mut script = after_install(package).unwrap().replace("deb-systemd-", "deb_");
+        script = script.replace(FIRST_INSTALL_MARKER, "/no/marker");
+        for command in ["quorate", "systemctl", "deb_helper", "deb_invoke"] {
+            script = format!("{command}() {{ echo {command} \"$@\"; }}\n{script}");
+        }
+        let ran =
+            Command::new("sh").args(["-c", &script, "postinst", "configure", previous]).output();
+        String::from_utf8(ran.unwrap().stdout).unwrap()
+    }
+
+    #[test]
+    fn only_a_first_installation_creates_settings_and_enables_a_unit() {
+        let first = configure("corosync", "");
+        assert!(first.contains(",/etc/corosync/corosync.conf\n"), "{first}");
+        assert!(first.contains("enable corosync.service"), "{first}");
+        assert!(configure("pacemaker-common", "").contains("/etc/pacemaker/authkey"));
+        assert!(!configure("pacemaker-remote", "").contains("corosync.conf"));
+        for (name, previous) in [("corosync", "3.1.7-1"), ("pacemaker-common", "1:0.2.0-1")] {
+            let later = configure(name, previous);
+            assert!(later.contains("--settings=\n") && !later.contains("/etc"), "{later}");
+            assert!(!later.contains("enable"), "{later}");
+        }
     }
 
     #[test]

@@ -6,9 +6,7 @@ pub struct Package {
     /// The Debian package name.
     pub name: &'static str,
     /// The RPM package that contains these files.
-    pub rpm: Option<&'static str>,
-    /// Additional RPM `Provides`. Being unversioned, they satisfy any version requirement.
-    pub rpm_provides: &'static [&'static str],
+    pub rpm: &'static str,
     pub summary: &'static str,
     /// Path patterns; a trailing `*` matches any suffix. A file goes into the first package that
     /// matches. It also goes into matching packages that conflict with that one, since those are
@@ -20,7 +18,12 @@ pub struct Package {
     pub suggests: &'static [&'static str],
     pub conflicts: &'static [&'static str],
     pub service: Option<Service>,
-    /// Paths to delete when the package is purged.
+    /// Default files in `/etc`. An RPM package contains them. The script of a Debian package creates
+    /// them at the first installation, so dpkg never asks whether to overwrite one.
+    pub settings: &'static [&'static str],
+    /// Further files that the Debian package creates in that way. RPM distributions have none.
+    pub created: &'static [&'static str],
+    /// Further paths to delete when the package is purged.
     pub state: &'static [&'static str],
 }
 
@@ -37,8 +40,7 @@ pub const PROGRAM: &str = "quorate";
 
 const DEFAULTS: Package = Package {
     name: "",
-    rpm: None,
-    rpm_provides: &[],
+    rpm: "",
     summary: "",
     files: &[],
     depends: &[],
@@ -46,15 +48,16 @@ const DEFAULTS: Package = Package {
     suggests: &[],
     conflicts: &[],
     service: None,
+    settings: &[],
+    created: &[],
     state: &[],
 };
 
-/// A package that matches no files is not built.
 pub static PACKAGES: &[Package] = &[
     Package {
         name: PROGRAM,
-        rpm: Some(PROGRAM),
-        summary: "the executable behind all commands and daemons of the cluster",
+        rpm: PROGRAM,
+        summary: "executable behind all commands and daemons of the cluster",
         files: &[
             "/usr/bin/quorate",
             "/usr/bin/quorate-alert-*",
@@ -69,56 +72,61 @@ pub static PACKAGES: &[Package] = &[
             "/usr/lib/tmpfiles.d/*",
             "/usr/share/man/man8/quorate*",
         ],
-        recommends: &["resource-agents", "fence-agents", "dbus"],
+        depends: &["passwd"],
         suggests: &["pcs", "sbd", "corosync-qdevice"],
-        state: &["/etc/needrestart/conf.d/quorate.conf", "/etc/default/quorate-web"],
+        settings: &["/etc/needrestart/conf.d/quorate.conf", "/etc/default/quorate-web"],
         ..DEFAULTS
     },
     Package {
         name: "corosync-notifyd",
-        rpm: Some("corosync"),
+        rpm: "corosync",
         summary: "reports membership and quorum changes over D-Bus and SNMP",
         files: &[
             "/usr/sbin/corosync-notifyd",
             "/usr/lib/systemd/system/corosync-notifyd.service",
-            "/usr/share/man/man8/corosync-notifyd.8",
+            "/usr/share/man/man8/corosync-notifyd.8.gz",
             "/usr/share/snmp/mibs/COROSYNC-MIB.txt",
             "/usr/share/dbus-1/system.d/corosync-signals.conf",
         ],
         depends: &["corosync"],
         recommends: &["dbus"],
         service: Some(Service { name: "corosync-notifyd", starts_on_install: false }),
-        state: &["/etc/default/corosync-notifyd"],
+        settings: &["/etc/default/corosync-notifyd"],
         ..DEFAULTS
     },
     Package {
         name: "corosync-vqsim",
-        rpm: Some("corosync-vqsim"),
+        rpm: "corosync-vqsim",
         summary: "simulates quorum without a cluster",
-        files: &["/usr/bin/corosync-vqsim", "/usr/share/man/man8/corosync-vqsim.8"],
+        files: &["/usr/bin/corosync-vqsim", "/usr/share/man/man8/corosync-vqsim.8.gz"],
         ..DEFAULTS
     },
     Package {
         name: "corosync",
-        rpm: Some("corosync"),
-        summary: "the cluster engine: membership, ordered messages, quorum",
+        rpm: "corosync",
+        summary: "cluster engine: membership, ordered messages, quorum",
         files: &[
             "/usr/sbin/corosync*",
             "/usr/bin/corosync*",
             "/usr/lib/systemd/system/corosync.service",
             "/usr/share/man/man5/corosync*",
-            "/usr/share/man/man5/votequorum.5",
-            "/usr/share/man/man7/cmap_keys.7",
-            "/usr/share/man/man7/corosync_overview.7",
+            "/usr/share/man/man5/votequorum.5.gz",
+            "/usr/share/man/man7/cmap_keys.7.gz",
+            "/usr/share/man/man7/corosync_overview.7.gz",
             "/usr/share/man/man8/corosync*",
         ],
         suggests: &["corosync-qdevice"],
         service: Some(Service { name: "corosync", starts_on_install: true }),
+        settings: &[
+            "/etc/corosync/corosync.conf.example",
+            "/etc/corosync/corosync.conf.example.udpu",
+            "/etc/default/corosync",
+            "/etc/logrotate.d/corosync",
+        ],
+        created: &["/etc/corosync/corosync.conf"],
         state: &[
             "/etc/corosync/corosync.conf*",
             "/etc/corosync/authkey",
-            "/etc/default/corosync",
-            "/etc/logrotate.d/corosync",
             "/var/lib/corosync",
             "/var/log/corosync",
         ],
@@ -126,9 +134,8 @@ pub static PACKAGES: &[Package] = &[
     },
     Package {
         name: "pacemaker",
-        rpm: Some("pacemaker"),
-        rpm_provides: &["pcmk-cluster-manager", "pacemaker-ticket-support"],
-        summary: "the cluster resource manager",
+        rpm: "pacemaker",
+        summary: "cluster resource manager",
         files: &[
             "/usr/sbin/pacemakerd",
             "/usr/sbin/crm_node",
@@ -139,17 +146,18 @@ pub static PACKAGES: &[Package] = &[
             "/usr/lib/ocf/resource.d/pacemaker/o2cb",
             "/usr/lib/ocf/resource.d/pacemaker/remote",
             "/usr/lib/systemd/system/pacemaker.service",
-            "/usr/share/man/man8/pacemakerd.8",
-            "/usr/share/man/man8/crm_node.8",
+            "/usr/share/man/man8/pacemakerd.8.gz",
+            "/usr/share/man/man8/crm_node.8.gz",
             "/usr/share/man/man7/pacemaker*",
         ],
         depends: &[
             "corosync",
+            "dbus",
             "pacemaker-common",
             "pacemaker-resource-agents",
             "libgnutls30t64 | libgnutls30",
         ],
-        recommends: &["fence-agents", "pacemaker-cli-utils", "dbus", "psmisc"],
+        recommends: &["fence-agents", "pacemaker-cli-utils", "psmisc"],
         suggests: &["crmsh | pcs", "sbd", "cluster-glue"],
         conflicts: &["pacemaker-remote"],
         service: Some(Service { name: "pacemaker", starts_on_install: true }),
@@ -157,29 +165,30 @@ pub static PACKAGES: &[Package] = &[
     },
     Package {
         name: "pacemaker-remote",
-        rpm: Some("pacemaker-remote"),
+        rpm: "pacemaker-remote",
         summary: "runs cluster resources on a host that is not a cluster member",
         files: &[
             "/usr/sbin/pacemaker-remoted",
             "/usr/sbin/pacemaker_remoted",
             "/usr/sbin/crm_node",
-            "/usr/share/man/man8/crm_node.8",
+            "/usr/share/man/man8/crm_node.8.gz",
             "/usr/lib/systemd/system/pacemaker_remote.service",
-            "/usr/share/man/man8/pacemaker-remoted.8",
-            "/usr/share/man/man8/pacemaker_remoted.8",
+            "/usr/share/man/man8/pacemaker-remoted.8.gz",
+            "/usr/share/man/man8/pacemaker_remoted.8.gz",
         ],
         depends: &["pacemaker-common", "pacemaker-resource-agents", "libgnutls30t64 | libgnutls30"],
+        recommends: &["pacemaker-cli-utils"],
         conflicts: &["pacemaker"],
         service: Some(Service { name: "pacemaker_remote", starts_on_install: true }),
         ..DEFAULTS
     },
     Package {
         name: "crmsh",
-        rpm: Some("crmsh"),
-        summary: "the crm shell",
+        rpm: "crmsh",
+        summary: "command shell of the cluster: crm",
         files: &[
             "/usr/sbin/crm",
-            "/usr/share/man/man8/crm.8",
+            "/usr/share/man/man8/crm.8.gz",
             "/usr/share/bash-completion/completions/crm",
             "/usr/share/zsh/site-functions/_crm",
             "/usr/share/fish/vendor_completions.d/crm.fish",
@@ -191,8 +200,8 @@ pub static PACKAGES: &[Package] = &[
     },
     Package {
         name: "pacemaker-cli-utils",
-        rpm: Some("pacemaker-cli"),
-        summary: "the resource manager's commands",
+        rpm: "pacemaker-cli",
+        summary: "commands of the cluster resource manager",
         files: &[
             "/usr/sbin/*",
             "/usr/lib/systemd/system/crm_mon.service",
@@ -202,41 +211,114 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/fish/*",
         ],
         depends: &["pacemaker | pacemaker-remote"],
-        recommends: &["resource-agents"],
-        state: &["/etc/default/crm_mon"],
+        settings: &["/etc/default/crm_mon"],
         ..DEFAULTS
     },
     Package {
         name: "pacemaker-resource-agents",
-        rpm: Some("pacemaker"),
+        rpm: "pacemaker-cli",
         summary: "resource agents of the provider pacemaker",
         files: &["/usr/lib/ocf/resource.d/pacemaker/*", "/usr/lib/ocf/lib/*"],
-        recommends: &["resource-agents"],
+        // Ubuntu has split the package of the agents.
+        depends: &["procps", "resource-agents | resource-agents-base"],
+        recommends: &["pacemaker-cli-utils"],
         ..DEFAULTS
     },
     Package {
         name: "pacemaker-common",
-        // pcs rejects output that does not match the installed schemas. The distribution's client
-        // libraries require `pacemaker-schemas` with their own version number, which the
-        // unversioned `Provides` satisfies.
-        rpm: Some("pacemaker-schemas"),
-        rpm_provides: &["pacemaker-schemas"],
+        rpm: "pacemaker-schemas",
         summary: "schemas and samples of the resource manager",
         files: &["/usr/share/pacemaker/*", "/usr/share/pkgconfig/*", "/usr/share/snmp/*"],
-        state: &[
-            "/etc/pacemaker/authkey",
-            "/etc/default/pacemaker",
-            "/etc/logrotate.d/pacemaker",
-            "/var/lib/pacemaker",
-            "/var/log/pacemaker",
-        ],
+        settings: &["/etc/default/pacemaker", "/etc/logrotate.d/pacemaker"],
+        created: &["/etc/pacemaker/authkey"],
+        state: &["/etc/pacemaker/.authkey.mark", "/var/lib/pacemaker", "/var/log/pacemaker"],
         ..DEFAULTS
     },
 ];
 
-/// The package that a file belongs to. Settings belong to none: the packages' installation scripts
-/// create missing ones, so the package manager never asks whether to overwrite them. For the
-/// exception on RPM systems, see [`Package::has_settings`].
+/// An RPM package. It has the files of the Debian packages that name it.
+#[derive(Debug)]
+pub struct Rpm {
+    pub name: &'static str,
+    pub summary: &'static str,
+    /// Our own packages are required in the same version.
+    pub requires: &'static [&'static str],
+    /// Being unversioned, these satisfy any version requirement.
+    pub provides: &'static [&'static str],
+}
+
+/// Red Hat and SUSE name the package of this library differently.
+const GNUTLS: &str = "libgnutls.so.30()(64bit)";
+
+/// The split and the dependencies follow those of RPM distributions: pcs relies on `pacemaker` to
+/// bring in the commands, and `pacemaker-cli` needs neither package with daemons.
+pub static RPMS: &[Rpm] = &[
+    Rpm {
+        name: PROGRAM,
+        summary: "Executable behind all commands and daemons of the cluster",
+        requires: &["libgcc_s.so.1()(64bit)"],
+        provides: &[],
+    },
+    Rpm {
+        name: "corosync",
+        summary: "Cluster engine: membership, ordered messages, quorum",
+        requires: &[PROGRAM],
+        provides: &[],
+    },
+    Rpm {
+        name: "corosync-vqsim",
+        summary: "Simulates quorum without a cluster",
+        requires: &[PROGRAM],
+        provides: &[],
+    },
+    Rpm {
+        name: "pacemaker",
+        summary: "Cluster resource manager",
+        requires: &[PROGRAM, "corosync", "pacemaker-cli", "resource-agents", GNUTLS],
+        provides: &["pcmk-cluster-manager", "pacemaker-ticket-support"],
+    },
+    Rpm {
+        name: "pacemaker-remote",
+        summary: "Runs cluster resources on a host that is not a cluster member",
+        requires: &[PROGRAM, "pacemaker-cli", "resource-agents", GNUTLS],
+        provides: &["pcmk-cluster-manager"],
+    },
+    Rpm {
+        name: "pacemaker-cli",
+        summary: "Commands and agents of the cluster resource manager",
+        requires: &[PROGRAM, "pacemaker-schemas"],
+        provides: &[],
+    },
+    Rpm {
+        // pcs rejects output that does not match the installed schemas. The distribution's client
+        // libraries require this package with their own version number.
+        name: "pacemaker-schemas",
+        summary: "Schemas and samples of the cluster resource manager",
+        requires: &[PROGRAM],
+        provides: &["pacemaker-schemas"],
+    },
+    Rpm {
+        name: "crmsh",
+        summary: "Command shell of the cluster: crm",
+        requires: &[PROGRAM, "pacemaker-cli"],
+        provides: &[],
+    },
+];
+
+impl Rpm {
+    /// Whether a file outside `/etc` is in this package. A file that conflicting Debian packages
+    /// share is in `pacemaker-cli`.
+    pub fn has(&self, path: &str) -> bool {
+        let mut owners = PACKAGES.iter().filter(|package| package.has(path));
+        match (owners.next(), owners.next()) {
+            (Some(only), None) => only.rpm == self.name,
+            (Some(_), Some(_)) => self.name == "pacemaker-cli",
+            (None, _) => false,
+        }
+    }
+}
+
+/// The package that a file belongs to. [`Package::settings`] belong to none.
 pub fn package_of(path: &str) -> Option<&'static Package> {
     if !path.starts_with("/usr/") || path == MANIFEST {
         return None;
@@ -245,13 +327,6 @@ pub fn package_of(path: &str) -> Option<&'static Package> {
 }
 
 impl Package {
-    /// Whether this is an editable settings file that the package must own on RPM systems.
-    pub fn has_settings(&self, path: &str) -> bool {
-        let is_kind =
-            ["/etc/default/", "/etc/logrotate.d/"].iter().any(|dir| path.starts_with(dir));
-        is_kind && self.state.contains(&path)
-    }
-
     fn matches_path(&self, path: &str) -> bool {
         self.files.iter().any(|file| matches(file, path))
     }
@@ -297,7 +372,7 @@ mod tests {
             ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
             ("/usr/lib/tmpfiles.d/quorate.conf", "quorate"),
             ("/usr/lib/systemd/system/quorate-web.service", "quorate"),
-            ("/usr/share/man/man8/quorate-web.8", "quorate"),
+            ("/usr/share/man/man8/quorate-web.8.gz", "quorate"),
             ("/usr/sbin/quorate-ais", "quorate"),
             ("/usr/lib/libSaLck.so.3", "quorate"),
             ("/usr/include/openais/saLck.h", "quorate"),
@@ -312,13 +387,10 @@ mod tests {
             has("pacemaker", "/usr/sbin/crm_node") && has("pacemaker-remote", "/usr/sbin/crm_node")
         );
         assert!(!has("pacemaker-cli-utils", "/usr/sbin/crm_node"));
-        let settings = |path: &str| {
-            let of = PACKAGES.iter().filter(|package| package.has_settings(path));
-            of.filter_map(|package| package.rpm).collect::<Vec<_>>()
-        };
-        assert_eq!(settings("/etc/default/pacemaker"), ["pacemaker-schemas"]);
-        assert_eq!(settings("/etc/logrotate.d/corosync"), ["corosync"]);
-        assert_eq!(settings("/etc/corosync/corosync.conf"), Vec::<&str>::new());
+        let rpms = |path| RPMS.iter().filter(move |rpm| rpm.has(path)).map(|rpm| rpm.name);
+        for path in ["/usr/sbin/crm_node", "/usr/lib/ocf/resource.d/pacemaker/ping"] {
+            assert!(rpms(path).eq(["pacemaker-cli"]), "{path}");
+        }
         assert!(package_of("/etc/default/pacemaker").is_none());
         assert!(package_of(MANIFEST).is_none());
     }

@@ -1,11 +1,12 @@
-//! Reads an installed tree and groups its files by package.
+//! Reads an installed tree, with the changes that all distributions require.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::process::Command;
 
-use crate::table::{PACKAGES, Package};
+use crate::release::gzipped;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
@@ -24,26 +25,52 @@ pub enum Content {
     },
 }
 
-/// Reads all files of a tree, sorted by path.
-pub fn files(tree: &Path) -> io::Result<Vec<File>> {
-    let mut files = Vec::new();
-    collect(tree, "", &mut files)?;
-    Ok(files)
+const ELF: &[u8] = b"\x7fELF";
+
+impl File {
+    pub fn text(path: String, text: impl Into<Vec<u8>>) -> File {
+        File { path, content: Content::Regular { bytes: text.into(), is_executable: false } }
+    }
+
+    /// The soname, such as `libSaLck.so.3`, if the file is one of the C libraries.
+    pub fn soname(&self) -> Option<&str> {
+        self.path.strip_prefix("/usr/lib/")?.strip_suffix(".0.0")
+    }
 }
 
-/// Assigns the files to their packages. Packages without files are omitted.
-pub fn group_by_package(files: &[File]) -> io::Result<Vec<(&'static Package, Vec<File>)>> {
-    let of = |package: &Package| {
-        files.iter().filter(|file| package.has(&file.path)).cloned().collect::<Vec<_>>()
-    };
-    let all = PACKAGES.iter().map(|package| (package, of(package)));
-    let all: Vec<_> = all.filter(|(_, files)| !files.is_empty()).collect();
-    if all.is_empty() {
+/// Reads all files of a tree, sorted by path. Compresses manual pages, and strips programs and
+/// libraries, for which it uses the temporary file `scratch`.
+pub fn files(tree: &Path, scratch: &Path) -> io::Result<Vec<File>> {
+    let mut files = Vec::new();
+    collect(tree, "", &mut files)?;
+    if !files.iter().any(|file| file.path == "/usr/bin/quorate") {
         return Err(io::Error::other(
             "the folder contains no installed files; create them with `make packed`",
         ));
     }
-    Ok(all)
+    for file in &mut files {
+        let Content::Regular { bytes, .. } = &mut file.content else { continue };
+        if file.path.starts_with("/usr/share/man/") {
+            *file = gzipped(&file.path, bytes)?;
+        } else if bytes.starts_with(ELF) {
+            *bytes = stripped(&tree.join(file.path.trim_start_matches('/')), scratch)?;
+        }
+    }
+    Ok(files)
+}
+
+fn stripped(program: &Path, scratch: &Path) -> io::Result<Vec<u8>> {
+    let mut strip = Command::new("strip");
+    strip.args(["--strip-unneeded", "--remove-section=.comment", "-o"]).arg(scratch).arg(program);
+    let status = strip.status().map_err(|error| {
+        io::Error::other(format!("cannot run strip: {error}; install the package binutils"))
+    })?;
+    if !status.success() {
+        return Err(io::Error::other(format!("cannot strip {}: {status}", program.display())));
+    }
+    let bytes = fs::read(scratch)?;
+    fs::remove_file(scratch)?;
+    Ok(bytes)
 }
 
 fn collect(folder: &Path, path: &str, files: &mut Vec<File>) -> io::Result<()> {
@@ -83,6 +110,9 @@ pub fn required_glibc(program: &[u8]) -> Option<(u32, u32)> {
         let mut numbers = text.split('.').map(str::parse);
         Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
     };
+    if !program.starts_with(ELF) {
+        return None;
+    }
     let marks = program.windows(MARK.len()).enumerate().filter(|(_, bytes)| *bytes == MARK);
     marks.filter_map(|(at, _)| version(at)).max()
 }
@@ -93,8 +123,8 @@ mod tests {
 
     #[test]
     fn the_highest_glibc_version_is_required() {
-        let program = b"\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_PRIVATE\0GLIBC_2.9\0";
+        let program = b"\x7fELF\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_PRIVATE\0GLIBC_2.9\0";
         assert_eq!(required_glibc(program), Some((2, 34)));
-        assert_eq!(required_glibc(b"static"), None);
+        assert_eq!(required_glibc(b"a text about GLIBC_2.99."), None);
     }
 }

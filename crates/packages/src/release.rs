@@ -1,0 +1,105 @@
+//! What all packages of one build have in common: version, date, architecture and documents.
+
+use std::io::{self, Write};
+use std::process::Command;
+
+use jiff::Timestamp;
+
+use crate::tree::{Content, File};
+
+/// Makes our versions sort above the distribution's.
+pub const EPOCH: u32 = 1;
+pub const MAINTAINER: &str = "Quorate <packages@quorate.invalid>";
+pub const DESCRIPTION: &str = "\
+Part of Quorate, a high-availability cluster stack that replaces Corosync,
+Pacemaker and crmsh. It has their commands, reads their configuration, and
+forms one cluster with their nodes.";
+pub const CHANGELOG: &str = include_str!("../../../CHANGELOG.md");
+pub const LICENSE_MIT: &str = include_str!("../../../LICENSE-MIT");
+pub const LICENSE_APACHE: &str = include_str!("../../../LICENSE-APACHE");
+/// Without optimization, compressing the executable takes many minutes.
+pub const COMPRESSES: bool = !cfg!(debug_assertions);
+
+#[derive(Clone, Debug)]
+pub struct Release {
+    /// Distinguishes packages of one version.
+    pub revision: String,
+    /// The date of the packages and of all their files, in seconds since 1970.
+    pub time: u32,
+    pub architecture: Architecture,
+}
+
+/// The names of one architecture.
+#[derive(Clone, Copy, Debug)]
+pub struct Architecture {
+    pub debian: &'static str,
+    pub rpm: &'static str,
+}
+
+impl Release {
+    pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+    pub fn new(revision: &str) -> io::Result<Release> {
+        let (debian, rpm) = match std::env::consts::ARCH {
+            "x86_64" => ("amd64", "x86_64"),
+            "aarch64" => ("arm64", "aarch64"),
+            "powerpc64" => ("ppc64el", "ppc64le"),
+            other => (other, other),
+        };
+        let architecture = Architecture { debian, rpm };
+        Ok(Release { revision: revision.to_owned(), time: source_time()?, architecture })
+    }
+
+    /// The version and the revision, as in file names.
+    pub fn name(&self) -> String {
+        format!("{}-{}", Release::VERSION, self.revision)
+    }
+
+    /// The same with the epoch, as in dependencies.
+    pub fn full_name(&self) -> String {
+        format!("{EPOCH}:{}", self.name())
+    }
+
+    /// The date in the format of RFC 2822.
+    pub fn date(&self) -> io::Result<String> {
+        let time = Timestamp::from_second(self.time.into()).map_err(io::Error::other)?;
+        Ok(time.strftime("%a, %d %b %Y %H:%M:%S +0000").to_string())
+    }
+}
+
+/// A time that depends only on the source, so that the packages are reproducible:
+/// `SOURCE_DATE_EPOCH`, the time of the last commit, or that of a file from a source archive.
+fn source_time() -> io::Result<u32> {
+    if let Ok(text) = std::env::var("SOURCE_DATE_EPOCH") {
+        return text.parse().map_err(|_| {
+            io::Error::other(format!("invalid SOURCE_DATE_EPOCH `{text}`: expected seconds"))
+        });
+    }
+    let top = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+    let git = Command::new("git").args(["-C", top, "log", "-1", "--format=%ct"]).output();
+    if let Some(time) =
+        git.ok().and_then(|git| str::from_utf8(&git.stdout).ok()?.trim().parse().ok())
+    {
+        return Ok(time);
+    }
+    let path = format!("{top}/CHANGELOG.md");
+    let modified = std::fs::metadata(&path)
+        .and_then(|file| file.modified())
+        .map_err(|error| io::Error::other(format!("{path}: {error}; set SOURCE_DATE_EPOCH")))?;
+    let time = Timestamp::try_from(modified).map_err(io::Error::other)?;
+    u32::try_from(time.as_second()).map_err(io::Error::other)
+}
+
+/// A file at `path` plus `.gz`. Its header has no name and no time.
+pub fn gzipped(path: &str, bytes: &[u8]) -> io::Result<File> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+    encoder.write_all(bytes)?;
+    let content = Content::Regular { bytes: encoder.finish()?, is_executable: false };
+    Ok(File { path: format!("{path}.gz"), content })
+}
+
+#[cfg(test)]
+pub fn sample() -> Release {
+    let architecture = Architecture { debian: "amd64", rpm: "x86_64" };
+    Release { revision: "1".into(), time: 1_700_000_000, architecture }
+}
