@@ -41,6 +41,11 @@
 
 #![warn(missing_docs)]
 
+// The semaphores of libqb's IPC and the header of Pacemaker's messages are in the host's byte order
+// and word size. Quorate implements only this layout.
+#[cfg(not(all(target_endian = "little", target_pointer_width = "64")))]
+compile_error!("Quorate supports only 64-bit little-endian machines; see docs/install.md");
+
 pub mod access;
 pub mod host;
 pub mod ipc;
