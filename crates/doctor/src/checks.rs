@@ -12,6 +12,7 @@ mod peers;
 mod problems;
 mod remote;
 mod running;
+mod selinux;
 pub(crate) mod token;
 pub(crate) mod version;
 mod votes;
@@ -32,6 +33,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         votes::check,
         clock::check,
         disk::check,
+        selinux::check,
         running::check,
         token::check,
         version::check,

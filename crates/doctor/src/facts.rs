@@ -41,6 +41,8 @@ pub struct Facts {
     /// `SBD_WATCHDOG_TIMEOUT` in seconds, if the cluster uses sbd.
     pub sbd_watchdog_s: Option<u64>,
     pub disks: Vec<Disk>,
+    /// `None` unless SELinux is enforcing.
+    pub selinux: Option<SelinuxLabel>,
     /// Firewall rules that may drop the ring's packets.
     pub firewall: Vec<String>,
     /// `None` if corosync is not running or cannot be queried.
@@ -64,6 +66,14 @@ pub enum StartBlocker {
     Folder { purpose: &'static str, path: String },
     /// Another program uses the ring's UDP port.
     Port { address: IpAddr, port: u16 },
+}
+
+/// The SELinux label of the executable.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SelinuxLabel {
+    pub program: String,
+    /// Such as `system_u:object_r:bin_t:s0`. Empty if the file has none.
+    pub context: String,
 }
 
 /// A folder that the cluster writes to.

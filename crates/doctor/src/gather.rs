@@ -35,6 +35,7 @@ pub(crate) fn facts(config: &Path) -> Facts {
         is_virtual: is_virtual(),
         disks: disks(),
         firewall: firewall(),
+        selinux: selinux(),
         ..Facts::default()
     };
     read_config(config, &mut facts);
@@ -76,6 +77,15 @@ fn sbd_watchdog_s(settings: &str) -> u64 {
         text.trim_matches(['"', '\'']).parse().ok()
     };
     settings.lines().rev().find_map(value).unwrap_or(SBD_WATCHDOG_S)
+}
+
+fn selinux() -> Option<crate::facts::SelinuxLabel> {
+    std::fs::read("/sys/fs/selinux/enforce").ok().filter(|mode| mode.starts_with(b"1"))?;
+    let program = std::env::current_exe().ok()?;
+    let mut label = [0; 256];
+    let length = rustix::fs::getxattr(&program, "security.selinux", &mut label[..]).unwrap_or(0);
+    let context = String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned();
+    Some(crate::facts::SelinuxLabel { program: program.display().to_string(), context })
 }
 
 /// Only x86 has the CPU flag `hypervisor`. On other architectures, this runs `systemd-detect-virt`.
