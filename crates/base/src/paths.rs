@@ -104,6 +104,8 @@ host_paths! {
 
     /// Corosync's configuration.
     COROSYNC_CONF = "/etc/corosync/corosync.conf";
+    /// On Proxmox VE, the original of Corosync's configuration.
+    PROXMOX_CONF = "/etc/pve/corosync.conf";
     /// The key that the ring's nodes share.
     COROSYNC_KEY = "/etc/corosync/authkey";
     /// Corosync's state.

@@ -26,6 +26,7 @@ pub fn read() -> Result<Vec<u8>, String> {
 /// # Errors
 /// On error, the old file is unchanged.
 pub fn replace(text: &[u8], check: impl Fn(&Path) -> Result<(), String>) -> Result<(), String> {
+    crate::proxmox::check_change(Some(text))?;
     replace_at(PATH.path(), text, check)
 }
 

@@ -19,6 +19,7 @@ pub mod lexer;
 pub mod logging;
 pub mod nozzle;
 pub mod parse;
+pub mod proxmox;
 pub mod scratch;
 pub mod text;
 pub mod timing;

@@ -244,6 +244,7 @@ fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {
 /// Copies the local file to other nodes.
 fn push(location: &CibLocation, named: &[String]) -> Result<bool, String> {
     let text = conf_file::read()?;
+    corosync_conf::proxmox::check_change(Some(&text))?;
     conf_file::check(conf_file::PATH.path())
         .map_err(|why| format!("nothing was sent, because corosync.conf is invalid: {why}"))?;
     let cluster = Nodes::new(location);
