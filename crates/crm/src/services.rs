@@ -23,6 +23,11 @@ if systemctl is-active --quiet corosync.service && systemctl is-active --quiet p
 then echo already; else systemctl start corosync-qdevice.service && \
 systemctl start pacemaker.service; fi";
 
+/// `systemctl start` also succeeds if a condition of the unit is not met.
+const CHECK_NOT_SKIPPED: &str = "\
+if systemctl show --property ConditionResult pacemaker.service 2>/dev/null | grep -q '=no$'; \
+then echo 'systemd skipped pacemaker; check that corosync.conf exists' >&2; false; fi";
+
 /// May take a long time, because resources are moved off the node first.
 const STOP_PACEMAKER: &str = "\
 if systemctl is-active --quiet corosync.service || systemctl is-active --quiet pacemaker.service; \
@@ -90,7 +95,7 @@ fn has_quorum_device() -> bool {
 
 fn start(cluster: &Nodes, nodes: &[String]) -> bool {
     let line = if has_quorum_device() { START_WITH_QDEVICE } else { START };
-    run_on_all(cluster, nodes, "start", "started", line)
+    run_on_all(cluster, nodes, "start", "started", &format!("{line} && {CHECK_NOT_SKIPPED}"))
 }
 
 /// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node

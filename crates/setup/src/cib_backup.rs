@@ -95,7 +95,7 @@ fn has_configuration(dir: &Path) -> bool {
 }
 
 /// Whether the folder has a file `cib-N.raw`.
-fn has_revisions(dir: &Path) -> bool {
+pub(crate) fn has_revisions(dir: &Path) -> bool {
     let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
     files.any(|file| file.path().extension().is_some_and(|extension| extension == "raw"))
 }

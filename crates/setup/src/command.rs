@@ -9,6 +9,7 @@ use doctor::token;
 
 use crate::code::{self, JoinCode};
 use crate::message::Role;
+use crate::remove::Progress;
 use crate::{
     create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
@@ -21,7 +22,7 @@ Usage: quorate cluster COMMAND
   join ADDRESS [CODE]    join the cluster of the node at ADDRESS, with the code it printed
   code                   print a new join code, valid for one host and for ten minutes
   leave                  remove this host from its cluster
-  remove NODE            remove another node, even one that is down
+  remove NODE...         remove other nodes, even if they are down
   rename NAME            rename the cluster
   add-fence              suggest fence devices for this host
   add-fence AGENT [NAME=VALUE]...
@@ -39,7 +40,7 @@ Usage: quorate cluster COMMAND
       --name ID          with add-fence: the resource id of the device
   -y, --yes              do not ask for confirmation; continue despite warnings
   -f, --force            with leave: do not notify the other nodes; with remove: confirm that the
-                         node is powered off although the cluster could not fence it
+                         nodes are powered off although the cluster could not fence them
   -q, --quiet            with code: print only this host's address and the code
   -h, --help             show this help
 
@@ -179,7 +180,7 @@ const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
     ("join", 1..=9),
     ("code", 0..=0),
     ("leave", 0..=0),
-    ("remove", 1..=1),
+    ("remove", 1..=usize::MAX),
     ("rename", 1..=1),
     ("member", 0..=0),
     ("door", 0..=0),
@@ -203,11 +204,10 @@ fn perform(args: &Args) -> Result<(), String> {
             Ok(())
         }
         "leave" => leave(args),
-        "remove" => {
-            let name = remove::remove_node(first, args.force)?;
-            println!("{name} is no node of this cluster any more");
-            Ok(())
-        }
+        "remove" => remove::remove_nodes(&args.words, args.force, &|progress| match progress {
+            Progress::Removed(name) => println!("{name} is no node of this cluster any more"),
+            Progress::Warning(text) => eprintln!("quorate cluster: warning: {text}"),
+        }),
         "rename" => {
             rename::rename(first)?;
             println!("the cluster is called {first} from its next start on");

@@ -6,16 +6,15 @@ use base::paths::REMOTE_KEY;
 use corosync_conf::key;
 use corosync_conf::scratch::TempFile;
 use doctor::finding::{Finding, Level};
+use install::remote_key;
 use ring::rand::{SecureRandom, SystemRandom};
 
+use crate::existing::{self, Conflict};
 use crate::join_listener::{CODE_FILE, PENDING_FILE, PORT};
 use crate::layout::{self, LayoutError, Transport};
-use crate::machine::{self, ExistingCluster};
+use crate::machine;
 use crate::message::Files;
 use crate::units;
-
-/// The size of a new Pacemaker Remote key, in bytes.
-const REMOTE_KEY_SIZE: usize = 4096;
 
 #[derive(Clone, Debug, Default)]
 pub struct CreateOptions {
@@ -61,8 +60,9 @@ pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
 /// Checks whether this host can become a node with the given `corosync.conf`.
 ///
 /// # Errors
-/// The temporary folder is not writable.
+/// The temporary folder is not writable, or Proxmox VE manages the cluster.
 pub fn preflight(conf: &str) -> Result<Vec<Finding>, String> {
+    corosync_conf::proxmox::check_change(None)?;
     let mut found = host_findings();
     let file = TempFile::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
@@ -88,8 +88,7 @@ fn host_findings() -> Vec<Finding> {
              system",
         ));
     }
-    if let Some(reason) = ExistingCluster::detect().conflict() {
-        let (what, advice) = reason.split_once("; ").unwrap_or((&reason, ""));
+    if let Some(Conflict { what, advice }) = existing::conflict() {
         found.push(Finding::problem(
             "cluster",
             format!("this host is already in use: {what}"),
@@ -138,8 +137,8 @@ fn firewall() -> Option<Finding> {
     })
 }
 
-/// Generates the first node's keys and validates its files. Reuses an existing key for
-/// Pacemaker Remote.
+/// Generates the first node's keys and validates its files. Keeps a Pacemaker Remote key that
+/// the administrator has put on this host.
 fn files(draft: &Draft) -> Result<Files, String> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];
@@ -150,9 +149,9 @@ fn files(draft: &Draft) -> Result<Files, String> {
                 .to_owned()
         })
     };
-    let remote_key = match std::fs::read(&REMOTE_KEY) {
-        Ok(key) if !key.is_empty() => key,
-        _ => random(REMOTE_KEY_SIZE)?,
+    let remote_key = match remote_key::of_administrator(REMOTE_KEY.path()) {
+        Some(key) => key,
+        None => random(remote_key::SIZE)?,
     };
     let files = Files {
         conf: draft.conf.as_bytes().to_vec(),

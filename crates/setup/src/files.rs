@@ -9,11 +9,19 @@ use base::os_error::with_remedy;
 use corosync_conf::scratch::TempFile;
 
 #[derive(Debug)]
-pub struct NewFile<'a> {
-    pub path: &'a Path,
-    pub bytes: &'a [u8],
+pub struct NewFile {
+    pub path: PathBuf,
+    pub bytes: Vec<u8>,
     /// Only used if the file does not exist yet.
     pub mode: u32,
+    /// The group of a file that does not exist yet. By default, that of its folder.
+    pub gid: Option<u32>,
+}
+
+impl NewFile {
+    pub fn new(path: impl Into<PathBuf>, bytes: &[u8], mode: u32) -> NewFile {
+        NewFile { path: path.into(), bytes: bytes.to_vec(), mode, gid: None }
+    }
 }
 
 #[derive(Debug)]
@@ -37,8 +45,8 @@ fn write_error(path: &Path, error: &io::Error) -> String {
 
 impl FileTransaction {
     /// Writes the new contents to temporary files next to their targets.
-    pub fn stage(new_files: &[NewFile<'_>]) -> Result<FileTransaction, String> {
-        let item = |file: &NewFile<'_>| stage(file).map_err(|error| write_error(file.path, &error));
+    pub fn stage(new_files: &[NewFile]) -> Result<FileTransaction, String> {
+        let item = |file: &NewFile| stage(file).map_err(|error| write_error(&file.path, &error));
         new_files.iter().map(item).collect::<Result<Vec<Item>, String>>().map(FileTransaction)
     }
 
@@ -88,7 +96,7 @@ pub(crate) fn remove_leftovers(dir: &Path) {
     corosync_conf::scratch::remove_leftovers(dir, STAGED_PREFIX);
 }
 
-fn stage(file: &NewFile<'_>) -> io::Result<Item> {
+fn stage(file: &NewFile) -> io::Result<Item> {
     // Replace the target of a symbolic link, not the link.
     let target = match file.path.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => file.path.to_owned(),
@@ -97,7 +105,7 @@ fn stage(file: &NewFile<'_>) -> io::Result<Item> {
     let dir = target.parent().unwrap_or(Path::new("/"));
     fs::create_dir_all(dir)?;
     remove_leftovers(dir);
-    let new = TempFile::new(dir, STAGED_PREFIX, file.bytes)?;
+    let new = TempFile::new(dir, STAGED_PREFIX, &file.bytes)?;
     let handle = File::open(new.path())?;
     match fs::metadata(&target) {
         Ok(old) => {
@@ -105,8 +113,7 @@ fn stage(file: &NewFile<'_>) -> io::Result<Item> {
             handle.set_permissions(old.permissions())?;
         }
         Err(_) => {
-            // A new file inherits the group that the package gave to its folder.
-            fchown(&handle, None, Some(fs::metadata(dir)?.gid()))?;
+            fchown(&handle, None, Some(file.gid.unwrap_or(fs::metadata(dir)?.gid())))?;
             handle.set_permissions(Permissions::from_mode(file.mode))?;
         }
     }
@@ -139,10 +146,7 @@ mod tests {
         let (old, new) = (dir.join("old"), dir.join("sub/new"));
         fs::write(&old, "1").unwrap();
         fs::set_permissions(&old, Permissions::from_mode(0o640)).unwrap();
-        let new_files = [
-            NewFile { path: &old, bytes: b"2", mode: 0o600 },
-            NewFile { path: &new, bytes: b"2", mode: 0o400 },
-        ];
+        let new_files = [NewFile::new(&old, b"2", 0o600), NewFile::new(&new, b"2", 0o400)];
         let read = |path: &Path| fs::read_to_string(path).ok();
         drop(FileTransaction::stage(&new_files).unwrap());
         assert_eq!((read(&old).as_deref(), read(&new)), (Some("1"), None));
@@ -155,14 +159,14 @@ mod tests {
         assert_eq!((read(&old).as_deref(), read(&new)), (Some("1"), None));
 
         // If one file cannot be written, none changes.
-        let bad = NewFile { path: Path::new("/proc/nosuch/file"), bytes: b"", mode: 0 };
+        let bad = NewFile::new("/proc/nosuch/file", b"", 0);
         let [first, _] = new_files;
         assert!(
             FileTransaction::stage(&[first, bad])
                 .unwrap_err()
                 .starts_with("cannot write /proc/nosuch")
         );
-        let file = NewFile { path: &old, bytes: b"3", mode: 0o600 };
+        let file = NewFile::new(&old, b"3", 0o600);
         FileTransaction::stage(&[file]).unwrap().apply().unwrap().commit();
         assert_eq!(read(&old).as_deref(), Some("3"));
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 2, "nothing is left over");

@@ -143,8 +143,8 @@ impl Group {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }
 
-    /// Replaces `old` with `new` on all nodes listed in `old`, except `leaving`. `before_apply`
-    /// runs after all nodes have agreed, and can still abort the change.
+    /// Replaces `old` with `new` on all nodes listed in `old`, except those in `without`. At most one
+    /// of these may be running. `before_apply` runs after all nodes have agreed, and can still abort the change.
     ///
     /// # Errors
     /// Names the node that failed. All nodes keep the old file.
@@ -152,10 +152,13 @@ impl Group {
         &mut self,
         old: &[u8],
         new: &[u8],
-        leaving: Option<NodeId>,
+        without: &[NodeId],
         before_apply: &mut dyn FnMut(&mut Group) -> Result<(), String>,
     ) -> Result<(), String> {
-        let nodes = crate::nodes::from_conf(old, leaving)?;
+        corosync_conf::proxmox::check_change(Some(new))?;
+        let mut nodes = crate::nodes::from_conf(old)?;
+        nodes.retain(|id, _| !without.contains(id));
+        let leaving = without.iter().find(|id| self.has_node(**id)).or(without.first());
         self.check_all_reachable(&nodes)?;
         let propose = CommitMessage::Propose {
             old: old.to_vec(),
@@ -185,8 +188,8 @@ impl Group {
         if !down.is_empty() {
             return Err(format!(
                 "cannot change corosync.conf on all nodes: {down} is not running. Run `systemctl \
-                 start pacemaker` there. If only one node is down, `quorate cluster remove NODE` can \
-                 remove it instead"
+                 start pacemaker` there. To remove nodes that are down instead, name all of them in \
+                 `quorate cluster remove NODE...`"
             ));
         }
         let without_service = names(&|id| !self.has_participant(id));

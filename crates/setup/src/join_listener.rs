@@ -220,7 +220,7 @@ impl JoinListener {
                 Output::Reply(conn, reply) => self.reply(conn, reply),
                 Output::AddNode { name, old, new } => {
                     let result = Group::join().and_then(|mut group| {
-                        remove::change_and_reload(&mut group, &old, &new, None, &mut |_| Ok(()))
+                        remove::change_and_reload(&mut group, &old, &new, &[], &mut |_| Ok(()))
                     });
                     // Another node may have admitted a host in the meantime.
                     let result = result.map_err(|reason| match joining_elsewhere() {
@@ -236,8 +236,12 @@ impl JoinListener {
                     self.feed(Input::RemoteConnected(remote::connect(&name, address)));
                 }
                 Output::RemoveNode(name, conn) => {
-                    let text = match remove::remove_node(&name, false) {
-                        Ok(_) => format!(
+                    let text = match remove::remove_nodes(
+                        std::slice::from_ref(&name),
+                        false,
+                        &|_| {},
+                    ) {
+                        Ok(()) => format!(
                             "{name} did not finish joining and was removed again; the cluster is \
                              unchanged"
                         ),
@@ -270,7 +274,7 @@ fn joining_elsewhere() -> Option<String> {
     if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
         return None;
     }
-    let listed = crate::nodes::from_conf(&file::read().ok()?, None).ok()?;
+    let listed = crate::nodes::from_conf(&file::read().ok()?).ok()?;
     let group = Group::join().ok()?;
     listed.into_iter().find(|(id, _)| !group.has_node(*id)).map(|(_, name)| name)
 }

@@ -18,6 +18,7 @@ pub mod code;
 mod command;
 pub mod conf_commit;
 pub mod create;
+mod existing;
 pub mod fence;
 mod files;
 mod group;

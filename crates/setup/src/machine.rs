@@ -12,10 +12,11 @@ use base::os_error::with_remedy;
 use base::paths::REMOTE_KEY;
 use corosync::daemon::Machine;
 use corosync_conf::host::{Host as _, LocalAddress};
+use corosync_conf::parse::Accounts as _;
 use corosync_conf::text::Conf;
-use corosync_conf::{file, key, parse};
+use corosync_conf::{file, key, parse, proxmox};
+use install::remote_key;
 use qb::mainloop::Signals;
-use xml::Element;
 
 use crate::cib_backup::CibBackup;
 use crate::fence::host::{Host, Kind};
@@ -55,52 +56,6 @@ pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, Lay
     let first = interfaces::of_default_route(root);
     let is_host_only = |name: &str| interfaces::is_host_only(root, name);
     Ok(layout::links(&all, &is_host_only, first.as_deref(), v6))
-}
-
-/// The cluster that is already configured on this host, according to its files.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct ExistingCluster {
-    name: String,
-    nodes: Vec<String>,
-    resources: usize,
-}
-
-impl ExistingCluster {
-    pub(crate) fn detect() -> ExistingCluster {
-        let conf = file::read().unwrap_or_default();
-        let cib = cib::store::DIRECTORY.path().join("cib.xml");
-        let cib = fs::read_to_string(cib).ok().and_then(|text| xml::parse(&text).ok());
-        ExistingCluster::of(&conf, cib.as_ref())
-    }
-
-    fn of(conf: &[u8], cib: Option<&Element>) -> ExistingCluster {
-        let conf = Conf::parse(conf).ok();
-        let name = conf.as_ref().and_then(|conf| conf.get("totem.cluster_name").ok()?.pop());
-        let nodes = conf.map(|conf| conf.nodes()).unwrap_or_default();
-        let name_of = |node: corosync_conf::text::Node| {
-            node.name.or(node.addresses.into_iter().next().map(|(_, address)| address))
-        };
-        let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
-        ExistingCluster {
-            name: name.unwrap_or_default(),
-            nodes: nodes.into_iter().filter_map(name_of).collect(),
-            resources: resources.map_or(0, |resources| resources.children().count()),
-        }
-    }
-
-    /// Why the host cannot be used for another cluster. Packages install a default cluster with one
-    /// node and no resources, which may be replaced. The text has the form `REASON; ADVICE`.
-    pub(crate) fn conflict(&self) -> Option<String> {
-        let (name, nodes) = (&self.name, self.nodes.join(", "));
-        let what = if self.nodes.len() > 1 {
-            format!("it is a node of the cluster `{name}` ({nodes})")
-        } else if self.resources > 0 {
-            format!("it runs the cluster `{name}`, with {} resources", self.resources)
-        } else {
-            return None;
-        };
-        Some(format!("{what}; run `quorate cluster leave` first"))
-    }
 }
 
 fn key_path(conf: &[u8]) -> String {
@@ -164,6 +119,7 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
 
 /// Checks that corosync would start on this host with these files.
 pub(crate) fn check(files: &Files) -> Result<(), String> {
+    proxmox::check_change(Some(&files.conf))?;
     make_log_folder(&files.conf)?;
     if files.sbd.is_some() && !sbd::is_installed() {
         return Err("the cluster uses sbd, which is not installed: install the package sbd".into());
@@ -205,21 +161,35 @@ fn back_up_cib() -> Result<CibBackup, String> {
 }
 
 fn stage(files: &Files) -> Result<FileTransaction, String> {
-    fn new_file<'a>(path: &'a str, bytes: &'a [u8], mode: u32) -> NewFile<'a> {
-        NewFile { path: Path::new(path), bytes, mode }
-    }
     let key = key_path(&files.conf);
-    let mut new_files = vec![new_file(&file::PATH, &files.conf, 0o644)];
+    let mut new_files = vec![NewFile::new(&*file::PATH, &files.conf, 0o644)];
     if !files.ring_key.is_empty() {
-        new_files.push(new_file(&key, &files.ring_key, 0o400));
+        new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
     }
-    new_files.extend(files.remote_key.as_ref().map(|key| new_file(&REMOTE_KEY, &key[..], 0o640)));
-    new_files.extend(files.sbd.as_ref().map(|text| new_file(sbd::settings(), &text[..], 0o644)));
+    new_files.extend(files.sbd.as_ref().map(|text| NewFile::new(sbd::settings(), text, 0o644)));
+    if let Some(key) = &files.remote_key {
+        new_files.extend(remote_key_files(REMOTE_KEY.path(), key));
+    }
     FileTransaction::stage(&new_files)
 }
 
 pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, String> {
-    FileTransaction::stage(&[NewFile { path: REMOTE_KEY.path(), bytes: key, mode: 0o640 }])
+    FileTransaction::stage(&remote_key_files(REMOTE_KEY.path(), key))
+}
+
+/// The key, and the mark that keeps a later cluster from reusing it. The administrator's key stays
+/// as it is.
+fn remote_key_files(path: &Path, key: &[u8]) -> Vec<NewFile> {
+    if remote_key::of_administrator(path).is_some_and(|found| found == key) {
+        return Vec::new();
+    }
+    vec![
+        NewFile::new(remote_key::mark_path(path), remote_key::mark(key).as_bytes(), 0o600),
+        NewFile {
+            gid: Machine.gid(remote_key::GROUP),
+            ..NewFile::new(path, key, remote_key::MODE)
+        },
+    ]
 }
 
 /// Writes the files without starting any service.
@@ -290,7 +260,7 @@ fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Resul
 
 fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
     let own = name();
-    let has_others = crate::nodes::from_conf(conf, None)?.len() > 1;
+    let has_others = crate::nodes::from_conf(conf)?.len() > 1;
     let started = Instant::now();
     loop {
         let view = admin::query::cluster_state(&CibLocation::from_environment(), TOOL);
@@ -337,7 +307,8 @@ fn remove_file(path: &str) -> Result<(), String> {
 
 /// Removes the Pacemaker Remote key, which a host must not keep after leaving the cluster.
 pub(crate) fn remove_remote_key() -> Result<(), String> {
-    remove_file(&REMOTE_KEY)
+    remove_file(&REMOTE_KEY)?;
+    remove_file(&remote_key::mark_path(REMOTE_KEY.path()).to_string_lossy())
 }
 
 /// Stops the services and removes the cluster's files. Corosync stops last. Set `stops_caller` if
@@ -346,6 +317,7 @@ pub(crate) fn leave(
     stops_caller: bool,
     on_resources_stopped: &mut dyn FnMut() -> Result<(), String>,
 ) -> Result<(), String> {
+    proxmox::check_change(None)?;
     units::stop()?;
     on_resources_stopped()?;
     if sbd::is_installed() {
@@ -354,9 +326,9 @@ pub(crate) fn leave(
     let backup = back_up_cib()?;
     backup.commit();
     let key = key_path(&file::read().unwrap_or_default());
-    for path in [&*file::PATH, &key, &*REMOTE_KEY] {
-        remove_file(path)?;
-    }
+    remove_file(&file::PATH)?;
+    remove_file(&key)?;
+    remove_remote_key()?;
     let block: &[&str] = if stops_caller { &["--no-block"] } else { &[] };
     units::systemctl(&[block, &["stop", "corosync.service"]].concat())
 }
@@ -385,26 +357,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_packaged_default_cluster_is_not_a_conflict() {
-        let conf =
-            |nodes: &str| format!("totem {{\ncluster_name: web\n}}\nnodelist {{\n{nodes}}}\n");
-        let node = |name: &str| format!("node {{\nring0_addr: {name}\n}}\n");
-        let one = conf(&node("127.0.0.1"));
-        let two = conf(&[node("a"), node("b")].concat());
-        let cib = |resources: &str| {
-            let text = format!(
-                "<cib><configuration><resources>{resources}</resources></configuration></cib>"
-            );
-            xml::parse(&text).unwrap()
+    fn only_the_administrators_key_outlives_its_cluster() {
+        let dir = std::env::temp_dir().join(format!("setup-key-{}", std::process::id()));
+        let path = dir.join("authkey");
+        let write = |key: &[u8]| {
+            // Only root may give a file to the cluster's group.
+            let files =
+                remote_key_files(&path, key).into_iter().map(|it| NewFile { gid: None, ..it });
+            FileTransaction::stage(&files.collect::<Vec<_>>()).unwrap().apply().unwrap().commit();
+            assert_eq!(fs::read(&path).unwrap(), key);
+            remote_key::of_administrator(&path)
         };
-        let reason = |conf: &str, cib: Option<&Element>| {
-            ExistingCluster::of(conf.as_bytes(), cib).conflict()
-        };
-        assert_eq!(reason("", None), None);
-        assert_eq!(reason(&one, Some(&cib(""))), None);
-        let busy = reason(&one, Some(&cib("<primitive id='a'/>"))).unwrap();
-        assert!(busy.starts_with("it runs the cluster `web`, with 1 resources"), "{busy}");
-        let busy = reason(&two, None).unwrap();
-        assert!(busy.starts_with("it is a node of the cluster `web` (a, b)"), "{busy}");
+        assert_eq!(write(b"generated"), None);
+        fs::write(&path, "mine").unwrap();
+        assert_eq!(write(b"mine"), Some(b"mine".to_vec()));
+        assert_eq!(write(b"of the cluster that this host joins"), None);
+        fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -35,7 +35,7 @@ impl StagedConf {
         }
         let files = Files { conf: new, ..machine::files()? };
         machine::check(&files)?;
-        let new_file = NewFile { path: file::PATH.path(), bytes: &files.conf, mode: 0o644 };
+        let new_file = NewFile::new(file::PATH.path(), &files.conf, 0o644);
         self.0 = Some(FileTransaction::stage(&[new_file])?);
         Ok(())
     }
@@ -100,7 +100,7 @@ fn spawn_removal(name: String, failures: Sender<(String, String)>) {
 /// Sends each failed removal to the group, where the node that asked to leave waits for it.
 fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> Result<(), String> {
     for (name, reason) in failures.try_iter() {
-        let nodes = crate::nodes::from_conf(&file::read()?, None)?;
+        let nodes = crate::nodes::from_conf(&file::read()?)?;
         if let Some((id, _)) = nodes.iter().find(|(_, known)| **known == name) {
             group.send(&CommitMessage::LeaveFailed(id.0, reason))?;
         }

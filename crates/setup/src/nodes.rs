@@ -6,11 +6,8 @@ use base::NodeId;
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 
-/// Maps node ids to names, omitting the node `leaving`.
-pub(crate) fn from_conf(
-    conf: &[u8],
-    leaving: Option<NodeId>,
-) -> Result<BTreeMap<NodeId, String>, String> {
+/// Maps node ids to names.
+pub(crate) fn from_conf(conf: &[u8]) -> Result<BTreeMap<NodeId, String>, String> {
     let conf = Conf::parse(conf).map_err(|error| format!("{}: {error}", file::PATH))?;
     let mut nodes = BTreeMap::new();
     for node in conf.nodes() {
@@ -19,9 +16,7 @@ pub(crate) fn from_conf(
         let name = node.name.or(first).unwrap_or_default();
         let id =
             id.ok_or_else(|| format!("{}: node {name} has no `nodeid`; add one", file::PATH))?;
-        if leaving != Some(id) {
-            nodes.insert(id, name);
-        }
+        nodes.insert(id, name);
     }
     Ok(nodes)
 }

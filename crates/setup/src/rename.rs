@@ -10,5 +10,5 @@ pub fn rename(name: &str) -> Result<(), String> {
     let old = file::read()?;
     let new = layout::renamed(&old, name).map_err(|error| error.to_string())?;
     let mut group = Group::join()?;
-    remove::change_and_reload(&mut group, &old, &new, None, &mut |_| Ok(()))
+    remove::change_and_reload(&mut group, &old, &new, &[], &mut |_| Ok(()))
 }

@@ -41,7 +41,7 @@ impl LiveNodes {
 
 impl Nodes for LiveNodes {
     fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String> {
-        let listed = nodes::from_conf(&file::read()?, None)?;
+        let listed = nodes::from_conf(&file::read()?)?;
         let group = self.group()?;
         let replies = request_measurements(group, &listed)?;
         let report = |id: NodeId| match replies.get(&id) {
@@ -56,7 +56,7 @@ impl Nodes for LiveNodes {
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
         let old = file::read()?;
         let new = layout::with_token(&old, timeout_ms).map_err(|error| error.to_string())?;
-        remove::change_and_reload(self.group()?, &old, &new, None, &mut |_| Ok(()))?;
+        remove::change_and_reload(self.group()?, &old, &new, &[], &mut |_| Ok(()))?;
         // A reload reports only the local engine's result, so poll until all nodes use the timeout.
         let until = Instant::now() + RELOAD_TIMEOUT;
         let uses_it = |report: &NodeReport| match report {

@@ -7,6 +7,7 @@ use admin::source::CibLocation;
 use setup::code::JoinCode;
 use setup::create;
 use setup::message::Role;
+use setup::remove::Progress;
 
 use super::init;
 use super::options::Args;
@@ -108,32 +109,36 @@ pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
                 "the removal of {node} was not confirmed; use -y to skip the confirmation"
             )));
         }
-        if let Err(why) = remove_one(node, &here, args) {
-            return Ok(Err(why));
-        }
-        console::info(&format!("{node} was removed from the cluster"));
     }
-    Ok(Ok(()))
+    Ok(remove_all(&here, args))
 }
 
-fn remove_one(node: &str, here: &str, args: &Args) -> Result<(), String> {
+fn remove_all(here: &str, args: &Args) -> Result<(), String> {
+    let done = |node: &str| console::info(&format!("{node} was removed from the cluster"));
     if let Some(host) = &args.host {
         let force = if args.force { "--force " } else { "" };
-        let line = format!("quorate cluster remove --yes {force}-- {}", nodes::quoted(node));
-        let output = ssh(host, &line);
-        return if output.is_ok() {
-            Ok(())
-        } else {
-            Err(format!(
-                "cannot remove {node} through {host}: {}",
-                nodes::describe_failure(&output)
-            ))
-        };
+        let words: Vec<String> = args.words.iter().map(|node| nodes::quoted(node)).collect();
+        let output =
+            ssh(host, &format!("quorate cluster remove --yes {force}-- {}", words.join(" ")));
+        if !output.is_ok() {
+            let (names, why) = (args.words.join(", "), nodes::describe_failure(&output));
+            return Err(format!("cannot remove {names} through {host}: {why}"));
+        }
+        args.words.iter().for_each(|node| done(node));
+        return Ok(());
     }
-    if node == here {
-        return setup::remove::leave(false);
+    let others: Vec<String> = args.words.iter().filter(|node| *node != here).cloned().collect();
+    if !others.is_empty() {
+        setup::remove::remove_nodes(&others, args.force, &|progress| match progress {
+            Progress::Removed(node) => done(node),
+            Progress::Warning(text) => console::warning(text),
+        })?;
     }
-    setup::remove::remove_node(node, args.force).map(drop)
+    if others.len() < args.words.len() {
+        setup::remove::leave(false)?;
+        done(here);
+    }
+    Ok(())
 }
 
 pub(super) fn rename(location: &CibLocation, name: &str) -> Result<(), String> {

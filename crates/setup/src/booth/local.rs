@@ -71,9 +71,8 @@ pub fn with_files(
         }
         _ => {}
     }
-    let new_file = |path, bytes, mode| files::NewFile { path: Path::new(path), bytes, mode };
-    let mut new_files = vec![new_file(&CONF, &files.conf[..], 0o644)];
-    new_files.extend(files.key.as_ref().map(|key| new_file(&KEY, &key[..], 0o600)));
+    let mut new_files = vec![files::NewFile::new(&*CONF, &files.conf, 0o644)];
+    new_files.extend(files.key.as_ref().map(|key| files::NewFile::new(&*KEY, key, 0o600)));
     let change = FileTransaction::stage(&new_files)?.apply()?;
     action()?;
     change.commit();
