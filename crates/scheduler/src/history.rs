@@ -86,7 +86,32 @@ pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
         stable_sort(&mut order, &mut |a, b| cmp_ops(&ops[a], &ops[b]));
         ops = order.into_iter().map(|at| ops[at].clone()).collect();
     }
+    correct_clock_step(&mut ops);
     ops
+}
+
+/// Moves a monitor's failure behind its success if their times do not show that it came first.
+///
+/// Both entries have one call id, so they were sorted by time. A failure that is dated before an
+/// earlier call, such as the start, happened after the clock stepped back. (Pacemaker takes the
+/// resource for healthy.)
+fn correct_clock_step(ops: &mut [Arc<Element>]) {
+    let is_failure = |op: &Arc<Element>| op.id().is_some_and(|id| id.ends_with("_last_failure_0"));
+    let Some(at) = ops.iter().position(is_failure) else { return };
+    let (failure, Some(success)) = (&ops[at], ops.get(at + 1)) else { return };
+    let call = |op: &Element| op.get("call-id").and_then(scan_int).filter(|call| *call >= 0);
+    let time = |op: &Element| op.get("last-rc-change").and_then(scan_int).filter(|at| *at > 0);
+    if parse_interval_ms_attr(failure) == 0
+        || call(failure).is_none()
+        || call(failure) != call(success)
+    {
+        return;
+    }
+    let (Some(failed), Some(passed)) = (time(failure), time(success)) else { return };
+    let mut earlier = ops[..at].iter().filter(|op| call(op).is_some()).filter_map(|op| time(op));
+    if failed == passed || earlier.any(|time| failed < time && time <= passed) {
+        ops.swap(at, at + 1);
+    }
 }
 
 /// Whether the history consists of a single probe that found the resource stopped. Most histories

@@ -237,7 +237,14 @@ impl Scheduler {
         let mut clear = false;
         let mut unexpired_count = 0;
         let had_timeout = self.cluster.rscs[rsc].failure_timeout_ms > 0;
-        if had_timeout && let Some(changed) = last_change {
+        if had_timeout && let Some(mut changed) = last_change {
+            // A time in the future comes from a clock that is ahead or has stepped back. The DC
+            // keeps `last-failure` by its own clock.
+            if changed > self.cluster.now
+                && let (_, last @ 1..) = self.cluster.raw_failcount(rsc, entry.node)
+            {
+                changed = changed.min(last);
+            }
             let timeout = ms_to_s(self.cluster.rscs[rsc].failure_timeout_ms);
             if self.cluster.now >= changed.saturating_add(timeout) {
                 expired = !self.remote_monitor_pending_fence(entry);

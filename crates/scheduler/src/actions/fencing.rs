@@ -15,6 +15,10 @@ use crate::trace::Origin;
 impl Scheduler {
     pub(crate) fn schedule_fencing_and_shutdowns(&mut self) {
         let have_managed = self.cluster.top.iter().any(|rsc| self.cluster.rscs[*rsc].managed);
+        if !have_managed {
+            let text = "No fencing will be done until there are resources to manage";
+            self.cluster.add_message(Severity::Notice, "schedule_fencing_and_shutdowns", text);
+        }
         let (mut fencings, mut shutdowns): (Vec<ActIx>, Vec<ActIx>) = (Vec::new(), Vec::new());
         let mut dc_action = None;
         for node in self.cluster.node_order.clone() {

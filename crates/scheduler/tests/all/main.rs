@@ -1,6 +1,7 @@
 //! Integration tests, combined into one executable to reduce build time.
 
 mod bundles;
+mod clock_steps;
 mod common;
 mod corrupted;
 mod defaults;
