@@ -15,26 +15,43 @@ impl Executor {
         let recurring = self.pending.of(rsc).filter(|pending| pending.op.interval_ms > 0);
         let keys: Vec<String> = recurring.map(|pending| pending.op.op_key()).collect();
         for key in keys {
-            self.end_recurring(rsc, &key, None);
+            self.end_recurring(rsc, &key);
         }
     }
 
     /// Cancels a recurring operation in the executor daemon or on a remote connection.
-    pub(super) fn end_recurring(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
-        let Some(op) = self.pending.find_mut(rsc, key).map(|pending| pending.op.clone()) else {
+    pub(super) fn end_recurring(&mut self, rsc: &str, key: &str) {
+        let Some(pending) = self.pending.find_mut(rsc, key) else { return };
+        // A second request would fail, possibly before the events of the operation have arrived.
+        if std::mem::replace(&mut pending.is_cancelling, true) {
             return;
-        };
+        }
+        let op = pending.op.clone();
         if self.is_connection(rsc) {
-            self.pending.remove_key(rsc, key);
-            return self.output(Output::CancelConnection(rsc.to_owned(), key.to_owned()));
+            self.output(Output::CancelConnection(rsc.to_owned(), key.to_owned()));
+            // A connection sends no cancellation result.
+            return self.forget(op.call_id);
         }
         let cancel = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_cancel")
             .with("lrmd_rsc_action", op.task.as_str())
             .with("lrmd_rsc_id", op.rsc.as_str())
             .with("lrmd_rsc_interval", op.interval_ms.to_string());
-        let call = Call::Cancel { rsc: op.rsc, key: key.to_owned(), requester };
-        self.command("lrmd_rsc_cancel", 0, cancel, call);
+        self.command("lrmd_rsc_cancel", 0, cancel, Call::Cancel(op.call_id));
+    }
+
+    /// Stops tracking an operation whose cancellation will not be reported.
+    pub(super) fn forget(&mut self, call: i32) {
+        if let Some(pending) = self.pending.remove(call) {
+            self.confirm_cancellation(pending);
+        }
+    }
+
+    /// Call for each operation that is no longer tracked: the DC may wait for its cancellation.
+    pub(super) fn confirm_cancellation(&mut self, pending: Pending) {
+        if pending.remove.is_some() {
+            self.erase_entry(&pending.op.rsc, &pending.op.op_key(), pending.remove);
+        }
     }
 
     fn is_connection(&self, rsc: &str) -> bool {
@@ -59,23 +76,19 @@ impl Executor {
             self.log(Priority::Info, text);
             return self.erase_entry(&info.id, &key, Some(requester));
         };
-        pending.remove = Some(requester.clone());
-        self.end_recurring(&info.id, &key, Some(requester.clone()));
-        if info.is_connection() {
-            // A connection sends no cancellation result.
-            self.erase_entry(&info.id, &key, Some(requester));
-        }
+        pending.remove = Some(requester);
+        self.end_recurring(&info.id, &key);
     }
 
     /// Removes a recurring operation's entry from memory and CIB.
     pub(super) fn erase_entry(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
-        if let Some(state) = self.resources.get_mut(rsc) {
-            state.recurring.remove(key);
-        }
+        let state = self.resources.get_mut(rsc);
+        let is_recorded = state.is_some_and(|state| state.recurring.remove(key).is_some());
         let xpath = format!("{}/lrm_rsc_op[@id='{key}']", self.path_of(rsc));
         let kind = match requester {
             Some(requester) => {
-                CibRequestKind::Erased { key: key.to_owned(), rsc: rsc.to_owned(), requester }
+                let (key, rsc) = (key.to_owned(), rsc.to_owned());
+                CibRequestKind::Erased { key, rsc, requester, is_recorded }
             }
             None => CibRequestKind::Plain("cancelled operation"),
         };
@@ -93,12 +106,8 @@ impl Executor {
         self.output(Output::Cib(CibRequestKind::Plain(what), request));
     }
 
-    /// Acknowledges a cancellation directly if no entry was deleted, since the requester then sees
-    /// no CIB change.
-    pub(super) fn erased(&mut self, rsc: &str, rc: i32, requester: &Requester) {
-        if rc == 0 {
-            return;
-        }
+    /// Acknowledges a cancellation directly, for a requester that may see no CIB change.
+    pub(super) fn acknowledge_cancellation(&mut self, rsc: &str, requester: &Requester) {
         let op = OpRecord {
             rsc: rsc.to_owned(),
             task: "cancel".to_owned(),
@@ -180,7 +189,9 @@ impl Executor {
     /// Drops the local state of a resource.
     pub(super) fn remove_resource(&mut self, rsc: &str) {
         self.resources.remove(rsc);
-        self.pending.remove_resource(rsc);
+        for pending in self.pending.remove_resource(rsc) {
+            self.confirm_cancellation(pending);
+        }
     }
 
     /// Completes a deletion: drops the local state, erases the history, and answers the requester.
@@ -217,6 +228,7 @@ impl Executor {
         // scheduler, and all nodes are about to do the same.
         let path = format!("//node_state[@uname='{}']/lrm", self.node_ref.name);
         self.erase("operation history", path);
+        self.resources.values_mut().for_each(|state| state.recurring.clear());
         let all: Vec<String> = self.resources.keys().cloned().collect();
         self.unprobed.extend(all.iter().cloned());
         for rsc in all {

@@ -249,6 +249,13 @@ impl Connection {
     /// Queues an operation. Its `call_id` must already be set.
     pub fn handle_request(&mut self, now: Now, op: OpRecord) {
         self.now = now;
+        // A new DC's stop must not wait until a start has made its last attempt.
+        if op.task == "stop"
+            && let Some(start) = self.current.take_if(|current| current.op.task == "start")
+        {
+            self.close();
+            self.end(start.op, status::CANCELLED, 1, "A stop has superseded the start");
+        }
         if op.task != "monitor" || op.interval_ms == 0 {
             self.queue.push_back(Job::Once(op));
             return self.run_queue();

@@ -129,6 +129,11 @@ impl OpRecord {
         format!("{}_{}_{}", self.rsc, self.task, self.interval_ms)
     }
 
+    /// The entry's `last-rc-change`.
+    pub fn time(&self) -> i64 {
+        if self.interval_ms > 0 && self.rc_change > 0 { self.rc_change } else { self.run_time }
+    }
+
     /// The operation's name in logs.
     pub fn describe(&self) -> &str {
         if self.task == "monitor" && self.interval_ms == 0 { "probe" } else { &self.task }
@@ -233,12 +238,7 @@ impl OpRecord {
             .with("op-status", self.status.to_string())
             .with("interval", self.interval_ms.to_string());
         if self.run_time > 0 || self.rc_change > 0 || self.exec_time > 0 || self.queue_time > 0 {
-            let changed = if self.interval_ms > 0 && self.rc_change > 0 {
-                self.rc_change
-            } else {
-                self.run_time
-            };
-            op.set("last-rc-change", changed.to_string());
+            op.set("last-rc-change", self.time().to_string());
             op.set("exec-time", self.exec_time.to_string());
             op.set("queue-time", self.queue_time.to_string());
         }

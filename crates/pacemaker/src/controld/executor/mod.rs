@@ -130,8 +130,8 @@ pub enum CibRequestKind {
     History,
     /// A dry run that checks whether a user may delete a resource's history.
     DeleteAllowed { rsc: String, requester: Requester },
-    /// Removes the entry of a cancelled operation.
-    Erased { key: String, rsc: String, requester: Requester },
+    /// Removes the entry of a cancelled operation. Without `is_recorded`, there may be none.
+    Erased { key: String, rsc: String, requester: Requester, is_recorded: bool },
 }
 
 #[derive(Debug, Default)]
@@ -154,6 +154,21 @@ impl ResourceState {
     fn completed_ops(&self) -> impl Iterator<Item = &OpRecord> {
         self.last.iter().chain(&self.failed).chain(self.recurring.values())
     }
+
+    /// Dates `op` after the entries from which the scheduler can distinguish it only by time: other
+    /// results of the same monitor and, if `op` is pending, an earlier failure of that operation.
+    /// Otherwise a new failure would look outdated after the clock has stepped back.
+    fn keep_order(&self, op: &mut OpRecord) {
+        let is_pending = op.status == status::PENDING;
+        let earlier = self.failed.iter().chain(self.recurring.values()).filter(|known| {
+            known.op_key() == op.op_key()
+                && (is_pending || op.interval_ms > 0 && known.call_id == op.call_id)
+        });
+        if let Some(latest) = earlier.map(OpRecord::time).max().filter(|at| *at >= op.time()) {
+            op.rc_change = latest.saturating_add(1);
+            op.run_time = op.rc_change;
+        }
+    }
 }
 
 /// An operation that the daemon has accepted.
@@ -162,6 +177,8 @@ struct Pending {
     op: OpRecord,
     /// The requester of a cancellation, if any. The history entry is then removed as well.
     remove: Option<Requester>,
+    /// The daemon has been asked to cancel it.
+    is_cancelling: bool,
     /// The action's `shutdown-lock`.
     lock: Option<String>,
     /// A recurring operation stays pending after its first result.
@@ -172,27 +189,13 @@ struct Pending {
 
 impl Pending {
     fn new(op: OpRecord, lock: Option<String>) -> Pending {
-        Pending { op, remove: None, lock, has_result: false, fails: false }
+        Pending { op, remove: None, is_cancelling: false, lock, has_result: false, fails: false }
     }
 }
 
 /// The operation's `record-pending` setting, if any. The scheduler sets it for migrations.
 fn records_pending(op: &OpRecord) -> Option<bool> {
     op.params.get("CRM_meta_record_pending").map(|text| text != "false")
-}
-
-/// The history entry for a running operation; `None` if it is not recorded. As in Pacemaker, it has
-/// call id -1 and result 193 ("pending").
-fn pending_record(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
-    let wanted = records_pending(op) != Some(false);
-    (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
-        call_id: -1,
-        rc: 193,
-        status: status::PENDING,
-        run_time: epoch,
-        rc_change: epoch,
-        ..op.clone()
-    })
 }
 
 /// A command that the daemon has not answered.
@@ -203,11 +206,8 @@ enum Call {
         op: OpRecord,
         lock: Option<String>,
     },
-    Cancel {
-        rsc: String,
-        key: String,
-        requester: Option<Requester>,
-    },
+    /// Cancels the operation with this call id.
+    Cancel(i32),
     Unregister {
         rsc: String,
         requester: Option<Requester>,
@@ -302,7 +302,9 @@ impl Executor {
     pub fn reset(&mut self, keep_metadata: bool) {
         self.flush();
         self.resources.clear();
-        self.pending = InProgress::default();
+        for pending in std::mem::take(&mut self.pending).into_all() {
+            self.confirm_cancellation(pending);
+        }
         self.calls.clear();
         self.records = HistoryBatch::default();
         self.waiting.clear();
@@ -494,9 +496,27 @@ impl Executor {
         self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Plain);
     }
 
+    /// The history entry for a running operation; `None` if it is not recorded. As in Pacemaker, it
+    /// has call id -1 and result 193 ("pending").
+    fn pending_record(&self, op: &OpRecord) -> Option<OpRecord> {
+        if records_pending(op) == Some(false) || !history::is_recordable(&op.task) {
+            return None;
+        }
+        let mut op = OpRecord {
+            call_id: -1,
+            rc: 193,
+            status: status::PENDING,
+            run_time: self.now.unix_seconds,
+            rc_change: self.now.unix_seconds,
+            ..op.clone()
+        };
+        self.resources.get(&op.rsc)?.keep_order(&mut op);
+        Some(op)
+    }
+
     /// Records a running operation in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
-        if let Some(op) = pending_record(op, self.now.unix_seconds) {
+        if let Some(op) = self.pending_record(op) {
             self.write_history(&op, None);
         }
     }

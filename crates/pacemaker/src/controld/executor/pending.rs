@@ -55,16 +55,13 @@ impl InProgress {
         self.by_call.get_mut(&call)
     }
 
-    pub(super) fn remove_key(&mut self, rsc: &str, key: &str) {
-        while let Some(call) = self.call_of(rsc, key) {
-            self.remove(call);
-        }
+    pub(super) fn remove_key(&mut self, rsc: &str, key: &str) -> Option<Pending> {
+        self.remove(self.call_of(rsc, key)?)
     }
 
-    pub(super) fn remove_resource(&mut self, rsc: &str) {
-        for call in self.by_resource.remove(rsc).unwrap_or_default() {
-            self.by_call.remove(&call);
-        }
+    pub(super) fn remove_resource(&mut self, rsc: &str) -> Vec<Pending> {
+        let calls = self.by_resource.remove(rsc).unwrap_or_default();
+        calls.iter().filter_map(|call| self.by_call.remove(call)).collect()
     }
 
     fn call_of(&self, rsc: &str, key: &str) -> Option<i32> {

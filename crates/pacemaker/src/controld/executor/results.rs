@@ -56,14 +56,9 @@ impl Executor {
                 );
                 self.process_result(op, None);
             }
-            Some(Call::Cancel { rsc, key, requester }) => {
-                if rc != 0 && self.pending.find_mut(&rsc, &key).is_some() {
-                    self.pending.remove_key(&rsc, &key);
-                    if requester.is_some() {
-                        self.erase_entry(&rsc, &key, requester);
-                    }
-                }
-            }
+            // An event reports the end of the operation.
+            Some(Call::Cancel(_)) if rc == 0 => {}
+            Some(Call::Cancel(call)) => self.forget(call),
             Some(Call::Reprobe { rsc }) => {
                 if rc == EINPROGRESS {
                     // The running operation will write an entry; delete it when the operation ends.
@@ -86,9 +81,11 @@ impl Executor {
     /// Tracks an operation that was accepted with call id `call`.
     fn accepted(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
         op.call_id = call;
-        if op.interval_ms > 0 {
-            // The executor replaces an operation of the same key.
-            self.pending.remove_key(&op.rsc, &op.op_key());
+        // The executor replaces an operation of the same key.
+        if op.interval_ms > 0
+            && let Some(replaced) = self.pending.remove_key(&op.rsc, &op.op_key())
+        {
+            self.confirm_cancellation(replaced);
         }
         let has_long_delay = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
         let accepted = has_long_delay.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
@@ -203,8 +200,11 @@ impl Executor {
         if op.status == status::CANCELLED {
             if op.interval_ms == 0 {
                 // Its exit status is 0, so the DC would take a cancelled stop for a successful one.
-                let refusal = (status::INVALID, cleanup::BEING_CLEANED_UP);
-                self.refuse(op, &Requester::default(), refusal);
+                let reason = match std::mem::take(&mut op.exit_reason) {
+                    reason if reason.is_empty() => cleanup::BEING_CLEANED_UP.to_owned(),
+                    reason => reason,
+                };
+                self.refuse(op, &Requester::default(), (status::INVALID, &reason));
             } else if removing.is_some() {
                 let key = op.op_key();
                 self.erase_entry(&op.rsc.clone(), &key, removing);
@@ -213,10 +213,15 @@ impl Executor {
             }
             return;
         }
-        if is_recordable(&op.task) {
+        if !is_recordable(&op.task) {
+            self.output(Output::Acknowledge(Requester::default(), op.clone()));
+        } else if let Some(state) = self.resources.get(&op.rsc) {
+            state.keep_order(&mut op);
             self.write_history(&op, lock.as_deref());
         } else {
-            self.output(Output::Acknowledge(Requester::default(), op.clone()));
+            // The reply to a cleanup has overtaken this result, for which the DC may be waiting.
+            let refusal = (status::INVALID, cleanup::BEING_CLEANED_UP);
+            return self.refuse(op, &Requester::default(), refusal);
         }
         self.remember(op);
     }
@@ -366,7 +371,7 @@ impl Executor {
             CibRequestKind::DeleteAllowed { rsc, requester } => {
                 self.on_delete_checked(&rsc, rc, requester)
             }
-            CibRequestKind::Erased { key, rsc, requester } => {
+            CibRequestKind::Erased { key, rsc, requester, is_recorded } => {
                 if rc != 0 && rc != -6 {
                     let text = format!(
                         "Could not erase the history of {key} from the CIB: {}. Check the log of \
@@ -375,7 +380,10 @@ impl Executor {
                     );
                     self.log(Priority::Error, text);
                 }
-                self.erased(&rsc, rc, &requester);
+                // Deleting an entry that does not exist also succeeds.
+                if rc != 0 || !is_recorded {
+                    self.acknowledge_cancellation(&rsc, &requester);
+                }
             }
         }
     }
@@ -399,6 +407,9 @@ impl Executor {
                 ),
             );
             (failure.run_time, failure.rc_change) = (now.unix_seconds, now.unix_seconds);
+            if let Some(state) = self.resources.get(&failure.rsc) {
+                state.keep_order(&mut failure);
+            }
             self.write_history(&failure, None);
             self.remember(failure);
         }
@@ -434,12 +445,11 @@ impl Executor {
     pub fn full_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
         // Include running operations so that the DC waits for them.
-        let epoch = self.now.unix_seconds;
         let pending = self.pending.all().map(|pending| &pending.op);
         let running: Vec<OpRecord> = pending
             .chain(self.waiting.iter().map(|(op, _)| op))
             .filter(|op| op.interval_ms == 0)
-            .filter_map(|op| pending_record(op, epoch))
+            .filter_map(|op| self.pending_record(op))
             .collect();
         for (rsc, state) in &self.resources {
             let mut resource = state.info.to_xml();
@@ -512,7 +522,7 @@ impl Executor {
         let all: Vec<(String, String)> =
             recurring.map(|pending| (pending.op.rsc.clone(), pending.op.op_key())).collect();
         for (rsc, key) in all {
-            self.end_recurring(&rsc, &key, None);
+            self.end_recurring(&rsc, &key);
         }
     }
 
@@ -530,6 +540,10 @@ impl Executor {
             _ => None,
         });
         for pending in accepted.into_iter().chain(asked.collect::<Vec<_>>()) {
+            if pending.remove.is_some() {
+                self.confirm_cancellation(pending);
+                continue;
+            }
             let op = OpRecord {
                 rc: 1,
                 status: status::NOT_CONNECTED,

@@ -178,6 +178,15 @@ fn a_permanent_error_fails_a_start() {
 }
 
 #[test]
+fn a_stop_ends_the_attempts_of_a_start() {
+    let mut fixture = fixture();
+    fixture.request("start");
+    assert_eq!(fixture.request("stop"), ["close", "start #1 1/1", "stop #2 0/0"]);
+    assert_eq!(fixture.handle_connect_result(1, Ok(())), [""; 0]);
+    assert_eq!(fixture.wait(100_000), [""; 0]);
+}
+
+#[test]
 fn operations_wait_for_those_before_them() {
     let mut fixture = fixture();
     fixture.request("start");
