@@ -113,7 +113,8 @@ pub enum Event {
     AwaitingSbd,
     /// A daemon that was already running is now supervised.
     Adopted(Daemon, u32),
-    Died(Daemon, ExitStatus),
+    /// The process id is `None` if the daemon could not be started.
+    Died(Daemon, Option<u32>, ExitStatus),
     Respawning(Daemon),
     /// The daemon exceeded the respawn limit.
     GivenUp(Daemon),
@@ -220,10 +221,7 @@ impl Core {
                 }
             }
             Input::NotSpawned(daemon) => self.on_end(now, daemon, ExitStatus::Gone),
-            Input::Ended(daemon, end) => {
-                self.child(daemon).pid = None;
-                self.on_end(now, daemon, end);
-            }
+            Input::Ended(daemon, end) => self.on_end(now, daemon, end),
             Input::HealthChecked(daemon, check) => self.on_health_check(now, daemon, check),
             Input::Cluster(is_connected) => {
                 self.cluster = is_connected;
@@ -306,6 +304,7 @@ impl Core {
     }
 
     fn on_end(&mut self, now: Time, daemon: Daemon, end: ExitStatus) {
+        let pid = self.child(daemon).pid.take();
         if self.state == State::ShuttingDown {
             if self.stopping.as_ref().is_some_and(|stopping| stopping.daemon == daemon) {
                 self.stopping = None;
@@ -316,7 +315,7 @@ impl Core {
         if !self.is_up() {
             return;
         }
-        self.event(Event::Died(daemon, end));
+        self.event(Event::Died(daemon, pid, end));
         match end {
             ExitStatus::Code(code) if code == CrmExit::Fatal.code() => {
                 self.child(daemon).given_up = true;

@@ -568,26 +568,26 @@ fn log(event: Event) {
         Event::Adopted(daemon, pid) => {
             base::notice!("Tracking existing {} process (pid={pid})", daemon.name());
         }
-        Event::Died(daemon, end) => match end {
-            ExitStatus::Code(0) => base::info!("{} exited with status 0 (OK)", daemon.name()),
-            ExitStatus::Code(code) => {
-                let text =
-                    CrmExit::from_code(code).map_or("Unknown exit status", CrmExit::description);
-                base::error!("{} exited with status {code} ({text})", daemon.name());
+        Event::Died(daemon, pid, end) => {
+            let pid = pid.map(|pid| format!("[{pid}]")).unwrap_or_default();
+            let name = format!("{}{pid}", daemon.name());
+            match end {
+                ExitStatus::Code(0) => base::info!("{name} exited with status 0 (OK)"),
+                ExitStatus::Code(code) => {
+                    let text = CrmExit::from_code(code)
+                        .map_or("Unknown exit status", CrmExit::description);
+                    base::error!("{name} exited with status {code} ({text})");
+                }
+                ExitStatus::Signal(signal) => base::error!(
+                    "{name} terminated with signal {signal} ({})",
+                    agents::exit_status::signal_name(signal)
+                ),
+                ExitStatus::Gone => base::error!(
+                    "{name} is not running; its exit status is unknown. Look for the cause in the \
+                     preceding log lines"
+                ),
             }
-            ExitStatus::Signal(signal) => base::error!(
-                "{} terminated with signal {signal} ({})",
-                daemon.name(),
-                agents::exit_status::signal_name(signal)
-            ),
-            ExitStatus::Gone => {
-                base::error!(
-                    "{} is not running; its exit status is unknown. Look for the cause in the \
-                     preceding log lines",
-                    daemon.name()
-                )
-            }
-        },
+        }
         Event::Respawning(daemon) => {
             base::notice!("Respawning {} subdaemon after unexpected exit", daemon.name());
         }
