@@ -135,6 +135,8 @@ pub struct Attrd {
     requesting_shutdown: bool,
     /// This daemon is exiting.
     shutting_down: bool,
+    /// There is no CIB to write to.
+    pub(super) stand_alone: bool,
     /// Names of Pacemaker Remote nodes that values were set for.
     remotes: BTreeMap<String, ()>,
     pub(super) next_tag: u64,
@@ -159,10 +161,16 @@ impl Attrd {
             alerts: Alerts::default(),
             requesting_shutdown: false,
             shutting_down: false,
+            stand_alone: false,
             remotes: BTreeMap::new(),
             next_tag: 1,
             outputs: VecDeque::new(),
         }
+    }
+
+    /// Works without a CIB manager (`-s`).
+    pub fn set_stand_alone(&mut self) {
+        self.stand_alone = true;
     }
 
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
@@ -377,6 +385,7 @@ impl Attrd {
         self.fill_host(&mut request);
         let known = request.get("attr_name").is_some_and(|name| self.attributes.contains_key(name));
         if request.get("task") == Some("update-delay") && !known {
+            self.refuse_delay(request.get("attr_name").unwrap_or(""));
             return Vec::new();
         }
         self.expand_value(&mut request);
@@ -503,6 +512,16 @@ fn is_true(text: Option<&str>) -> bool {
     text.is_some_and(|text| {
         matches!(text.to_ascii_lowercase().as_str(), "1" | "true" | "yes" | "on" | "y")
     })
+}
+
+/// A write delay as Pacemaker logs it: `no`, `5s` or `1.500s`.
+fn delay_text(delay: Duration) -> String {
+    match (delay.as_secs(), delay.subsec_millis()) {
+        (0, 0) => "no".to_owned(),
+        (0, millis) => format!("{millis}ms"),
+        (seconds, 0) => format!("{seconds}s"),
+        (seconds, millis) => format!("{seconds}.{millis:03}s"),
+    }
 }
 
 /// Attributes of a list update are defaults of its `<op>` children.

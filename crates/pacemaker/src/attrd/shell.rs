@@ -47,6 +47,8 @@ struct Shell {
     group: Group,
     core: Attrd,
     cib: CibLink,
+    /// There is no CIB manager to connect to.
+    stand_alone: bool,
     /// Writes in flight: the CIB call id and the core's tag.
     writes: Vec<(u32, u64)>,
     /// The call id of a pending query for the alerts.
@@ -57,10 +59,12 @@ struct Shell {
 
 /// `pacemaker-attrd`.
 pub fn main(args: &[String]) -> i32 {
-    if let Err(exit) = daemon::start("pacemaker-attrd", args) {
+    let (stand_alone, args): (Vec<String>, Vec<String>) =
+        args.iter().cloned().partition(|arg| matches!(arg.as_str(), "-s" | "--stand-alone"));
+    if let Err(exit) = daemon::start("pacemaker-attrd", &args) {
         return exit;
     }
-    match run() {
+    match run(!stand_alone.is_empty()) {
         Ok(exit) => exit.code(),
         Err(error) => {
             base::error!("{}", daemon::fatal_error(&error));
@@ -119,22 +123,20 @@ pub fn message_kind(xml: &Element) -> Kind {
     if xml.has("crm_task") { Kind::Crmd } else { Kind::Attrd }
 }
 
-fn run() -> io::Result<CrmExit> {
-    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-    let mut cib = None;
+fn wait_for_cib() -> io::Result<Live> {
     for _ in 0..CIB_TRIES {
         qb::progress::step();
-        cib = connect_cib();
-        if cib.is_some() {
-            break;
+        if let Some(cib) = connect_cib() {
+            return Ok(cib);
         }
         std::thread::sleep(CIB_RETRY);
     }
-    let Some(mut cib) = cib else {
-        return Err(io::Error::other(
-            "the CIB manager is not running; check the log of pacemaker-based",
-        ));
-    };
+    Err(io::Error::other("the CIB manager is not running; check the log of pacemaker-based"))
+}
+
+fn run(stand_alone: bool) -> io::Result<CrmExit> {
+    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
+    let mut cib = if stand_alone { None } else { Some(wait_for_cib()?) };
     let (mut wire, group) = Wire::connect("attrd", true).map_err(|error| {
         io::Error::other(format!(
             "cannot connect to Corosync: {error}; check `systemctl status corosync`"
@@ -144,8 +146,8 @@ fn run() -> io::Result<CrmExit> {
     base::info!("Cluster connection active, local node is {own}");
     let mine = transient_attributes(&own);
     let respawned = std::env::var("PCMK_respawned").is_ok_and(|value| value == "true");
-    let known = if respawned { own_attributes(&mut cib, &mine) } else { None };
-    if known.is_none() {
+    let known = cib.as_mut().filter(|_| respawned).and_then(|cib| own_attributes(cib, &mine));
+    if let (None, Some(cib)) = (&known, &mut cib) {
         let erase = cib::Request {
             section: Some(&mine),
             options: cib::call::XPATH | cib::call::QUORUM_OVERRIDE | cib::call::DISCARD_REPLY,
@@ -167,9 +169,15 @@ fn run() -> io::Result<CrmExit> {
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
     lp.add(wire.fd(), CLUSTER, Interest::READ)?;
-    lp.add(cib.fd(), CIB, Interest::READ)?;
+    if let Some(cib) = &cib {
+        lp.add(cib.fd(), CIB, Interest::READ)?;
+    }
     lp.add(&signals, SIGNALS, Interest::READ)?;
     let mut core = Attrd::new(&own, group.own_id());
+    if stand_alone {
+        base::notice!("Starting Pacemaker node attribute manager in standalone mode");
+        core.set_stand_alone();
+    }
     core.handle_input(now(), Input::Peers(group.peers()));
     core.handle_input(now(), Input::Started);
     if let Some(known) = known {
@@ -182,7 +190,8 @@ fn run() -> io::Result<CrmExit> {
         wire,
         group,
         core,
-        cib: CibLink::new(Some(cib), CIB_RETRY),
+        cib: CibLink::new(cib, CIB_RETRY),
+        stand_alone,
         writes: Vec::new(),
         alerts_query: None,
         executor: None,
@@ -199,7 +208,7 @@ fn run() -> io::Result<CrmExit> {
             .next_deadline()
             .into_iter()
             .chain(shell.group.next_deadline())
-            .chain(shell.cib.next_deadline())
+            .chain(shell.cib.next_deadline().filter(|_| !stand_alone))
             .min();
         shell.lp.wait(deadline, &mut events)?;
         for event in &events {
@@ -371,7 +380,7 @@ impl Shell {
     }
 
     fn reconnect_cib(&mut self) {
-        if self.cib.reconnect(&self.lp, CIB, connect_cib) {
+        if !self.stand_alone && self.cib.reconnect(&self.lp, CIB, connect_cib) {
             base::notice!("Connected to the CIB manager again");
             self.read_alerts();
             self.handle_input(Input::CibReconnected);

@@ -538,3 +538,35 @@ fn the_writer_erases_lost_nodes_with_newer_feature_sets() {
         assert_eq!(cluster.erased.len(), erased, "{set}");
     }
 }
+
+#[test]
+fn updates_and_delays_are_logged_with_their_sender() {
+    for (stand_alone, set) in [(false, ""), (true, " in instance_attributes")] {
+        let mut attrd = Attrd::new("n1", NodeId(1));
+        if stand_alone {
+            attrd.set_stand_alone();
+        }
+        for (task, name, value, delay) in [
+            ("update", "a", "1", "0"),
+            ("update-both", "a", "2", "1500ms"),
+            ("update-delay", "b", "", "5"),
+        ] {
+            let update = format!(
+                "<m src='n2' task='{task}' attr_host='n3' attr_name='{name}' attr_value='{value}' \
+                 attr_dampening='{delay}'/>"
+            );
+            attrd.handle_input(Now::default(), Input::Peer(&xml::parse(&update).unwrap()));
+        }
+        let outputs = std::iter::from_fn(|| attrd.poll_output());
+        let log: Vec<String> = outputs
+            .filter_map(|output| if let Output::Log(_, text) = output { Some(text) } else { None })
+            .collect();
+        let expected = [
+            format!("Setting a[n3]{set}: (unset) -> 1 | from n2 with no write delay"),
+            "Update attribute a delay to 1500ms (1500ms)".to_owned(),
+            format!("Setting a[n3]{set}: 1 -> 2 | from n2 with 1.500s write delay"),
+        ];
+        assert_eq!(log[..3], expected);
+        assert!(log[3].starts_with("Could not update the delay of b"), "{log:?}");
+    }
+}

@@ -47,7 +47,7 @@ impl Attrd {
     /// overrides the dampening.
     pub(super) fn write(&mut self, name: &str, ignore_delay: bool) {
         let Some(attribute) = self.attributes.get(name) else { return };
-        if attribute.is_private || attribute.in_flight.is_some() {
+        if self.stand_alone || attribute.is_private || attribute.in_flight.is_some() {
             return;
         }
         if attribute.timer.is_some() && !ignore_delay {

@@ -32,6 +32,7 @@ impl Attrd {
                     for op in message.children() {
                         let mut op = op.clone();
                         inherit(&mut op, message);
+                        op.set("src", from.as_str());
                         self.apply(now, &op, false);
                     }
                 }
@@ -194,7 +195,7 @@ impl Attrd {
             }
         }
         for child in message.children() {
-            self.apply(now, child, true);
+            self.apply(now, &child.clone().with("src", from), true);
         }
         if sender_won {
             self.send_unseen();
@@ -228,7 +229,7 @@ impl Attrd {
         let dampening = update.get("attr_dampening").map(base::interval::parse);
         if !self.attributes.contains_key(&name) {
             if task == Some("update-delay") {
-                return;
+                return self.refuse_delay(&name);
             }
             let attribute = Attribute {
                 name: name.clone(),
@@ -251,6 +252,12 @@ impl Attrd {
                         changed
                     });
                     if changed {
+                        let text = format!(
+                            "Update attribute {name} delay to {}ms ({})",
+                            wanted.as_millis(),
+                            update.get("attr_dampening").unwrap_or("")
+                        );
+                        self.log(base::log::Priority::Info, text);
                         self.write_or_elect(now, &name, true);
                     }
                 }
@@ -297,6 +304,14 @@ impl Attrd {
         }
     }
 
+    pub(super) fn refuse_delay(&mut self, name: &str) {
+        let text = format!(
+            "Could not update the delay of {name}: the attribute does not exist. Set a value too, \
+             with `attrd_updater --update-both`"
+        );
+        self.log(base::log::Priority::Warning, text);
+    }
+
     pub(super) fn apply_value(
         &mut self,
         now: Now,
@@ -314,6 +329,13 @@ impl Attrd {
         let is_writer = self.is_writer();
         let Some(attribute) = self.attributes.get_mut(name) else { return };
         let dampening = attribute.dampening;
+        // Pacemaker 2.1.5 does not name the kind of set, and has no stand-alone mode.
+        let names_set = self.stand_alone || self.election.feature_set().has_transactions();
+        let set = if names_set || attribute.kind != Kind::Instance {
+            format!(" in {}", attribute.kind.element())
+        } else {
+            String::new()
+        };
         let value = attribute.entry(host);
         value.is_remote |= is_remote;
         let differs = match (&value.current, wanted) {
@@ -336,9 +358,11 @@ impl Attrd {
         } else if differs {
             let shown = |value: Option<&str>| value.unwrap_or("(unset)").to_owned();
             let text = format!(
-                "Setting {name}[{host}]: {} -> {}",
+                "Setting {name}[{host}]{set}: {} -> {} | from {} with {} write delay",
                 shown(value.current.as_deref()),
-                shown(wanted)
+                shown(wanted),
+                update.get("src").unwrap_or("an unknown node"),
+                delay_text(dampening)
             );
             value.current = wanted.map(str::to_owned);
             attribute.changed = true;
