@@ -423,3 +423,17 @@ fn metadata_is_not_retried_for_a_removed_device() {
     net.time(at(31));
     assert_eq!(net.nodes["n1"].next_deadline(), None);
 }
+
+#[test]
+fn fencing_that_is_dated_in_the_future_does_not_satisfy_a_tolerance() {
+    for (step, runs) in [(0, 1), (-3600, 2)] {
+        let mut net = Net::new(1);
+        net.register("n1", "dev", "pcmk_host_list='n2'");
+        net.fence(at(1), "n1", "n2", "off", 0x1000);
+        let request = "<stonith_command st_op='st_fence' st_callid='6' st_callopt='4096' \
+                       st_timeout='60'><st_calldata><st_fence st_target='n2' st_timeout='60' \
+                       st_device_action='off' st_tolerance='30'/></st_calldata></stonith_command>";
+        net.ask(Now { unix_seconds: at(9).unix_seconds + step, ..at(9) }, "n1", request);
+        assert_eq!(net.runs.len(), runs, "{step}");
+    }
+}

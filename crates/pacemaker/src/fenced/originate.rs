@@ -127,11 +127,7 @@ impl Core {
             return self.announce(&id, wire::done());
         }
         if parsed.tolerance_s > 0
-            && self.was_fenced_since(
-                target,
-                action,
-                now.unix_seconds - i64::from(parsed.tolerance_s),
-            )
+            && self.was_fenced_within(target, action, now, i64::from(parsed.tolerance_s))
         {
             let text = format!(
                 "Target {target} was fenced ({action}) less than {}s ago",
@@ -327,12 +323,14 @@ impl Core {
         })
     }
 
-    fn was_fenced_since(&self, target: &str, action: &str, since: i64) -> bool {
+    fn was_fenced_within(&self, target: &str, action: &str, now: Now, seconds: i64) -> bool {
+        // A time in the future says nothing about the age: a clock has stepped back, or is ahead.
+        let recent = now.unix_seconds - seconds..=now.unix_seconds;
         self.operations.values().any(|op| {
             op.state == State::Done
                 && op.target.eq_ignore_ascii_case(target)
                 && op.action == action
-                && op.completed >= since
+                && recent.contains(&op.completed)
         })
     }
 
