@@ -186,6 +186,13 @@ pub enum EventData {
         /// The ids of the changed objects.
         objects: Vec<String>,
     },
+    /// A join replaced the configuration of the event's node by a different one that was not newer.
+    Discarded {
+        /// The epoch of the discarded configuration.
+        number: u64,
+        /// The node whose configuration was kept.
+        kept: String,
+    },
     /// A problem (see `crm status problems`) began. Several nodes may report it. While it lasts,
     /// further reports with the same `problem` and level are repeats, and are not shown.
     Problem {
@@ -298,6 +305,7 @@ kinds! {
     Fencing = "fencing",
     Resource = "resource",
     Change = "change",
+    Discarded = "discarded",
     Problem = "problem",
     ProblemOver = "problem_over",
     Alert = "alert",
@@ -321,6 +329,7 @@ impl Event {
         let mut nodes = vec![self.node.as_str()];
         match &self.data {
             EventData::Link { peer: other, .. }
+            | EventData::Discarded { kept: other, .. }
             | EventData::Fencing { target: other, .. }
             | EventData::Problem { subject: other, .. }
             | EventData::ProblemOver { subject: other, .. } => nodes.push(other),

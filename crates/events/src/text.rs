@@ -81,6 +81,9 @@ impl EventData {
                 let with = with.as_ref().map(|with| format!(" with {with}")).unwrap_or_default();
                 format!("Change {number}: {author} changed {what}{with}.")
             }
+            EventData::Discarded { number, kept } => format!(
+                "The configuration of {node} (change {number}) was discarded for that of {kept}."
+            ),
             EventData::Problem { problem_kind, subject, .. } => {
                 format!("{subject} has a problem: {}.", problem_kind.replace('_', " "))
             }

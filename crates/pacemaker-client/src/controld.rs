@@ -14,6 +14,10 @@ use xml::Element;
 use crate::client::{Client, ClientError};
 use crate::envelope;
 
+/// The transient attribute that the DC sets for a node whose configuration a join has discarded
+/// although it was not older. The value is the epoch of that configuration.
+pub const DISCARDED_ATTRIBUTE: &str = "#discarded-configuration";
+
 /// Identifies a resource in requests.
 #[derive(Debug, Clone, Default)]
 pub struct ResourceName<'a> {

@@ -237,7 +237,7 @@ options! {
          priority fencing delay is disabled.";
 
     NODE_PENDING_TIMEOUT: Duration = "node-pending-timeout", Some("0");
-        Schedulerd [Scheduler];
+        Schedulerd [Controller, Scheduler];
         "How long to wait for a node that has joined the cluster to join the controller process \
          group",
         "Fence nodes that do not join the controller process group within this much time after \

@@ -185,10 +185,15 @@ impl Based {
             out: VecDeque::new(),
         };
         if !status.is_ok() {
+            let schema = based.cib.get("validate-with").unwrap_or("none");
+            let cause = match cib::schema::version_of(schema) {
+                Some(_) => format!("It violates its schema, {schema}"),
+                None => format!("Its schema, {schema}, is unknown to this version"),
+            };
             let text = format!(
-                "The loaded configuration is unusable: {status}. Find the errors in cib.xml with \
-                 `crm_verify --xml-file`, then load a corrected copy with `cibadmin --replace \
-                 --xml-file FILE`"
+                "The loaded configuration is unusable: {status}. {cause}. Find the errors in \
+                 cib.xml with `crm_verify --xml-file`, correct them, delete cib.xml.sig and start \
+                 pacemaker again"
             );
             based.log(Priority::Error, text);
         }

@@ -14,12 +14,13 @@ use super::connections::Attempt;
 use super::core::Controller;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::members::feature_set::digest_escaping;
+use super::nodes::Phase;
 use super::nodes::node_state::StateFields;
 use super::outbox::CibCall;
 use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::graph::{Completion, INFINITY};
 use crate::cluster::election::{Outcome, Phase as ElectionPhase};
-use crate::cluster::peers::Peer;
+use crate::cluster::peers::{Peer, State as PeerState};
 
 impl Controller {
     pub(super) fn execute(&mut self, action: Action) {
@@ -165,7 +166,10 @@ impl Controller {
                 }
             }
             Action::LrmDisconnect => self.executor_disconnect(),
-            Action::HaDisconnect => self.out.push(Output::LeaveGroup),
+            Action::HaDisconnect => {
+                self.flags.left_group = true;
+                self.out.push(Output::LeaveGroup);
+            }
             Action::CibStop => self.cib_stop(),
             Action::Stop => {
                 self.out.push(Output::CloseIpc);
@@ -223,12 +227,16 @@ impl Controller {
                 // Another node is DC, so discard the fencing results that were kept in case this
                 // node became DC.
                 self.nodes.take_unrecorded();
+                self.flags.cib_is_new = false;
                 if self.flags.shutdown {
                     actions.push(Action::ShutdownReq);
                 }
             }
             State::Recovery => actions.push(Action::Recover),
-            State::PolicyEngine => self.join().check_confirmed(),
+            State::PolicyEngine => {
+                self.write_dc_options();
+                self.join().check_confirmed();
+            }
             State::Stopping | State::Terminate => {
                 self.flags.shutdown = true;
                 self.fsm.shutting_down = true;
@@ -258,7 +266,10 @@ impl Controller {
         if self.connections.has(service) {
             return;
         }
-        if service == Service::Scheduler && self.flags.shutdown && !self.flags.is_dc {
+        if service == Service::Scheduler
+            && self.flags.shutdown
+            && (!self.flags.is_dc || self.connections.has_failed(service))
+        {
             return;
         }
         match self.connections.attempt(service) {
@@ -286,7 +297,7 @@ impl Controller {
         self.timers.dc = None;
         self.feature_set.follow_dc(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
         self.operations.set_escaping(digest_escaping(offer));
-        self.out.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
+        self.out.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::whole());
     }
 
     /// Completes the start-up, or stalls until its preconditions are met.
@@ -440,6 +451,24 @@ impl Controller {
         self.out.log(Priority::Info, format!("The cluster uses feature set {feature_set}"));
         let cib = Element::new("cib").with("crm_feature_set", feature_set);
         self.out.cib_modify(CibCall::Takeover, "cib", 0, cib);
+        self.flags.dc_options_due = true;
+        self.read_config();
+    }
+
+    /// Writes the options that describe the DC, once the joined nodes are known to have the latest
+    /// configuration. Each change raises the epoch, with which an outdated CIB could win the next
+    /// join. The scheduler does not wait for this: its input always has the DC's `have-watchdog`.
+    fn write_dc_options(&mut self) {
+        let n_joined = self.nodes.count(Phase::Confirmed);
+        let in_ring = |peer: &&Peer| peer.state == Some(PeerState::Member);
+        // Quorum also counts the votes of nodes whose controller has not joined yet.
+        let is_current = self.quorum.is_quorate
+            && (n_joined >= self.group.peers().iter().filter(in_ring).count()
+                || self.setup.n_configured.is_some_and(|n| n_joined * 2 > n));
+        let is_first = std::mem::take(&mut self.flags.cib_is_new) && n_joined == 1;
+        if !(is_current || is_first) || !std::mem::take(&mut self.flags.dc_options_due) {
+            return;
+        }
         let watchdog = if self.setup.have_watchdog { "true" } else { "false" };
         let version = self.setup.version.clone();
         self.out.set_option(HAVE_WATCHDOG.name(), watchdog);
@@ -456,7 +485,6 @@ impl Controller {
                 user: None,
             },
         );
-        self.read_config();
     }
 
     /// Completes giving up the DC role. At shutdown, records that this node is expected to be down.

@@ -46,6 +46,11 @@ impl Connections {
         self.connected.contains(&service)
     }
 
+    /// Whether the latest attempt to connect has failed.
+    pub(super) fn has_failed(&self, service: Service) -> bool {
+        self.tries.contains_key(&service)
+    }
+
     /// Returns whether the daemon was connected.
     pub(super) fn remove(&mut self, service: Service) -> bool {
         self.connected.remove(&service)

@@ -70,6 +70,12 @@ pub(super) struct Flags {
     pub pe_required: bool,
     /// The start-up is complete.
     pub started: bool,
+    /// This controller has left the controllers' process group on purpose.
+    pub left_group: bool,
+    /// The local CIB had never been changed when this controller started, and has not been since.
+    pub cib_is_new: bool,
+    /// This node has become DC and not yet written options such as `dc-version`.
+    pub dc_options_due: bool,
 }
 
 /// Read access to the controller's settings and state, and the means to send messages, queue

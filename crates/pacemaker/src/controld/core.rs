@@ -19,7 +19,9 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{Now, Time};
+use xml::Element;
 
+use super::clock::WallClock;
 use super::connections::Connections;
 pub use super::context::Setup;
 use super::context::{Context, Flags};
@@ -36,6 +38,7 @@ use super::options::Options;
 use super::outbox::Outbox;
 use super::output::{Output, Service};
 use super::timers::{Timers, due};
+use super::transition::action::GraphAction;
 use crate::alerts::Alerts;
 use crate::cluster::election::{Age, Election};
 use crate::cluster::envelope::References;
@@ -64,6 +67,7 @@ pub struct Controller {
     pub(super) exit_code: i32,
     /// The DC timer has been shortened to [`FAST_START`].
     fast_start_armed: bool,
+    wall_clock: WallClock,
 
     // Connections and messages.
     pub(super) connections: Connections,
@@ -130,6 +134,7 @@ impl Controller {
             quorum: Quorum::default(),
             exit_code: 0,
             fast_start_armed: false,
+            wall_clock: WallClock::default(),
             connections: Connections::default(),
             out: Outbox::default(),
             references: References::default(),
@@ -142,6 +147,12 @@ impl Controller {
 
     pub fn is_dc(&self) -> bool {
         self.flags.is_dc
+    }
+
+    /// The number of the transition that this controller executes, and its running actions.
+    pub fn transition(&self) -> Option<(i32, impl Iterator<Item = &GraphAction>)> {
+        let graph = self.engine.graph();
+        (self.flags.is_dc && self.engine.in_transition()).then(|| (graph.id, graph.running()))
     }
 
     pub(super) fn is_own(&self, name: &str) -> bool {
@@ -222,6 +233,13 @@ impl Controller {
     /// Handles all expired timers.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
+        if let Some(step) = self.wall_clock.step(now) {
+            self.out.log(Priority::Notice, format!("The system clock has stepped by {step:+}s"));
+            if self.flags.is_dc {
+                // Rules and expiry times have to be evaluated again.
+                self.engine().abort("Clock step");
+            }
+        }
         let now = now.mono;
         if self.connections.handle_timeout(now) && self.flags.started && !self.flags.shutdown {
             self.out.push(Output::Connect(Service::Fencer));
@@ -308,6 +326,10 @@ impl Controller {
 
     pub(super) fn join(&mut self) -> JoinHandler<'_> {
         self.join.handler(&mut self.nodes, &mut self.operations, &mut self.engine, context!(self))
+    }
+
+    pub(super) fn correct_future_times(&mut self, cib: &Element) {
+        self.wall_clock.correct_future_times(&mut context!(self), cib);
     }
 
     // --- the state machine --------------------------------------------------------------------
@@ -399,6 +421,8 @@ impl Controller {
 
     fn on_group(&mut self, event: &GroupEvent) {
         match event {
+            // Corosync reports this controller's own departure like a failure.
+            _ if self.flags.left_group => {}
             GroupEvent::Message { name, xml, from } => self.on_peer_message(*from, name, xml),
             GroupEvent::Peer(change) => self.peer_changed(change),
             GroupEvent::Membership { .. } => self.nodes.set_leaving(&[]),

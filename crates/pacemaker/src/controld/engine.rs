@@ -13,6 +13,7 @@ pub(super) mod initiate;
 mod results;
 mod retry;
 pub(super) mod schedule;
+mod uncounted;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,6 +37,7 @@ use super::transition::key::Key;
 use super::transition::planning::Planning;
 use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
+use uncounted::UncountedFailures;
 
 /// More nodes usually follow the one that restores quorum, so the next transition waits for them.
 const QUORUM_DELAY: Duration = Duration::from_secs(5);
@@ -61,6 +63,7 @@ pub(super) struct Engine {
     backoff: RetryBackoff,
     throttle: Throttle,
     timers: Timers,
+    uncounted: UncountedFailures,
     /// The names of all nodes in the latest scheduler input, including remote nodes, by id.
     node_names: BTreeMap<String, String>,
 }
@@ -75,6 +78,7 @@ impl Engine {
             backoff: RetryBackoff::default(),
             throttle: Throttle::new(setup.n_cores, setup.node_action_limit),
             timers: Timers::default(),
+            uncounted: UncountedFailures::default(),
             node_names: BTreeMap::new(),
         }
     }
@@ -213,6 +217,7 @@ impl EngineHandler<'_> {
         self.cx.log(Priority::Info, text);
         self.engine.graph = graph;
         self.engine.in_transition = true;
+        self.count_missed_failures();
         self.engine.request_pass();
     }
 

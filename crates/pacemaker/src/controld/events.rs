@@ -28,9 +28,8 @@ impl Controller {
         if diff::touches(diff, "crm_config") || diff::touches(diff, "alerts") {
             self.read_config();
         }
-        if self.flags.is_dc {
-            self.engine().process_patch(diff);
-        } else {
+        self.engine().process_patch(diff);
+        if !self.flags.is_dc {
             self.record_expected_down(diff);
         }
         if diff::brings_history(diff, &self.group.own_id().to_string()) {
@@ -76,6 +75,7 @@ impl Controller {
                 }
             }
             CibCall::FeatureSet => {
+                self.flags.cib_is_new = output.is_some_and(|cib| cib.get("epoch") == Some("0"));
                 if let Some(found) = output.and_then(FeatureSet::of) {
                     self.feature_set.read_from_cib(found);
                 }
@@ -104,6 +104,8 @@ impl Controller {
                 let readiness = self.readiness();
                 if let Some(mut cib) = self.engine().accept_input(rc, output, readiness) {
                     self.correct_members(&mut cib);
+                    self.date_pending_nodes(&mut cib);
+                    self.correct_future_times(&cib);
                     self.engine().send_input(cib);
                 }
             }
@@ -190,6 +192,18 @@ impl Controller {
 
     /// Applies the result of the configuration query.
     fn on_config(&mut self, rc: i32, output: Option<&Element>) {
+        if rc == ResultCode::SCHEMA_VALIDATION.wire() {
+            let schema = output.and_then(|cib| cib.get("validate-with"));
+            let text = format!(
+                "The CIB of this node{} is unusable: {}; stopping pacemaker on this node. The log \
+                 of pacemaker-based says how to repair it",
+                schema.map(|name| format!(" (schema {name})")).unwrap_or_default(),
+                ResultCode::from_wire(rc)
+            );
+            self.out.log(Priority::Crit, text);
+            // `CrmExit::Fatal`: a restarted controller would find the same CIB.
+            return self.cx().halt(100);
+        }
         // ENXIO: nothing is configured.
         if rc != 0 && rc != -6 {
             let text =

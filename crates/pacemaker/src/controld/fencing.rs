@@ -254,6 +254,7 @@ impl FencingHandler<'_> {
     }
 
     pub fn on_connected(&mut self) {
+        self.cx.log(Priority::Notice, "Fencer successfully connected");
         self.fencing.history_at = self.cx.after(Duration::from_secs(30));
         if std::mem::take(&mut self.fencing.waiting_for_fencer) && self.cx.flags.is_dc {
             self.engine().abort("Fencer reconnected");

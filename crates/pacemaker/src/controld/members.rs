@@ -176,6 +176,10 @@ impl Controller {
             Verdict::Appeared if peer.is_active() => {
                 self.fsm.queue_input_first(FsmInput::NodeJoin, Cause::Internal, ORIGIN);
             }
+            // The scheduler's plan says when `node-pending-timeout` ends.
+            Verdict::Appeared if self.options.has_pending_timeout => {
+                self.engine().abort("Node pending");
+            }
             Verdict::Appeared | Verdict::AwaitsFencing => {}
             Verdict::ShutDown { completes } => {
                 (fields.join, fields.expected) = (true, true);
@@ -354,6 +358,23 @@ impl Controller {
             let status = Element::new("status").with_child(state);
             self.out.cib_modify(CibCall::Plain("lost node"), "status", 0, status);
             self.delete_transient_attributes(&name, 0);
+        }
+    }
+
+    /// Writes into a scheduler input since when each member has been without a controller, for
+    /// `node-pending-timeout`. Most feature sets allow no times in the CIB itself.
+    pub(super) fn date_pending_nodes(&self, cib: &mut Element) {
+        if !self.options.has_pending_timeout {
+            return;
+        }
+        let states = cib.child_mut("status").into_iter().flat_map(Element::children_mut);
+        for state in states.filter(|state| is_listed_as_member(state)) {
+            let id = state.id().and_then(|id| id.parse().ok());
+            if let Some(since) = id.and_then(|id| self.nodes.pending_since(id)) {
+                let waited = self.now.mono.since(since).as_secs();
+                let joined = self.now.unix_seconds.saturating_sub_unsigned(waited).max(1);
+                state.set(MembershipAttr::Ring.attribute(), joined.to_string());
+            }
         }
     }
 

@@ -6,6 +6,7 @@
 
 mod actions;
 mod backoff;
+mod clock;
 mod connections;
 mod context;
 pub mod core;

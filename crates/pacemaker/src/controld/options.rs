@@ -36,6 +36,8 @@ pub struct Options {
     /// The unparsed `fencing-watchdog-timeout`, unless it is zero.
     pub watchdog_timeout: Option<String>,
     pub shutdown_lock: bool,
+    /// `node-pending-timeout` is not zero.
+    pub has_pending_timeout: bool,
 }
 
 impl Default for Options {
@@ -81,6 +83,7 @@ impl Options {
             .max(1),
             watchdog_timeout: watchdog_timeout.filter(|_| watchdog).map(str::to_owned),
             shutdown_lock: values.get(&settings::SHUTDOWN_LOCK),
+            has_pending_timeout: !values.get(&settings::NODE_PENDING_TIMEOUT).is_zero(),
         }
     }
 }

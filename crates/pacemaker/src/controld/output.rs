@@ -86,6 +86,11 @@ impl CibRequest {
         }
     }
 
+    /// Asks this node's copy for the whole document.
+    pub fn whole() -> CibRequest {
+        CibRequest { options: cib_option::SCOPE_LOCAL, ..CibRequest::root() }
+    }
+
     /// Deletes what an XPath finds.
     pub fn delete(xpath: String, options: u32) -> CibRequest {
         CibRequest {
@@ -123,6 +128,12 @@ pub enum Output {
     LeaveGroup,
     /// Store the last quorate ring that had the local CIB. `None` means unknown.
     StoreLastQuorum(Option<u64>),
+    /// Record the event that a join replaced the configuration of `node` by that of `kept`.
+    Discarded {
+        node: String,
+        epoch: u64,
+        kept: String,
+    },
     /// Send a CIB request and return `Input::CibReply` with the same tag.
     Cib(u64, CibRequest),
     /// Send an update to the attribute manager.

@@ -22,8 +22,8 @@ use base::log::Priority;
 use base::{CrmExit, Now, Time};
 use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
-use events::Draft;
 use events::recorder::Input as RecorderInput;
+use events::{Draft, EventData};
 use pacemaker_client::cib::{self, Live, Op};
 use pacemaker_client::client::{Client, ClientError};
 use pacemaker_client::fenced::Fenced;
@@ -132,6 +132,7 @@ fn setup() -> Setup {
 fn run() -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let metadata = MetadataReader::start()?;
+    base::notice!("Connecting to corosync cluster infrastructure");
     let (wire, group) = Wire::connect("crmd", false).map_err(|error| {
         io::Error::other(format!(
             "cannot connect to Corosync: {error}. Check `systemctl status corosync`"
@@ -328,6 +329,10 @@ impl Shell {
             Output::Panic(reason) => {
                 base::log!(Priority::Emerg, "Signaling parent to panic: {reason}");
                 self.exit = Some(CrmExit::Panic.code());
+            }
+            Output::Discarded { node, epoch, kept } => {
+                let data = EventData::Discarded { number: epoch, kept };
+                self.record(Some(Draft::new(data).on(node)));
             }
             Output::StoreLastQuorum(ring) => last_quorum::write(ring),
             Output::Exit(code) => {

@@ -4,6 +4,7 @@
 mod fencing;
 mod growth;
 mod progress;
+mod recovery;
 mod refresh;
 mod remote;
 mod versions;
@@ -35,6 +36,8 @@ struct Node {
     cib: Vec<CibRequest>,
     log: Vec<String>,
     next_call: i32,
+    /// The content of its CIB's configuration section.
+    configuration: String,
 }
 
 struct Cluster {
@@ -42,6 +45,8 @@ struct Cluster {
     /// Undelivered CPG messages, with the sender's index.
     wire: VecDeque<(usize, Vec<u8>)>,
     now: Time,
+    /// The wall clock at time zero.
+    epoch: i64,
     /// The synapses that the simulated scheduler returns.
     graph: String,
     /// The CIB's feature set.
@@ -93,6 +98,7 @@ impl Node {
             cib: Vec::new(),
             log: Vec::new(),
             next_call: 1,
+            configuration: "<crm_config/>".to_owned(),
         }
     }
 }
@@ -103,6 +109,7 @@ impl Cluster {
             nodes: (1..=n).map(|id| Node::new(id, 100 + id, n)).collect(),
             wire: VecDeque::new(),
             now: Time::from_millis(1000),
+            epoch: 1000,
             graph: String::new(),
             document_set: "3.16.1",
             status: String::new(),
@@ -114,7 +121,7 @@ impl Cluster {
     }
 
     fn now(&self) -> Now {
-        Now { mono: self.now, unix_seconds: 1000 + self.now.as_millis().cast_signed() / 1000 }
+        Now { mono: self.now, unix_seconds: self.epoch + self.now.as_millis().cast_signed() / 1000 }
     }
 
     fn start(&mut self) {
@@ -161,6 +168,9 @@ impl Cluster {
                 }
                 Output::Cib(tag, request) => {
                     let answer = match (request.op, request.section.as_deref()) {
+                        ("cib_query", Some(path)) if path.starts_with("/cib/configuration/crm") => {
+                            (0, xml::parse(&node.configuration).ok())
+                        }
                         // `ENXIO`: no such section.
                         ("cib_query", Some(_)) => (-6, None),
                         ("cib_query", None) => (
@@ -169,9 +179,9 @@ impl Cluster {
                                 xml::parse(&format!(
                                     "<cib admin_epoch='0' epoch='5' num_updates='2' \
                                      crm_feature_set='{}'>\
-                                     <configuration><crm_config/></configuration>\
+                                     <configuration>{}</configuration>\
                                      <status>{}</status></cib>",
-                                    self.document_set, self.status
+                                    self.document_set, node.configuration, self.status
                                 ))
                                 .unwrap(),
                             ),
@@ -220,6 +230,7 @@ impl Cluster {
                 | Output::JoinGroup
                 | Output::LeaveGroup
                 | Output::ReadLoad
+                | Output::Discarded { .. }
                 | Output::OpenIpc
                 | Output::CloseIpc
                 | Output::Client(..)

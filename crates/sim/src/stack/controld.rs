@@ -227,6 +227,7 @@ impl Host {
             Output::Disconnect(_)
             | Output::Alert(_)
             | Output::CheckWatchdog(_)
+            | Output::Discarded { .. }
             | Output::OpenIpc
             | Output::CloseIpc
             | Output::Client(..) => {}

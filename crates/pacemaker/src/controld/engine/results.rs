@@ -10,10 +10,11 @@ use crate::controld::transition::result::{Record, RecordError, ResultKind};
 impl EngineHandler<'_> {
     pub fn process_patch(&mut self, diff: &Element) {
         let state = self.cx.fsm.state();
-        if self.engine.graph.complete
-            && !matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine)
-        {
-            return;
+        let is_settled =
+            matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine);
+        self.engine.uncounted.note_counts(diff);
+        if !self.cx.flags.is_dc || self.engine.graph.complete && !is_settled {
+            return self.engine.uncounted.note_failures(diff);
         }
         // A failed operation is recorded twice: as the last operation and as the last failure.
         let mut seen = std::collections::BTreeSet::new();
@@ -134,6 +135,10 @@ impl EngineHandler<'_> {
             }
         };
         let kind = self.engine.graph.classify(&self.cx.setup.te_uuid, node, &record);
+        // The removal of the operation's entry may have confirmed its cancellation already.
+        if op.get("operation") == Some("cancel") && !self.awaits(op) {
+            return;
+        }
         if matches!(kind, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
             self.count_event(&record.op_key, node, false);
         }
@@ -191,6 +196,19 @@ impl EngineHandler<'_> {
                 self.graph_aborted(changed, reason);
             } else {
                 self.abort_with(priority, Completion::Restart, "Event failed");
+            }
+        }
+    }
+
+    /// Counts the failures from the time of an election or a join. Needs the graph's fail count
+    /// offsets.
+    pub(super) fn count_missed_failures(&mut self) {
+        for (node, op) in self.engine.uncounted.take() {
+            if let Ok(record) = Record::read(&op)
+                && record.status != status::INVALID
+                && record.is_failure()
+            {
+                self.count_failure(&node, &op, &record, false);
             }
         }
     }

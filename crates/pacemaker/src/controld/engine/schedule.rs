@@ -24,7 +24,8 @@ impl EngineHandler<'_> {
             return;
         }
         if !self.cx.connections.has(Service::Scheduler) {
-            if self.cx.flags.shutdown {
+            // During a shutdown, pacemakerd does not restart the scheduler.
+            if self.cx.flags.shutdown && self.cx.connections.has_failed(Service::Scheduler) {
                 self.cx.log(Priority::Error, "Cannot shut down gracefully without the scheduler");
                 self.cx.fsm.queue_input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
             } else {
@@ -52,17 +53,7 @@ impl EngineHandler<'_> {
         if !self.engine.planning.request_plan(blocker) {
             return;
         }
-        self.cx.out.cib(
-            CibCall::Schedule,
-            CibRequest {
-                op: "cib_query",
-                section: None,
-                options: cib_option::SCOPE_LOCAL,
-                data: None,
-                host: None,
-                user: None,
-            },
-        );
+        self.cx.out.cib(CibCall::Schedule, CibRequest::whole());
     }
 
     /// Returns the fetched CIB if it is to be passed to [`send_input`](Self::send_input).
@@ -94,6 +85,7 @@ impl EngineHandler<'_> {
             return None;
         }
         self.cache_node_names(cib);
+        self.engine.uncounted.retain_recorded(cib);
         Some(cib.clone())
     }
 

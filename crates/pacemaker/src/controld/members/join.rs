@@ -12,6 +12,7 @@ mod client;
 use base::NodeId;
 use base::log::Priority;
 use cib::{FeatureSet, ResultCode};
+use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use xml::Element;
 
 use crate::cluster::envelope;
@@ -313,6 +314,9 @@ impl JoinHandler<'_> {
             );
             return;
         }
+        for (node, epoch) in self.join.candidates.discarded(&winner) {
+            self.report_discarded(node, epoch, &source);
+        }
         let mut changes = Element::new("cib");
         if let Some(epoch) = winner.epoch {
             changes.set("epoch", epoch.to_string());
@@ -359,6 +363,22 @@ impl JoinHandler<'_> {
                 user: None,
             },
         );
+    }
+
+    /// Reports that the configuration of `kept` replaces a different one on `node`.
+    fn report_discarded(&mut self, node: String, epoch: u64, kept: &str) {
+        // A node that joined earlier in this round has the cluster's configuration by now.
+        let id = self.cx.group.peers().by_name(&node).map(|peer| peer.id);
+        if id.is_none_or(|id| self.nodes.phase(id) != Phase::Integrated) {
+            return;
+        }
+        let text = format!(
+            "Discarding the configuration of {node} (epoch {epoch}), which differs from that of \
+             {kept}. Check with `quorate timeline` whether a change has to be repeated"
+        );
+        self.cx.log(Priority::Warning, text);
+        self.operations().set_attribute(&node, DISCARDED_ATTRIBUTE, Some(&epoch.to_string()));
+        self.cx.out.push(Output::Discarded { node, epoch, kept: kept.to_owned() });
     }
 
     /// Acknowledges the accepted requests once the chosen CIB has been distributed.

@@ -73,7 +73,7 @@ impl Nodes {
     ) -> Vec<NodeEvent> {
         let PeerChange { peer, what } = change;
         let (id, is_member) = (peer.id, peer.state == Some(PeerState::Member));
-        self.times.changed(u64::try_from(now.unix_seconds).unwrap_or(0), change);
+        self.times.changed(now, change);
         if !peer.online {
             self.node(id).sync_failed = false;
         }

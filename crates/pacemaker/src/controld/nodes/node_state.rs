@@ -1,6 +1,6 @@
 //! Describes a node's record as a `<node_state>` element of the CIB.
 
-use base::NodeId;
+use base::{NodeId, Time};
 use cib::FeatureSet;
 use cib::presence::MembershipAttr;
 use xml::Element;
@@ -68,5 +68,10 @@ impl Nodes {
     /// When a member joined the ring, in seconds since the epoch.
     pub fn in_ring_since(&self, id: NodeId) -> u64 {
         self.times.in_ring(id)
+    }
+
+    /// When a member joined the ring, if its controller has not appeared since.
+    pub fn pending_since(&self, id: NodeId) -> Option<Time> {
+        self.times.pending_since(id)
     }
 }

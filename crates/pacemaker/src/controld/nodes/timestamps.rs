@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use base::NodeId;
+use base::{NodeId, Now, Time};
 
 use crate::cluster::peers::{Change, PeerChange, State};
 
@@ -17,11 +17,20 @@ const JUST_NOW: u64 = 1;
 pub(super) struct MembershipTimes {
     ring: BTreeMap<NodeId, u64>,
     controllers: BTreeMap<NodeId, u64>,
+    /// The members whose controller has not appeared yet. Monotonic, because a step of the clock
+    /// must not get a node fenced.
+    pending: BTreeMap<NodeId, Time>,
 }
 
 impl MembershipTimes {
-    pub(super) fn changed(&mut self, epoch: u64, change: &PeerChange) {
+    pub(super) fn changed(&mut self, now: Now, change: &PeerChange) {
+        let epoch = u64::try_from(now.unix_seconds).unwrap_or(0);
         let (id, is_member) = (change.peer.id, change.peer.state == Some(State::Member));
+        if !is_member || change.peer.online {
+            self.pending.remove(&id);
+        } else if matches!(change.what, Change::State(_)) {
+            self.pending.insert(id, now.mono);
+        }
         match change.what {
             Change::Name => {}
             Change::State(_) if is_member => {
@@ -45,6 +54,10 @@ impl MembershipTimes {
         }
     }
 
+    pub(super) fn pending_since(&self, id: NodeId) -> Option<Time> {
+        self.pending.get(&id).copied()
+    }
+
     /// When the node joined the ring.
     pub(super) fn in_ring(&self, id: NodeId) -> u64 {
         self.ring.get(&id).copied().unwrap_or(JUST_NOW)
@@ -65,10 +78,10 @@ mod tests {
     fn a_node_whose_controller_left_is_not_pending() {
         let id = NodeId(2);
         let (mut peers, mut since) = (PeerCache::new(false), MembershipTimes::default());
-        let mut at = |epoch, change: &dyn Fn(&mut PeerCache)| {
+        let mut at = |unix_seconds, change: &dyn Fn(&mut PeerCache)| {
             change(&mut peers);
             for change in peers.take_changes() {
-                since.changed(epoch, &change);
+                since.changed(Now { unix_seconds, ..Now::default() }, &change);
             }
             (since.in_ring(id), since.in_group(id))
         };

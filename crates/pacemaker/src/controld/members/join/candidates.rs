@@ -14,6 +14,7 @@
 //! A higher `admin_epoch` overrides all of this.
 
 use cib::FeatureSet;
+use cib::settings::{CLUSTER_INFRASTRUCTURE, CLUSTER_NAME, DC_VERSION, HAVE_WATCHDOG};
 use xml::Element;
 
 /// Join request attribute with the sender's [`QuorumRank`].
@@ -22,6 +23,32 @@ const HAD_QUORUM: &str = "had-quorum";
 const LAST_QUORUM: &str = "last-quorum";
 /// Like [`LAST_QUORUM`], but read from disk after a restart.
 const STORED_QUORUM: &str = "stored-quorum";
+/// Join request attribute that identifies the sender's configuration.
+const DIGEST: &str = "configuration-digest";
+
+/// Adds the digest of the configuration in `cib` to a join request. It omits what controllers write
+/// themselves, since losing that loses no administrator's change.
+pub(super) fn write_digest(request: &mut Element, cib: &Element) {
+    let Some(mut configuration) = cib.child("configuration").cloned() else { return };
+    let names = [
+        DC_VERSION.name(),
+        HAVE_WATCHDOG.name(),
+        CLUSTER_INFRASTRUCTURE.name(),
+        CLUSTER_NAME.name(),
+        "last-lrm-refresh",
+    ];
+    for section in configuration.children_mut() {
+        if section.name() == "crm_config" {
+            for set in section.children_mut() {
+                set.retain_children(|pair| pair.get("name").is_none_or(|it| !names.contains(&it)));
+            }
+        }
+        if matches!(section.name(), "crm_config" | "nodes") {
+            section.retain_children(|child| !child.is_leaf());
+        }
+    }
+    request.set(DIGEST, cib::digest::v2(&configuration));
+}
 
 /// A CIB version, with the most significant field first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -78,6 +105,8 @@ struct Candidate {
     last_quorum: Option<u64>,
     stored_quorum: Option<u64>,
     feature_set: Option<FeatureSet>,
+    /// Pacemaker's controllers send none.
+    digest: Option<String>,
 }
 
 /// The CIBs offered in the current join round.
@@ -137,6 +166,7 @@ impl CibCandidates {
             last_quorum: last_quorum(request),
             stored_quorum: stored_quorum(request),
             feature_set: FeatureSet::of(version),
+            digest: request.get(DIGEST).map(str::to_owned),
         });
     }
 
@@ -176,6 +206,20 @@ impl CibCandidates {
         let epoch = (best.generation < highest).then_some(highest.epoch + 1);
         let Candidate { node, last_quorum, stored_quorum, feature_set, .. } = best.clone();
         Some(Winner { node, epoch, last_quorum, stored_quorum, feature_set })
+    }
+
+    /// The nodes that lose changes when they adopt the winner's CIB, each with its epoch: their
+    /// configuration differs, but is not older. Call before [`apply_epoch`](Self::apply_epoch).
+    pub(super) fn discarded(&self, winner: &Winner) -> Vec<(String, u64)> {
+        let Some(kept) = self.all.iter().find(|it| it.node == winner.node) else {
+            return Vec::new();
+        };
+        let loses = |it: &&Candidate| {
+            it.generation.admin_epoch == kept.generation.admin_epoch
+                && it.generation.epoch >= kept.generation.epoch
+                && it.digest.as_ref().zip(kept.digest.as_ref()).is_some_and(|(a, b)| a != b)
+        };
+        self.all.iter().filter(loses).map(|it| (it.node.clone(), it.generation.epoch)).collect()
     }
 
     /// Records the winner's raised epoch.

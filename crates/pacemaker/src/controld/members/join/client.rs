@@ -73,6 +73,7 @@ impl JoinHandler<'_> {
         request.set("join_id", join_id);
         request.set("crm_feature_set", self.cx.feature_set.current().to_string());
         self.join.quorum_history.write_to(&mut request);
+        candidates::write_digest(&mut request, cib);
         self.cx.send_peer(Some(&from), &request);
     }
 
