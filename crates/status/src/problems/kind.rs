@@ -80,6 +80,8 @@ kinds! {
     ResourceFailed = "resource_failed",
     /// A resource stays down if a certain node fails.
     NodeLossNotSurvived = "node_loss_not_survived",
+    /// A join replaced a node's configuration by a different one that was not newer.
+    ConfigurationDiscarded = "configuration_discarded",
     ConfigurationError = "configuration_error",
     /// The whole cluster is in maintenance mode, or all resources are stopped by an option.
     Maintenance = "maintenance",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use scheduler::ids::NodeIx;
 use scheduler::model::NodeKind;
 
@@ -87,6 +88,9 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
                 found.push(Finding::NodeOffline { node });
             }
             continue;
+        }
+        if let Some(epoch) = n.attrs.get(DISCARDED_ATTRIBUTE) {
+            found.push(Finding::ConfigurationDiscarded { node, epoch });
         }
         if n.maintenance {
             found.push(Finding::NodeMaintenance { node });

@@ -1,6 +1,7 @@
 //! Converts each finding to a [`Problem`], with its level, headline and advice. All those texts are
 //! here.
 
+use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
 use super::{Kind, Level, Link, NotSurvived, Problem, Subject, Votes};
@@ -39,6 +40,7 @@ pub(super) enum Finding<'a> {
     NodeOffline { node: &'a str },
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
+    ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
@@ -173,6 +175,13 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby after a resource failed."))
                     .help("Fix the cause, then clean up the failures on the node.")
                     .command("crm_resource --cleanup --node", Some(node))
+            }
+            Finding::ConfigurationDiscarded { node, epoch } => {
+                row(Watch, Kind::ConfigurationDiscarded, on(node),
+                    format!("The configuration of {node} (change {epoch}) was discarded when it joined."))
+                    .help("Find its last changes with quorate timeline, and repeat those that are \
+                           missing. Then delete this notice.")
+                    .command(&format!("attrd_updater --delete --name '{DISCARDED_ATTRIBUTE}' --node"), Some(node))
             }
             Finding::NodeMaintenance { node } => {
                 row(Watch, Kind::NodeMaintenance, on(node), format!("{node} is in maintenance mode."))

@@ -318,6 +318,14 @@ fn a_cause_that_stops_everything_replaces_its_consequences() {
 }
 
 #[test]
+fn a_discarded_configuration_is_watched() {
+    let cluster = web().attribute(2, pacemaker_client::controld::DISCARDED_ATTRIBUTE, "16");
+    let line = "watch configuration_discarded:n2 The configuration of n2 (change 16) was discarded \
+                when it joined.";
+    assert_eq!(cluster.lines().last().map(String::as_str), Some(line));
+}
+
+#[test]
 fn what_administrators_hold_is_watched() {
     let members = [meta("g", "is-managed", "false"), primitive("a", ""), primitive("b", "")];
     let mut cluster = Cluster::new(format!("<group id='g'>{}</group>", members.concat()))
