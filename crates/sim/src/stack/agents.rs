@@ -6,6 +6,8 @@ use std::time::Duration;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 
+use super::document::CLONED;
+
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum AgentFault {
@@ -21,6 +23,10 @@ pub(super) enum AgentFault {
 #[derive(Debug, Default)]
 pub(super) struct Running {
     resources: BTreeSet<String>,
+    /// Whether the instance of the clone is promoted.
+    is_promoted: bool,
+    /// The resources that have crashed, and on which only their recurring monitor has run since.
+    crashed: BTreeSet<String>,
     /// How often each resource was stopped while it ran.
     stops: BTreeMap<String, u32>,
     /// Action and resource of each call since the last `take_actions`. Monitors, metadata,
@@ -33,6 +39,14 @@ pub(super) struct Running {
 impl Running {
     pub(super) fn resources(&self) -> &BTreeSet<String> {
         &self.resources
+    }
+
+    pub(super) fn is_promoted(&self) -> bool {
+        self.is_promoted && self.resources.contains(CLONED)
+    }
+
+    pub(super) fn crashed(&self) -> &BTreeSet<String> {
+        &self.crashed
     }
 
     /// How often a resource that ran was stopped.
@@ -48,6 +62,7 @@ impl Running {
 
     /// Crashes a resource. Returns false if it was not running.
     pub(super) fn kill(&mut self, resource: &str) -> bool {
+        self.crashed.extend(self.resources.get(resource).cloned());
         self.resources.remove(resource)
     }
 
@@ -81,6 +96,9 @@ impl Running {
 
     /// Performs an action.
     pub(super) fn act(&mut self, call: &Call) -> Outcome {
+        if call.params.get("CRM_meta_interval").is_none_or(|interval| interval == "0") {
+            self.crashed.remove(&call.resource);
+        }
         if self.fault(call) == Some(AgentFault::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
         }
@@ -89,7 +107,7 @@ impl Running {
         }
         let rc = match call.action.as_str() {
             "start" => {
-                self.resources.insert(call.resource.clone());
+                self.start(&call.resource);
                 ocf::OK
             }
             "stop" => {
@@ -98,7 +116,14 @@ impl Running {
                 }
                 ocf::OK
             }
-            "monitor" if !self.resources.contains(&call.resource) => ocf::NOT_RUNNING,
+            "monitor" | "promote" | "demote" if !self.resources.contains(&call.resource) => {
+                ocf::NOT_RUNNING
+            }
+            "promote" | "demote" => {
+                self.is_promoted = call.action == "promote";
+                ocf::OK
+            }
+            "monitor" if call.resource == CLONED && self.is_promoted => ocf::RUNNING_PROMOTED,
             _ => ocf::OK,
         };
         Outcome::new(rc, ExecStatus::Done)
@@ -107,7 +132,13 @@ impl Running {
     /// Applies the worst case for a killed agent: a start takes effect, a stop does not.
     pub(super) fn killed(&mut self, call: &Call) {
         if call.action == "start" {
-            self.resources.insert(call.resource.clone());
+            self.start(&call.resource);
+        }
+    }
+
+    fn start(&mut self, resource: &str) {
+        if self.resources.insert(resource.to_owned()) && resource == CLONED {
+            self.is_promoted = false;
         }
     }
 }

@@ -20,7 +20,8 @@ pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
     controllers(cluster, &mut problems);
     if documents(cluster, &mut problems) {
         nodes(cluster, &mut problems);
-        resources(cluster, &mut problems);
+        let dc = cluster.dc().unwrap_or(0);
+        resources(cluster, dc, &mut problems);
     }
     problems
 }
@@ -135,9 +136,9 @@ fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
 }
 
 /// No actions are pending, and each resource has the right number of instances.
-fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
+fn resources(cluster: &Cluster, dc: usize, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
-    let now = 1_780_000_000 + i64::try_from(cluster.now.as_millis() / 1000).unwrap_or(0);
+    let now = cluster.hosts[dc].clock.at(cluster.now).unix_seconds;
     let plan = scheduler::schedule(
         &Arc::new(cib.clone()),
         PlanOptions {
@@ -165,6 +166,11 @@ fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
         if links != 1 {
             problems.push(format!("{node} has {links} connections from controllers; expected 1"));
         }
+    }
+    let is_promotable = cib.descendants().any(|pair| pair.get("name") == Some("promotable"));
+    let promoted: Vec<&str> = cluster.promoted().collect();
+    if is_promotable && in_service > 0 && promoted.len() != 1 {
+        problems.push(format!("the clone is promoted on {promoted:?}; expected 1 node"));
     }
     for id in expected(cib) {
         if in_service == 0 {

@@ -1,11 +1,23 @@
-//! The hosts' wall clock.
+//! The hosts' wall clocks.
 
-use base::Time;
+use base::{Now, Time};
 
 /// The wall clock time at virtual time zero.
-const EPOCH: u64 = 1_780_000_000;
+const EPOCH: i64 = 1_780_000_000;
 
-/// Seconds since 1970.
-pub(super) fn epoch_at(now: Time) -> u64 {
-    EPOCH + now.as_millis() / 1000
+/// One host's wall clock. It keeps running while the host is off.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Clock {
+    /// The sum of its steps, in seconds.
+    offset: i64,
+}
+
+impl Clock {
+    pub(super) fn step(&mut self, seconds: i64) {
+        self.offset += seconds;
+    }
+
+    pub(super) fn at(self, mono: Time) -> Now {
+        Now { mono, unix_seconds: EPOCH + (mono.as_millis() / 1000).cast_signed() + self.offset }
+    }
 }

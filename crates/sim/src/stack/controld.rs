@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::{Now, Time};
+use base::Time;
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::FencerReply;
@@ -48,10 +48,6 @@ impl ControldSide {
             .chain(self.retry)
             .min()
     }
-}
-
-fn now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, unix_seconds: env.epoch().cast_signed() }
 }
 
 impl Host {
@@ -103,7 +99,7 @@ impl Host {
     /// Passes one input to the controller, leaving its outputs queued.
     fn feed_controld(&mut self, env: &Env<'_>, input: Input<'_>) {
         if let Some(side) = self.controld() {
-            side.core.handle_input(now(env), input);
+            side.core.handle_input(env.clocks(), input);
         }
     }
 
@@ -400,7 +396,7 @@ impl Host {
     pub(super) fn on_controld_timeout(&mut self, env: &mut Env<'_>) {
         self.update_cpu_time(env);
         if let Some(side) = self.controld() {
-            side.core.handle_timeout(now(env));
+            side.core.handle_timeout(env.clocks());
         }
         self.drain_controld(env);
         self.send_updates(env);

@@ -6,15 +6,32 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-/// Two plain resources, a group, a clone.
+/// Two plain resources and a group.
 const RESOURCES: &str = "<primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><operations>\
     <op id='a-m' name='monitor' interval='10s' timeout='20s'/></operations></primitive>\
     <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>\
     <group id='g'><primitive id='c' class='ocf' provider='heartbeat' type='Dummy'/>\
     <primitive id='d' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-    <op id='d-m' name='monitor' interval='5s' timeout='20s'/></operations></primitive></group>\
-    <clone id='k'><primitive id='e' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-    <op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive></clone>";
+    <op id='d-m' name='monitor' interval='5s' timeout='20s'/></operations></primitive></group>";
+
+/// The clone's primitive: it runs everywhere.
+pub(super) const CLONED: &str = "e";
+
+const CLONE: &str = "<clone id='k'><primitive id='e' class='ocf' provider='heartbeat' type='Dummy'>\
+    <operations><op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive>\
+    </clone>";
+
+/// With a monitor for each role, transitions cancel monitors, also beside a stop.
+const PROMOTABLE: &str = "<clone id='k'><meta_attributes id='k-m'>\
+    <nvpair id='k-m1' name='promotable' value='true'/></meta_attributes>\
+    <primitive id='e' class='ocf' provider='heartbeat' type='Dummy'><operations>\
+    <op id='e-m' name='monitor' interval='7s' timeout='20s' role='Unpromoted'/>\
+    <op id='e-p' name='monitor' interval='6s' timeout='20s' role='Promoted'/>\
+    </operations></primitive></clone>";
+
+/// Stands in for the promotion scores, which simulated agents do not set.
+const PROMOTION: &str = "<rsc_location id='l-k' rsc='k'><rule id='l-k-r' role='Promoted' score='10'>\
+    <expression id='l-k-e' attribute='#uname' operation='defined'/></rule></rsc_location>";
 
 /// Characters that a serializer might escape differently or drop.
 const SPECIAL_CHARS: [char; 32] = [
@@ -247,7 +264,7 @@ impl Fencing {
 }
 
 /// The initial CIB of all hosts.
-pub(super) fn document(hosts: usize, fencing: Option<&Fencing>) -> String {
+pub(super) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: bool) -> String {
     let mut options = String::new();
     let (mut devices, mut topology, mut defaults) = (String::new(), String::new(), String::new());
     let mut constraints = String::new();
@@ -281,11 +298,13 @@ pub(super) fn document(hosts: usize, fencing: Option<&Fencing>) -> String {
             );
         }
     }
+    let (clone, promotion) = if is_promotable { (PROMOTABLE, PROMOTION) } else { (CLONE, "") };
     format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' \
          num_updates='0' admin_epoch='0'><configuration><crm_config>\
          <cluster_property_set id='cib-bootstrap-options'>{options}</cluster_property_set>\
-         </crm_config><nodes/><resources>{RESOURCES}{devices}</resources><constraints>{constraints}</constraints>{topology}\
+         </crm_config><nodes/><resources>{RESOURCES}{clone}{devices}</resources>\
+         <constraints>{promotion}{constraints}</constraints>{topology}\
          {defaults}</configuration><status/></cib>"
     )
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
-use base::Now;
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Input, Output};
 use pacemaker::execd::fencer::{Next, Requests, not_connected};
@@ -20,7 +19,7 @@ impl Host {
     /// Handles a command from the controller and returns the reply.
     pub(super) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
         let daemons = self.daemons.as_mut()?;
-        daemons.executor.handle_input(exec_now(env), Input::Request { client: 1, request });
+        daemons.executor.handle_input(env.clocks(), Input::Request { client: 1, request });
         self.drain_executor(env)
     }
 
@@ -31,7 +30,7 @@ impl Host {
                 uuid: format!("executor-{}", self.next_pid),
                 privileged: true,
             };
-            daemons.executor.handle_input(exec_now(env), connected);
+            daemons.executor.handle_input(env.clocks(), connected);
         }
         let hello = Element::new("lrmd_command")
             .with("t", "lrmd")
@@ -43,13 +42,13 @@ impl Host {
 
     pub(super) fn executor_loses_client(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
-            daemons.executor.handle_input(exec_now(env), Input::Disconnected { client: 1 });
+            daemons.executor.handle_input(env.clocks(), Input::Disconnected { client: 1 });
         }
     }
 
     pub(super) fn executor_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
-            daemons.executor.handle_timeout(exec_now(env));
+            daemons.executor.handle_timeout(env.clocks());
         }
         self.drain_executor(env);
     }
@@ -132,7 +131,7 @@ impl Host {
     fn finish_job(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {
         if let Some(daemons) = &mut self.daemons {
             let ended = Input::Ended { job, outcome, output: String::new() };
-            daemons.executor.handle_input(exec_now(env), ended);
+            daemons.executor.handle_input(env.clocks(), ended);
         }
         self.drain_executor(env);
     }
@@ -167,14 +166,10 @@ impl Host {
     pub(super) fn executor_lost_fencer(&mut self, env: &mut Env<'_>) {
         let Some(daemons) = &mut self.daemons else { return };
         let Some(requests) = daemons.fencer_requests.take() else { return };
-        daemons.executor.handle_input(exec_now(env), Input::FencerLost);
+        daemons.executor.handle_input(env.clocks(), Input::FencerLost);
         for job in requests.abandoned() {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
             self.finish_job(env, job, outcome);
         }
     }
-}
-
-fn exec_now(env: &Env<'_>) -> Now {
-    Now { mono: env.now, unix_seconds: i64::try_from(env.epoch()).unwrap_or(i64::MAX) }
 }

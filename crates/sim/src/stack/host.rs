@@ -27,7 +27,7 @@ use xml::Element;
 
 use super::agents::Running;
 use super::attrd::AttrdSide;
-use super::clock::epoch_at;
+use super::clock::Clock;
 use super::controld::ControldSide;
 use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
@@ -105,17 +105,14 @@ pub(super) enum Queued {
 /// The simulation state that a host needs to handle an event.
 pub(super) struct Env<'a> {
     pub(super) now: Time,
+    pub(super) clock: Clock,
     pub(super) random: &'a mut StdRng,
     pub(super) verbose: bool,
 }
 
 impl Env<'_> {
     pub(super) fn clocks(&self) -> Now {
-        Now { mono: self.now, unix_seconds: i64::try_from(self.epoch()).unwrap_or(i64::MAX) }
-    }
-
-    pub(super) fn epoch(&self) -> u64 {
-        epoch_at(self.now)
+        self.clock.at(self.now)
     }
 }
 
@@ -149,6 +146,7 @@ pub(super) struct Host {
     pub(super) hosts: usize,
     pub(super) has_fencer: bool,
     pub(super) name: String,
+    pub(super) clock: Clock,
     /// The CIB on disk.
     disk: Element,
     /// The controller's file `last-quorum`.
@@ -196,6 +194,7 @@ impl Host {
             hosts,
             has_fencer,
             name: format!("n{}", at + 1),
+            clock: Clock::default(),
             disk: document,
             last_quorum: None,
             daemons: None,
@@ -668,8 +667,7 @@ impl Host {
     fn schedule(&mut self, env: &mut Env<'_>, request: &Element) {
         let Some(daemons) = &mut self.daemons else { return };
         let Some(cib) = pacemaker::cluster::envelope::data(request) else { return };
-        let now = i64::try_from(env.epoch()).unwrap_or(i64::MAX);
-        let answer = daemons.scheduler.calculate(request, cib, now, 0);
+        let answer = daemons.scheduler.calculate(request, cib, env.clocks().unix_seconds, 0);
         self.plans += 1;
         if env.verbose {
             for state in cib.child("status").into_iter().flat_map(Element::children) {

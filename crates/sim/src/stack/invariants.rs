@@ -2,13 +2,15 @@
 //!
 //! | rule | invariant |
 //! |---|---|
-//! | [`Rule::ActiveTwice`] | a primitive runs on at most one node |
+//! | [`Rule::ActiveTwice`] | a primitive runs, or a clone is promoted, on at most one node |
 //! | [`Rule::StartedUnfenced`] | a lost node's resources are recovered only after it is fenced |
 //! | [`Rule::FencedTwice`] | a node is fenced at most once per fault |
 //! | [`Rule::RunsWithoutQuorum`] | a node without quorum stops its resources |
 //! | [`Rule::ChangeLost`] | an acknowledged change persists while a majority holds it |
 //! | [`Rule::RestartedForNothing`] | unrelated changes cause no resource actions |
 //! | [`Rule::TransitionStorm`] | each event causes a bounded number of transitions |
+//! | [`Rule::TransitionStuck`] | a transition ends without the DC's timeouts |
+//! | [`Rule::NotRecovered`] | the DC does not stay idle after a monitored resource has crashed |
 //!
 //! Unlike the daemons, the checker has the true power state and resource locations.
 
@@ -20,7 +22,7 @@ use base::Time;
 use xml::Element;
 
 use super::Cluster;
-use super::document::{FAR, WITHIN};
+use super::document::{CLONED, FAR, WITHIN};
 use super::fenced::Report;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -39,6 +41,10 @@ pub enum Rule {
     RestartedForNothing,
     /// The scheduler runs repeatedly without an external cause.
     TransitionStorm,
+    /// A transition waits for a result that is not coming.
+    TransitionStuck,
+    /// The cluster does not react to the crash of a monitored resource.
+    NotRecovered,
 }
 
 /// A violated invariant.
@@ -129,7 +135,7 @@ impl Invariants {
         std::mem::take(&mut self.violations)
     }
 
-    fn report_violation(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
+    pub(super) fn report_violation(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
         // Report a persistent violation only once.
         if self.reported_rules.insert((rule, subject.to_owned())) {
             self.violations.push(Violation { rule, at, what });
@@ -431,6 +437,13 @@ impl Cluster {
         }
     }
 
+    /// The nodes on which the clone is promoted.
+    pub(super) fn promoted(&self) -> impl Iterator<Item = &str> {
+        let hosts = self.hosts.iter().map(|host| (&host.name, &host.running));
+        let remotes = self.remotes.hosts.iter().map(|(name, remote)| (name, &remote.running));
+        hosts.chain(remotes).filter(|(_, it)| it.is_promoted()).map(|(name, _)| name.as_str())
+    }
+
     fn check_active_twice(&mut self) {
         if !self.invariants.fencing {
             return;
@@ -448,6 +461,11 @@ impl Cluster {
                     self.invariants.report_violation(Rule::ActiveTwice, self.now, resource, what);
                 }
             }
+        }
+        if self.promoted().nth(1).is_some() {
+            let places: Vec<&str> = self.promoted().collect();
+            let what = format!("{CLONED} is promoted on {}", places.join(" and on "));
+            self.invariants.report_violation(Rule::ActiveTwice, self.now, CLONED, what);
         }
         for resource in [FAR, WITHIN] {
             let places: Vec<&str> = self.remotes.runs(resource).collect();
@@ -501,6 +519,3 @@ impl Cluster {
         missing
     }
 }
-
-/// The clone's primitive: it runs everywhere.
-const CLONED: &str = "e";

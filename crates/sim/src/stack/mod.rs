@@ -25,6 +25,7 @@ mod fenced;
 mod host;
 mod invariants;
 mod power;
+mod progress;
 mod remotes;
 mod run;
 mod scenario;
@@ -49,6 +50,7 @@ use engine::{Daemon, Engine, EngineEvent, Listener};
 use host::{Env, Host, Port, Queued};
 use invariants::{Invariants, Repartition};
 use power::PowerAction;
+use progress::Progress;
 use remotes::Remotes;
 use services::Services;
 
@@ -114,6 +116,7 @@ struct Cluster {
     /// Scheduled boots and thaws, unsorted.
     agenda: Vec<(Time, HostEvent)>,
     invariants: Invariants,
+    progress: Progress,
     /// Hosts that run nothing but an executor.
     remotes: Remotes,
     has_remote: bool,
@@ -123,14 +126,16 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster with the standard test CIB. Its hosts are powered off.
+    /// A cluster with the standard test CIB, whose clone may be promotable. Its hosts are powered
+    /// off.
     fn of(
         seed: u64,
         hosts: usize,
         fencing: Option<Fencing>,
+        is_promotable: bool,
         verbose: bool,
     ) -> Result<Cluster, xml::ParseError> {
-        let mut document = xml::parse(&document::document(hosts, fencing.as_ref()))?;
+        let mut document = xml::parse(&document::document(hosts, fencing.as_ref(), is_promotable))?;
         document::add_texts(&mut document, seed);
         Ok(match fencing {
             None => Cluster::new(seed, hosts, &document, verbose),
@@ -174,6 +179,7 @@ impl Cluster {
             devices: devices.unwrap_or_default(),
             agenda: Vec::new(),
             invariants: Invariants::new(has_fencing),
+            progress: Progress::default(),
             remotes: Remotes::default(),
             has_remote: false,
             has_guest: false,
@@ -190,7 +196,8 @@ impl Cluster {
     /// Calls into a host, then applies the effects to the rest of the cluster.
     fn with_host<T>(&mut self, at: usize, call: impl FnOnce(&mut Host, &mut Env<'_>) -> T) -> T {
         let tracked = self.tracks_quorum(at);
-        let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
+        let clock = self.hosts[at].clock;
+        let mut env = Env { now: self.now, clock, random: &mut self.random, verbose: self.verbose };
         let result = call(&mut self.hosts[at], &mut env);
         self.hosts[at].update_deadline();
         for daemon in std::mem::take(&mut self.hosts[at].deaths) {
@@ -256,7 +263,9 @@ impl Cluster {
                 EngineEvent::Quorum { .. } => Port::Quorum,
                 _ => Port::Group(daemon),
             };
-            let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
+            let clock = self.hosts[at].clock;
+            let mut env =
+                Env { now: self.now, clock, random: &mut self.random, verbose: self.verbose };
             self.hosts[at].put(&mut env, port, Queued::Engine(engine_event));
         }
     }
@@ -570,6 +579,7 @@ impl Cluster {
         self.trace.1 =
             (self.trace.1 ^ mark ^ self.now.as_nanos()).wrapping_mul(0x0000_0100_0000_01b3);
         self.check_invariants();
+        self.check_progress();
         true
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::Call;
-use base::{Now, Time};
+use base::Time;
 use pacemaker::controld::executor::connection::Failure;
 use pacemaker::controld::output::{ConnectAttempt, RemoteAction};
 use pacemaker::execd::command::JobId;
@@ -16,7 +16,7 @@ use rand::rngs::StdRng;
 use xml::Element;
 
 use super::agents::Running;
-use super::clock::epoch_at;
+use super::clock::Clock;
 
 /// An event on a controller's link.
 pub(super) enum LinkEvent {
@@ -46,6 +46,7 @@ enum Queued {
 #[derive(Default)]
 pub(super) struct Remote {
     executor: Option<Executor>,
+    clock: Clock,
     pub(super) running: Running,
     /// The open links, by the executor's client number.
     links: BTreeMap<u64, Link>,
@@ -63,10 +64,6 @@ pub(super) struct Remotes {
     off: Vec<String>,
 }
 
-fn clocks(now: Time) -> Now {
-    Now { mono: now, unix_seconds: i64::try_from(epoch_at(now)).unwrap_or(i64::MAX) }
-}
-
 impl Remote {
     fn put(&mut self, at: Time, entry: Queued) {
         let at = self.queue.last().map_or(at, |(last, _)| at.max(*last));
@@ -75,7 +72,7 @@ impl Remote {
 
     fn ask(&mut self, now: Time, client: u64, tag: u64, request: &Element, random: &mut StdRng) {
         let Some(executor) = &mut self.executor else { return };
-        executor.handle_input(clocks(now), Input::Request { client, request });
+        executor.handle_input(self.clock.at(now), Input::Request { client, request });
         self.drain(now, tag, random);
     }
 
@@ -114,7 +111,7 @@ impl Remote {
         let client = self.n_links;
         let connected = Input::ControllerConnected { client, uuid: format!("remote-{client}") };
         let executor = self.executor.get_or_insert_with(|| Executor::of_remote_node(now, None));
-        executor.handle_input(clocks(now), connected);
+        executor.handle_input(self.clock.at(now), connected);
         self.drain(now, 0, random);
         let hello = Element::new("lrmd_command")
             .with("t", "lrmd")
@@ -139,9 +136,9 @@ impl Remote {
     /// Reports a client's disconnection to the executor.
     fn on_disconnected(&mut self, now: Time, client: u64) {
         let Some(executor) = &mut self.executor else { return };
-        executor.handle_input(clocks(now), Input::Disconnected { client });
+        executor.handle_input(self.clock.at(now), Input::Disconnected { client });
         if self.links.is_empty() {
-            executor.handle_input(clocks(now), Input::LastClientDisconnected);
+            executor.handle_input(self.clock.at(now), Input::LastClientDisconnected);
         }
     }
 }
@@ -210,6 +207,10 @@ impl Remotes {
         self.hosts.get_mut(node).is_some_and(|remote| remote.running.kill(resource))
     }
 
+    pub(super) fn step_clock(&mut self, node: &str, seconds: i64) {
+        self.hosts.entry(node.to_owned()).or_default().clock.step(seconds);
+    }
+
     /// Drops all links to a node, which stays reachable.
     pub(super) fn break_links(&mut self, now: Time, node: &str) {
         let Some(remote) = self.hosts.get_mut(node) else { return };
@@ -226,7 +227,7 @@ impl Remotes {
         }
         let Some(remote) = self.hosts.get_mut(node) else { return };
         let links: Vec<Link> = std::mem::take(&mut remote.links).into_values().collect();
-        *remote = Remote { n_links: remote.n_links, ..Remote::default() };
+        *remote = Remote { n_links: remote.n_links, clock: remote.clock, ..Remote::default() };
         for link in links {
             remote.put(now + Duration::from_millis(5), Queued::Link(link, LinkEvent::Lost));
         }
@@ -259,7 +260,7 @@ impl Remotes {
             let deadline = remote.executor.as_ref().and_then(Executor::next_deadline);
             if deadline.is_some_and(|at| at <= now) {
                 if let Some(executor) = &mut remote.executor {
-                    executor.handle_timeout(clocks(now));
+                    executor.handle_timeout(remote.clock.at(now));
                 }
                 remote.drain(now, 0, random);
                 return None;
@@ -275,7 +276,7 @@ impl Remotes {
                     let outcome = remote.running.act(&call);
                     let ended = Input::Ended { job, outcome, output: String::new() };
                     if let Some(executor) = &mut remote.executor {
-                        executor.handle_input(clocks(now), ended);
+                        executor.handle_input(remote.clock.at(now), ended);
                     }
                     remote.drain(now, 0, random);
                     return None;

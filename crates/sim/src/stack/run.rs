@@ -234,6 +234,30 @@ impl Cluster {
         }
     }
 
+    fn kill_resource(&mut self, at: usize) {
+        let resource = MONITORED[self.random.random_range(0..MONITORED.len())];
+        if self.hosts[at].running.kill(resource) {
+            self.log(format!("n{}: {resource} dies", at + 1));
+        }
+    }
+
+    /// A step of a clock in either direction, in seconds: up to a minute or up to ten hours.
+    fn random_step(&mut self) -> i64 {
+        let most = if self.random.random_bool(0.5) { 60 } else { 36_000 };
+        self.random.random_range(-most..=most)
+    }
+
+    /// Steps a host's clock, which is never set right again. A step only matters if something fails
+    /// afterwards, so a resource often does.
+    fn step_clock(&mut self, at: usize) {
+        let seconds = self.random_step();
+        self.log(format!("n{}: the clock steps by {seconds:+} s", at + 1));
+        self.hosts[at].clock.step(seconds);
+        if self.random.random_bool(0.5) {
+            self.kill_resource(at);
+        }
+    }
+
     /// Injects a random fault or administrator action. `number` is its position in the run.
     fn fault(&mut self, number: u64) {
         let count = self.hosts.len();
@@ -242,9 +266,10 @@ impl Cluster {
         if self.has_fencing && self.random.random_bool(0.4) {
             return self.fault_of_fencing(pick, number);
         }
-        match self.random.random_range(0..18) {
+        match self.random.random_range(0..20) {
             0 | 1 => self.crash(pick),
             16 => self.reset(pick),
+            18 | 19 => self.step_clock(pick),
             17 => {
                 let resource = MONITORED[self.random.random_range(0..MONITORED.len())];
                 self.refresh(pick, resource);
@@ -290,12 +315,7 @@ impl Cluster {
                     self.with_host(pick, |host, env| host.die(env, daemon));
                 }
             }
-            12 => {
-                let resource = MONITORED[self.random.random_range(0..MONITORED.len())];
-                if self.hosts[pick].running.kill(resource) {
-                    self.log(format!("n{}: {resource} dies", pick + 1));
-                }
-            }
+            12 => self.kill_resource(pick),
             13 => {
                 let value = self.random.random_range(0..1000).to_string();
                 self.log(format!("n{}: attribute x = {value}", pick + 1));
@@ -390,7 +410,12 @@ impl Cluster {
 
     /// Injects a fault on the remote node.
     fn fault_of_remote(&mut self) {
-        match self.random.random_range(0..4) {
+        match self.random.random_range(0..5) {
+            4 => {
+                let seconds = self.random_step();
+                self.log(format!("{REMOTE}: the clock steps by {seconds:+} s"));
+                self.remotes.step_clock(REMOTE, seconds);
+            }
             0 => {
                 self.log(format!("{REMOTE} crashes"));
                 self.remotes.power_off(self.now, REMOTE);
@@ -509,8 +534,9 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
         has_guest: run_config.remotes || run_config.seed.is_multiple_of(4),
         ..Fencing::random(&mut rng, run_config.nodes)
     });
+    let is_promotable = rng.random_bool(0.7);
     let Ok(mut cluster) =
-        Cluster::of(run_config.seed, run_config.nodes, fencing, run_config.verbose)
+        Cluster::of(run_config.seed, run_config.nodes, fencing, is_promotable, run_config.verbose)
     else {
         return StackOutcome {
             problems: vec!["the generated CIB is not valid XML; please report this bug".into()],

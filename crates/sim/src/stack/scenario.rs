@@ -7,7 +7,6 @@ use cib::Op;
 use xml::Element;
 
 use super::agents::AgentFault;
-use super::clock::epoch_at;
 use super::{BootMode, Cluster, Fencing};
 
 /// A cluster with fencing. Hosts are indexed from 0 and named `n1`, `n2`, and so on.
@@ -22,7 +21,7 @@ impl Scenario {
     /// The problems of a cluster that did not become healthy.
     pub fn new(seed: u64, hosts: usize, fencing: Fencing) -> Result<Scenario, Vec<String>> {
         let verbose = std::env::var_os("QUORATE_SIM_TALK").is_some();
-        let mut cluster = Cluster::of(seed, hosts, Some(fencing), verbose)
+        let mut cluster = Cluster::of(seed, hosts, Some(fencing), false, verbose)
             .map_err(|error| vec![format!("the configuration is not valid XML: {error}")])?;
         for at in 0..hosts {
             cluster.boot(at);
@@ -97,6 +96,11 @@ impl Scenario {
         self.cluster.hosts[host].running.kill(resource);
     }
 
+    /// Steps a host's wall clock.
+    pub fn step_clock(&mut self, host: usize, seconds: i64) {
+        self.cluster.hosts[host].clock.step(seconds);
+    }
+
     /// `crm_resource --refresh` of a resource on a host.
     pub fn refresh(&mut self, host: usize, resource: &str) {
         self.cluster.refresh(host, resource);
@@ -140,9 +144,9 @@ impl Scenario {
         self.cluster.attribute(host, name)
     }
 
-    /// The wall clock of the hosts, seconds since 1970.
+    /// The wall clock of the first host, seconds since 1970.
     pub fn epoch(&self) -> i64 {
-        i64::try_from(epoch_at(self.cluster.now)).unwrap_or(i64::MAX)
+        self.cluster.hosts[0].clock.at(self.cluster.now).unix_seconds
     }
 
     /// How often a host was fenced.

@@ -180,3 +180,21 @@ fn a_resource_that_dies_during_a_long_fencing_is_recovered_after_it() {
     assert_eq!(scenario.places("e"), [0, 1, 2]);
     assert_recovers(scenario, (dc + 1) % 3, 1);
 }
+
+#[test]
+fn a_failure_after_a_step_of_the_clock_is_recovered_and_expires() {
+    for (seconds, on_dc) in [(-36_000, false), (-36_000, true), (36_000, false)] {
+        let mut scenario = scenario(3, vec![Device::new("f")], &[]);
+        let host = (dc(&mut scenario) + usize::from(!on_dc)) % 3;
+        scenario.step_clock(host, seconds);
+        scenario.kill(host, "e");
+        scenario.run_for(Duration::from_secs(15));
+        assert_eq!(scenario.places("e"), [0, 1, 2]);
+        let count = "fail-count-e#monitor_7000";
+        assert_eq!(scenario.attribute(host, count).len(), 1);
+        scenario.step_clock(host, seconds);
+        scenario.run_for(Duration::from_secs(90));
+        assert_eq!(scenario.attribute(host, count).len(), 0, "{seconds} {on_dc}");
+        assert_recovers(scenario, host, 0);
+    }
+}
