@@ -225,8 +225,9 @@ fn copy_readable(
 ///
 /// Removing an element or changing its attributes needs write permission, with the XPaths evaluated
 /// on `old`. Creating one needs it with the XPaths evaluated on `new`, unless the element is
-/// outside `acls` and has no attribute other than `id`. Siblings of the same name that the user may
-/// not write must keep their order; Pacemaker does not check that.
+/// outside `acls` and has nothing but an `id` and elements. Siblings that the user may
+/// not write must keep their order; Pacemaker does not check that. Comments and text count as part
+/// of the element that holds them.
 ///
 /// # Errors
 /// [`ResultCode::EACCES`].
@@ -268,6 +269,16 @@ fn may_write(marked: &MarkedPaths, path: &NodePath) -> bool {
     }
 }
 
+/// An element's comments and text, in order.
+fn comments_and_text(element: &Element) -> impl Iterator<Item = &Node> {
+    element.nodes().iter().filter(|node| !matches!(node, Node::Element(_)))
+}
+
+/// Whether a node that was at `position` follows the one that was at `last`, which it replaces.
+fn stays_in_order(last: &mut Option<usize>, position: Option<usize>) -> bool {
+    std::mem::replace(last, position) < position
+}
+
 impl Check<'_> {
     /// Whether the user may change `old` into `new`. `in_acls` is true below `acls`, where even a
     /// new element with only an `id` needs write permission.
@@ -282,8 +293,11 @@ impl Check<'_> {
         }
         // The version counters are checked like any attribute. The CIB manager increments them only
         // after this check.
-        let attrs_equal = old.attrs().eq(new.attrs());
-        if !attrs_equal && !may_write(self.old_marks, old_at) {
+        let is_unchanged = old.name() == new.name()
+            && old.attrs().eq(new.attrs())
+            && comments_and_text(old).eq(comments_and_text(new));
+        let is_writable = may_write(self.old_marks, old_at);
+        if !is_unchanged && !is_writable {
             return false;
         }
         let key = |element: &Element| (element.name().to_owned(), element.id().map(str::to_owned));
@@ -295,16 +309,24 @@ impl Check<'_> {
             }
         }
         let below_acls = in_acls || old.name() == "acls";
-        // For each element name, the old position of the latest sibling that the user may not move.
-        let mut last_read_only = BTreeMap::new();
+        // The old position of the latest sibling that the user may not move.
+        let mut last_read_only = None;
+        let mut comments_were_at =
+            (0..old.nodes().len()).filter(|at| !matches!(old.nodes()[*at], Node::Element(_)));
         for (position, node) in new.nodes().iter().enumerate() {
-            let Node::Element(child) = node else { continue };
+            let Node::Element(child) = node else {
+                // A comment describes its neighbour, so moving it changes its meaning.
+                if !is_writable && !stays_in_order(&mut last_read_only, comments_were_at.next()) {
+                    return false;
+                }
+                continue;
+            };
             let child_at = new_at.child(position);
             let allowed = match before.get_mut(&key(child)).and_then(VecDeque::pop_front) {
                 Some((was_position, was)) => {
                     let was_at = old_at.child(was_position);
                     let keeps_order = may_write(self.old_marks, &was_at)
-                        || last_read_only.insert(child.name(), was_position) < Some(was_position);
+                        || stays_in_order(&mut last_read_only, Some(was_position));
                     keeps_order && self.element((was, &was_at), (child, &child_at), below_acls)
                 }
                 None => self.created(child, &child_at, below_acls),
@@ -319,7 +341,9 @@ impl Check<'_> {
 
     /// Whether the user may create `element` and all its descendants.
     fn created(&self, element: &Element, at: &NodePath, in_acls: bool) -> bool {
-        let needs_no_permission = !in_acls && element.attrs().all(|(name, _)| name == "id");
+        let needs_no_permission = !in_acls
+            && element.attrs().all(|(name, _)| name == "id")
+            && comments_and_text(element).next().is_none();
         (needs_no_permission || may_write(self.new_marks, at))
             && element.nodes().iter().enumerate().all(|(position, node)| match node {
                 Node::Element(child) => {
@@ -366,6 +390,39 @@ mod tests {
         let old = with(ab, ab);
         assert_eq!(check_change(&old, &with(ba, ab), "ann", &[]), Err(ResultCode::EACCES));
         assert_eq!(check_change(&old, &with(ab, ba), "ann", &[]), Ok(()));
+        // The order of a primitive and a group breaks ties in placement.
+        let (xy, yx) = ("<x id='a'/><y id='b'/>", "<y id='b'/><x id='a'/>");
+        assert_eq!(check_change(&with(xy, ""), &with(yx, ""), "ann", &[]), Err(ResultCode::EACCES));
+    }
+
+    #[test]
+    fn comments_and_text_need_write_permission() {
+        let within = |section: &str, content: &str| {
+            let filled = format!("<{section}>{content}</{section}>");
+            xml::parse(&DOC.replace(&format!("<{section}/>"), &filled)).unwrap()
+        };
+        for (old, new) in [
+            ("<x id='a'><!--keep--></x>", "<x id='a'><!--stop--></x>"),
+            ("<x id='a'><!--keep--></x>", "<x id='a'/>"),
+            ("<x id='a'/>", "<x id='a'/><!--new-->"),
+            ("<!--a--><x id='a'/><x id='b'/>", "<x id='a'/><!--a--><x id='b'/>"),
+            ("<!--a--><!--b-->", "<!--b--><!--a-->"),
+            ("<x>text</x>", "<x>other</x>"),
+            ("<x>text</x>", "<x><!--text--></x>"),
+            ("<x>text</x>", "<x/>"),
+            ("", "<x id='a'><!--new--></x>"),
+            ("", "<x><y>text</y></x>"),
+        ] {
+            let attempt =
+                |section| check_change(&within(section, old), &within(section, new), "ann", &[]);
+            assert_eq!(attempt("status"), Err(ResultCode::EACCES), "{old} to {new}");
+            assert_eq!(attempt("constraints"), Ok(()), "{old} to {new}");
+        }
+        // A comment beside a writable element does not prevent changes of that element.
+        let beside = |cib: Element| cib.to_text().replace("<nodes", "<!--a--><nodes");
+        let (old, new) = (within("constraints", ""), within("constraints", "<x a='1'/>"));
+        let [old, new] = [old, new].map(|cib| xml::parse(&beside(cib)).unwrap());
+        assert_eq!(check_change(&old, &new, "ann", &[]), Ok(()));
     }
 
     #[test]
