@@ -12,7 +12,7 @@ use crate::options::{unfencing_enabled, unpack_options};
 use crate::rules::unpack_blocks;
 use crate::score::{self, INFINITY};
 use crate::trace::Source;
-use crate::values::check_rules;
+use crate::values::{check_operation_meta, check_rules};
 use crate::{Scheduler, text};
 
 impl Scheduler {
@@ -33,6 +33,7 @@ impl Scheduler {
         self.unpack_resources(&resources);
         self.unpack_tags(configuration);
         check_rules(&mut self.cluster, configuration);
+        check_operation_meta(&mut self.cluster, configuration);
         self.check_fencing_setup();
     }
 

@@ -4,6 +4,7 @@
 //! intended. Invalid values are interpreted as by Pacemaker in Debian 12; see
 //! `tests/all/values.rs`.
 
+use cib::settings::{self, OPERATION, PRIMITIVE, Setting};
 use ecow::EcoString;
 use xml::Element;
 
@@ -14,12 +15,13 @@ use crate::text::{parse_bool, parse_interval, readable_interval, scan_int};
 use crate::{Cluster, score};
 
 /// Boolean meta attributes, and how an invalid value is treated.
-const BOOLEANS: [(&str, &str); 11] = [
+const BOOLEANS: [(&str, &str); 12] = [
     ("is-managed", "false"),
     ("maintenance", "false"),
     ("critical", "true"),
     ("allow-migrate", "false"),
     ("allow-unhealthy-nodes", "false"),
+    ("remote-allow-migrate", "false"),
     ("notify", "false"),
     ("interleave", "false"),
     ("globally-unique", "false"),
@@ -123,6 +125,12 @@ fn check_meta_value(
             )),
         };
     }
+    if name == "multiple-active" {
+        return invalid_choice(PRIMITIVE, name, value, id).and_then(warning);
+    }
+    if name == "provides" && value != "unfencing" {
+        return warning(format!("Ignoring '{name}' of {id} because '{value}' is not 'unfencing'"));
+    }
     if COUNTS.contains(&name) && scan_int(value).is_none() {
         return warning(format!("'{name}' of {id} counts as 0 because '{value}' is not a number"));
     }
@@ -130,6 +138,41 @@ fn check_meta_value(
         return warning(invalid_duration_message(&format!("'{name}' of {id}"), value));
     }
     None
+}
+
+/// The message for an attribute in `table` whose value is not one of its fixed set.
+fn invalid_choice(table: &'static [Setting], name: &str, value: &str, id: &str) -> Option<String> {
+    let setting = settings::find(table, name)?;
+    let choices = setting.kind.values();
+    // The scheduler still reads these, but they are no longer offered.
+    let is_former = matches!(
+        (name, value.to_ascii_lowercase().as_str()),
+        ("on-fail", "nothing" | "migrate") | ("role", "master" | "slave")
+    );
+    (!choices.is_empty() && !setting.accepts(value) && !is_former).then(|| {
+        format!(
+            "'{value}' is not a valid value for '{name}' of {id}; use one of {}",
+            choices.join(", ")
+        )
+    })
+}
+
+/// Reports invalid choices in the meta attributes of operations and in `op_defaults`. The schema
+/// checks only the attributes of `op` itself.
+pub(crate) fn check_operation_meta(cluster: &mut Cluster, configuration: &Element) {
+    let resources = configuration.child("resources").into_iter().flat_map(Element::descendants);
+    let owners = resources.filter(|e| e.name() == "op").chain(configuration.child("op_defaults"));
+    for owner in owners {
+        for pair in owner.children_named("meta_attributes").flat_map(Element::children) {
+            let (Some(name), Some(value)) = (pair.get("name"), pair.get("value")) else { continue };
+            let id = owner.id().unwrap_or(owner.name());
+            if value != "#default"
+                && let Some(text) = invalid_choice(OPERATION, name, value, id)
+            {
+                cluster.add_message(Severity::ConfigWarning, "unpack_operation", text);
+            }
+        }
+    }
 }
 
 /// Reports invalid `date_spec` ranges in rules.
