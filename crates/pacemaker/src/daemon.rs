@@ -92,6 +92,10 @@ pub fn parse_options_with(name: &str, args: &[String], own: &[HelpEntry]) -> Res
             eprintln!("Run `{name} --help` for the options");
             Err(CrmExit::Usage.code())
         }
+        None if parsed.has("logfile") && parsed.value("logfile").is_none() => {
+            eprintln!("{name}: --logfile requires a file name");
+            Err(CrmExit::Usage.code())
+        }
         None => Ok(Options {
             verbose: u8::try_from(parsed.count("verbose")).unwrap_or(u8::MAX),
             logfile: parsed.value("logfile").map(str::to_owned),
