@@ -25,7 +25,7 @@ pub struct Attributes {
     tool: &'static str,
 }
 
-/// The CIB section that holds a node's attributes. `node` defaults to the local node.
+/// The CIB section that holds a node's attributes. [`nodes::attribute_target`] resolves `node`.
 /// `utilization` selects the utilization instead, and is ignored with [`Lifetime::Reboot`].
 pub fn section_of(
     source: &mut Source,
@@ -33,10 +33,8 @@ pub fn section_of(
     lifetime: Lifetime,
     utilization: bool,
 ) -> Result<Section, AttributeError> {
-    let name = match node {
-        Some(node) if !nodes::is_local_alias(node) => node.to_owned(),
-        _ => nodes::local_name().map_err(AttributeError::NoLocalName)?,
-    };
+    let name = nodes::named_or_local(nodes::attribute_target(node).as_deref())
+        .map_err(AttributeError::NoLocalName)?;
     let known = nodes::of_name(source, &name).map_err(AttributeError::Cib)?;
     let node = known.ok_or(AttributeError::NoNode(name))?;
     Ok(match lifetime {

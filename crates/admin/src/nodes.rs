@@ -36,14 +36,42 @@ pub struct Node {
     pub id: String,
 }
 
+/// A meta-attribute of the operation, if a resource agent runs this program.
+fn agent_variable(name: &str) -> Option<String> {
+    std::env::var(format!("OCF_RESKEY_CRM_meta_{name}")).ok().filter(|value| !value.is_empty())
+}
+
+fn agent_node() -> Option<String> {
+    agent_variable("on_node").or_else(|| agent_variable("on_node_uuid"))
+}
+
+/// The node whose attributes a command reads and writes: the one that it names, or else the one
+/// that a resource agent's environment selects. That is the container's host with
+/// `container-attribute-target=host`. `None` means the node with the [`local_name`].
+pub fn attribute_target(named: Option<&str>) -> Option<String> {
+    if let Some(name) = other_than_local(named) {
+        return Some(name.to_owned());
+    }
+    let target = agent_variable("container_attribute_target");
+    let is_for_host = target.is_some_and(|target| target.eq_ignore_ascii_case("host"));
+    agent_variable("physical_host").filter(|_| is_for_host).or_else(agent_node)
+}
+
+/// The node that a command names, or else the [`local_name`]. Use it for a node's own state, such
+/// as standby and fail counts, which `container-attribute-target` does not redirect.
+pub fn named_or_local(named: Option<&str>) -> Result<String, ResultCode> {
+    other_than_local(named).map_or_else(local_name, |name| Ok(name.to_owned()))
+}
+
+/// The name, unless it is empty or an alias for the local node.
+fn other_than_local(named: Option<&str>) -> Option<&str> {
+    named.filter(|name| !matches!(*name, "" | "localhost" | "auto"))
+}
+
 /// The local node's name, from a resource agent's environment or else from the controller.
 pub fn local_name() -> Result<String, ResultCode> {
-    for variable in ["OCF_RESKEY_CRM_meta_on_node", "OCF_RESKEY_CRM_meta_on_node_uuid"] {
-        if let Ok(name) = std::env::var(variable)
-            && !name.is_empty()
-        {
-            return Ok(name);
-        }
+    if let Some(name) = agent_node() {
+        return Ok(name);
     }
     let info = Controld::connect_patiently("crm_node", STARTUP_TIMEOUT)
         .and_then(|mut controller| controller.node_info(None, None, TIMEOUT))
@@ -59,11 +87,6 @@ pub fn on_this_host(location: &CibLocation, view: &View) -> Option<NodeIx> {
         view.sched.node_by_name(&name)
     };
     view.sched.node_by_name(&host).or_else(by_cluster)
-}
-
-/// Whether `word` is an alias for the local node.
-pub fn is_local_alias(word: &str) -> bool {
-    matches!(word, "localhost" | "auto")
 }
 
 /// All nodes in a CIB: cluster nodes in document order, then guest and remote nodes.

@@ -71,7 +71,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     {
         return Err(Fail::usage("--wait= must be one of 'no', 'local', 'cluster'"));
     }
-    let node = parsed.value("node").filter(|node| !node.is_empty());
+    let node = admin::nodes::attribute_target(parsed.value("node"));
+    let node = node.as_deref();
     if command == "refresh" {
         open()
             .and_then(|mut attrd| attrd.refresh().map_err(result_code))
@@ -85,17 +86,13 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "update" | "update-both" => parsed.value(command),
         _ => None,
     };
-    // Without a node name, the attribute manager uses its own node. That is wrong for an agent
-    // inside a container, so take the name from the agent's environment.
-    let from_environment =
-        std::env::var("OCF_RESKEY_CRM_meta_on_node").ok().filter(|name| !name.is_empty());
     let which = match (name, pattern) {
         (_, Some(pattern)) => Which::Regex(pattern),
         (name, None) => Which::Name(name.unwrap_or("")),
     };
     let change = Update {
         value,
-        node: node.or(from_environment.as_deref()),
+        node,
         dampening: parsed.value("delay").filter(|_| command != "delete"),
         set: parsed.value("set"),
         is_utilization: parsed.has("utilization"),
@@ -158,18 +155,12 @@ fn request_failure(what: &str, name: &str, value: Option<&str>, rc: ResultCode) 
     Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }
 
-/// The host name. It is usually also the node name, which is slower to look up.
-fn own_host() -> Option<String> {
-    Some(base::paths::host_name())
-}
-
 fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<CrmExit, Fail> {
     // Without --node or --all, query the local node.
     let host = if all { None } else { Some(node.unwrap_or("localhost")) };
     let mut answer = open().and_then(|mut attrd| attrd.query(name, host).map_err(result_code));
     if host == Some("localhost")
         && let Ok(Some(values)) = &answer
-        && values.iter().any(|(host, _)| Some(host) != own_host().as_ref())
         && let Ok(own) = admin::nodes::local_name()
         && values.iter().any(|(host, _)| *host != own)
     {

@@ -106,10 +106,7 @@ fn attribute(location: &CibLocation, words: &[&str]) -> i32 {
 }
 
 fn node_or_local(parsed: &Parsed) -> Result<String, i32> {
-    if let Some(node) = parsed.value("node") {
-        return Ok(node.to_owned());
-    }
-    nodes::local_name().map_err(|rc| {
+    nodes::named_or_local(parsed.value("node")).map_err(|rc| {
         print_error(&format!("error: Could not connect to controller: {rc}"));
         eprintln!("error: node name required");
         CrmExit::Usage.code()
@@ -238,12 +235,8 @@ pub fn failcount(location: &CibLocation, args: &[String]) -> i32 {
     {
         return usage_error("error: a fail count can only be deleted (--delete), not set");
     }
-    let node = match parsed.value("node") {
-        Some(node) => node.to_owned(),
-        None => match nodes::local_name() {
-            Ok(node) => node,
-            Err(_) => return usage_error("error: node name required"),
-        },
+    let Ok(node) = nodes::named_or_local(parsed.value("node")) else {
+        return usage_error("error: node name required");
     };
     if parsed.has("delete") || parsed.value("update").is_some() {
         let mut words = vec!["crm_resource", "--cleanup", "-r", resource, "-N", node.as_str()];
