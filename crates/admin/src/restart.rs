@@ -76,6 +76,60 @@ pub fn affected(cluster: &Cluster, resource: &str) -> Result<Vec<(String, String
     Ok(stops.iter().map(|(rsc_id, node)| (rsc_id.to_string(), node.to_string())).collect())
 }
 
+/// A resource that the caller restarts by setting its target role, and the checks of each step.
+pub struct Restarted {
+    name: String,
+    /// The ids of its primitives.
+    parts: BTreeSet<EcoString>,
+    before: InstanceCounts,
+}
+
+impl Restarted {
+    /// Records the state before the restart. The resource need not be running.
+    ///
+    /// # Errors
+    /// The resource does not exist, or the cluster would not stop it.
+    pub fn check(cluster: &Cluster, name: &str) -> Result<Restarted, AdminError> {
+        let rsc = cluster.resource(name)?;
+        let sched = &cluster.view.sched;
+        let parts = shared_ids(cluster, rsc);
+        let mut instances =
+            sched.rscs.iter().filter(|r| r.xml.id().is_some_and(|id| parts.contains(id)));
+        if !instances.any(|instance| instance.managed && !instance.blocked) {
+            return Err(AdminError::Unstoppable(name.to_owned()));
+        }
+        let before = InstanceCounts::of(&sched.placement());
+        Ok(Restarted { name: name.to_owned(), parts, before })
+    }
+
+    /// # Errors
+    /// A part of the resource is still running.
+    pub fn has_stopped(&self, cluster: &Cluster) -> Result<(), AdminError> {
+        let now = InstanceCounts::of(&cluster.view.sched.placement());
+        let running = now.0.keys().filter(|(id, _)| self.parts.contains(id));
+        let running: Vec<String> = running.map(|(id, node)| format!("{id} ({node})")).collect();
+        if running.is_empty() { Ok(()) } else { Err(AdminError::StillRunning(running)) }
+    }
+
+    /// # Errors
+    /// No part of the resource is running, or a part has fewer instances than before.
+    pub fn has_started(&self, cluster: &Cluster) -> Result<(), AdminError> {
+        let now = InstanceCounts::of(&cluster.view.sched.placement());
+        if self.parts.iter().all(|id| now.total(id) == 0) {
+            return Err(AdminError::NotStarted(vec![self.name.clone()]));
+        }
+        let missing = self.parts.iter().filter(|id| now.total(id) < self.before.total(id));
+        let missing: Vec<String> = missing.map(ToString::to_string).collect();
+        if missing.is_empty() { Ok(()) } else { Err(AdminError::NotStarted(missing)) }
+    }
+}
+
+/// The ids of a resource's primitives, without instance numbers.
+fn shared_ids(cluster: &Cluster, rsc: RscIx) -> BTreeSet<EcoString> {
+    let id = |part: RscIx| cluster.view.sched.rscs[part].xml.id().map(EcoString::from);
+    cluster.view.parts_of(rsc).into_iter().filter_map(id).collect()
+}
+
 /// One warning for each resource that will restart because of the configuration changes made since
 /// `cluster` was last read. The list is empty if the CIB cannot be read.
 pub fn warnings(cluster: &mut Cluster) -> Vec<String> {
@@ -242,9 +296,7 @@ impl TemporaryStop {
         let not_running = |node| AdminError::NotRunning { resource: name.to_owned(), node };
         let rsc = cluster.configured_as(name)?;
         let sched = &cluster.view.sched;
-        let shared_id = |part: RscIx| sched.rscs[part].xml.id().map(EcoString::from);
-        let parts: BTreeSet<EcoString> =
-            cluster.view.parts_of(rsc).into_iter().filter_map(shared_id).collect();
+        let parts = shared_ids(cluster, rsc);
         let placement = sched.placement();
         let runs_on = |node: Option<&str>| {
             let places = parts.iter().flat_map(|part| placement.of(part));

@@ -298,7 +298,8 @@ impl<'a> Targets<'a> {
     }
 }
 
-/// Warns about references to unknown resources, and to a group member instead of its group.
+/// Warns about references to unknown resources, and about colocations with a group member instead
+/// of its group.
 fn check_references(constraint: &Element, targets: &Targets<'_>) {
     let id = constraint.id().unwrap_or("");
     let named: Vec<&str> = REFERENCES.iter().filter_map(|name| constraint.get(name)).collect();
@@ -312,7 +313,7 @@ fn check_references(constraint: &Element, targets: &Targets<'_>) {
     }
     // Do not repeat the warning for unchanged constraints.
     let is_new = targets.before.get(id) != Some(&constraint);
-    if is_new && constraint.name() != "rsc_ticket" {
+    if is_new && constraint.name() == "rsc_colocation" {
         for rsc in all.iter().filter(|rsc| targets.grouped.contains(*rsc)) {
             console::warning(&format!(
                 "{id}: resource {rsc} is grouped, constraints should apply to the group"

@@ -17,6 +17,7 @@ use crate::ra::{self, InstalledAgents};
 use crate::run_agent;
 use crate::running::{self, Management};
 use crate::secrets;
+use crate::select::{self, is_section};
 use crate::session::{self, Scope, Session};
 use crate::shell::Shell;
 use crate::show as language;
@@ -150,10 +151,9 @@ fn with_session(
 }
 
 fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
-    let comments = std::mem::take(&mut shell.comments);
     let may_defer = shell.is_batch;
     let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
-    let mut definition = match grammar::parse_as(keyword, words, agents) {
+    let definition = match grammar::parse_as(keyword, words, agents) {
         Ok(definition) => definition,
         Err(error) => {
             console::error(&error.to_string());
@@ -171,7 +171,21 @@ fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
         ));
         return Outcome::Failed;
     }
-    text::add_comments(&mut definition, &comments);
+    // Nor must a space that is typed instead of `=`.
+    if let Definition::Defaults { kind, set } = &definition
+        && let Some(option) = kind.options().find(|option| {
+            set.children().any(|pair| {
+                pair.get("name") == Some(option.name) && !pair.has("value") && !pair.has("id-ref")
+            })
+        })
+    {
+        console::error(&format!(
+            "syntax in {}: Expected a value: {}=…",
+            kind.keyword(),
+            option.name
+        ));
+        return Outcome::Failed;
+    }
     if let Definition::Object { element, members } = &definition {
         checks::warn_about(element, members, session);
     }
@@ -222,22 +236,7 @@ fn show(shell: &mut Shell, args: &[String]) -> Outcome {
         };
         let hidden = secrets::patterns(&wanted);
         wanted.retain(|word| !word.starts_with("obscure:"));
-        if wanted.iter().any(|word| word == "changed") {
-            wanted = changed(session);
-            if wanted.is_empty() {
-                return Ok(());
-            }
-        }
-        if wanted.iter().any(|word| word.starts_with("type:")) {
-            wanted = wanted.iter().flat_map(|word| of_type(session, word)).collect();
-            if wanted.is_empty() {
-                return Ok(());
-            }
-        }
-        let Some(wanted) = modify::selected(session, &wanted) else { return Ok(()) };
-        if let Some(missing) = wanted.iter().find(|id| !session.has(id)) {
-            return Err(format!("object {missing} does not exist"));
-        }
+        let Some(wanted) = select::objects(session, &wanted)? else { return Ok(()) };
         let shown = secrets::masked(session, &hidden);
         console::out(&if as_xml {
             xml_text(&shown, &wanted)
@@ -246,24 +245,6 @@ fn show(shell: &mut Shell, args: &[String]) -> Outcome {
         });
         Ok(())
     })
-}
-
-/// Expands a `type:…` filter to ids. Other words are returned unchanged.
-fn of_type(session: &Session, word: &str) -> Vec<String> {
-    let Some(kind) = word.strip_prefix("type:") else { return vec![word.to_owned()] };
-    let kind = kind.replace('-', "_");
-    if is_section(&kind) {
-        return if session.has_section(&kind) { vec![kind] } else { Vec::new() };
-    }
-    let is_of_kind = |id: &String| {
-        session.object(id).is_some_and(|object| session::keyword_of(object.name()) == kind)
-    };
-    session.object_ids().into_iter().filter(is_of_kind).collect()
-}
-
-/// Whether `word` selects a whole section.
-fn is_section(word: &str) -> bool {
-    matches!(word, "property" | "rsc_defaults" | "op_defaults" | "fencing_topology")
 }
 
 /// The XML of the `wanted` objects or, if there are none, of the CIB without its status section.
@@ -296,21 +277,6 @@ pub(crate) fn xml_text(session: &Session, wanted: &[String]) -> String {
     }
     text.push_str(&cib.to_pretty());
     text
-}
-
-/// The ids of the objects that were added or modified since the CIB was read.
-fn changed(session: &Session) -> Vec<String> {
-    const LEVELS: &str = "fencing_topology";
-    let before = Session::new(session.original().clone());
-    let is_level =
-        |id: &String| session.object(id).is_some_and(|one| one.name() == "fencing-level");
-    let mut ids = session.object_ids();
-    ids.retain(|id| before.object(id) != session.object(id) && !is_level(id));
-    let levels = |cib: &xml::Element| cib.at(&["configuration", "fencing-topology"]).cloned();
-    if session.has_section(LEVELS) && levels(session.original()) != levels(session.cib()) {
-        ids.push(LEVELS.to_owned());
-    }
-    ids
 }
 
 fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
@@ -484,6 +450,7 @@ fn save(shell: &mut Shell, args: &[String]) -> Outcome {
     let Some((file, ids)) = rest.split_last() else { return crate::usage("configure", "save") };
     let force = shell.options.force;
     with_session(shell, "save", |session, agents| {
+        let ids = &select::at_least_one(session, ids)?;
         let text = if as_xml {
             xml_text(session, ids)
         } else {

@@ -8,6 +8,7 @@ use crate::editor;
 use crate::grammar::{DefaultsKind, Definition};
 use crate::live;
 use crate::outcome::Outcome;
+use crate::select;
 use crate::session::{Scope, Session};
 use crate::shell::Shell;
 use crate::show;
@@ -32,10 +33,13 @@ pub(crate) fn change(
     };
     let interactive = shell.interactive;
     let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
-    if let Some(missing) = ids.iter().find(|id| !session.has(id)) {
-        console::error(&format!("object {missing} does not exist"));
-        return Outcome::Failed;
-    }
+    let ids = &match select::at_least_one(session, ids) {
+        Ok(ids) => ids,
+        Err(why) => {
+            console::error(&why);
+            return Outcome::Failed;
+        }
+    };
     // XML always covers the whole configuration, even if ids are given.
     let before = if as_xml {
         xml_text(session, &[])

@@ -51,6 +51,7 @@ mod run_agent;
 mod running;
 mod script;
 mod secrets;
+mod select;
 mod services;
 pub mod session;
 mod shell;
@@ -134,6 +135,27 @@ pub const OPTIONS: &[(&str, &str)] = &[
     ("--version", "print the version"),
 ];
 
+/// The spellings of each option that takes a value, and a description of the value.
+const WITH_VALUE: &[(&[&str], &str)] = &[
+    (&["-f", "--file"], "a file name, or - for standard input"),
+    (&["-c", "--cib"], "the name of a shadow CIB"),
+    (&["-H", "--history"], "the name of a report"),
+    (&["--scriptdir"], "a list of directories"),
+    (&["-D", "--display"], "an output style"),
+    (&["-X", "--profile"], "a file name"),
+    (&["-o", "--opt"], "OPTION=VALUE"),
+];
+
+/// Expands an abbreviated option that takes a value. crmsh accepts `--ci=test`; ignoring it as
+/// unknown would select the live CIB.
+fn in_full(name: &str) -> &str {
+    let mut all = WITH_VALUE.iter().flat_map(|(names, _)| names.iter().copied());
+    let is_abbreviated = name.starts_with("--") && name.len() > 2;
+    // `--d`, `--f`, `--h` and `--p` also begin options without a value.
+    let is_ambiguous = matches!(name, "--d" | "--f" | "--h" | "--p");
+    all.find(|long| is_abbreviated && !is_ambiguous && long.starts_with(name)).unwrap_or(name)
+}
+
 fn usage_text() -> String {
     let rows = OPTIONS.iter().map(|(option, what)| {
         let indent = if option.starts_with("--") { "    " } else { "" };
@@ -180,7 +202,18 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             Some((name, value)) if name.starts_with("--") => (name, Some(value.to_owned())),
             _ => (arg.as_str(), None),
         };
-        let mut take = || value.clone().or_else(|| rest.next().cloned());
+        let name = in_full(name);
+        let mut given = None;
+        if let Some((_, what)) = WITH_VALUE.iter().find(|(names, _)| names.contains(&name)) {
+            // An unset shell variable must not turn the next option into the value, or select the
+            // live CIB.
+            let is_value = |word: &String| word == "-" || !word.starts_with('-');
+            given = value.or_else(|| rest.next().cloned().filter(is_value));
+            if given.as_ref().is_none_or(|value| value.trim().is_empty()) {
+                console::error(&format!("{name} requires {what}; nothing was done"));
+                return 2;
+            }
+        }
         match name {
             "-h" | "--help" => {
                 console::out(&usage_text());
@@ -190,32 +223,19 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 console::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
                 return 0;
             }
-            "-f" | "--file" => {
-                file = take();
-                if file.is_none() {
-                    console::error(&format!(
-                        "{name} requires a file name, or - for standard input"
-                    ));
-                    return 2;
-                }
+            "-f" | "--file" => file = given,
+            "-c" | "--cib" if is_cib_chosen => {}
+            "-c" | "--cib" => {
+                location.shadow = given;
+                is_cib_chosen = true;
             }
-            "-c" | "--cib" => match take() {
-                Some(_) if is_cib_chosen => {}
-                Some(cib) => {
-                    location.shadow = Some(cib);
-                    is_cib_chosen = true;
-                }
-                None => console::error("--cib requires the name of a shadow CIB"),
-            },
             "-F" | "--force" => options.force = true,
             "-w" | "--wait" => options.wait = true,
             "-n" | "--no" => options.assume_no = true,
             "-d" | "--debug" | "-R" | "--regression-tests" => {}
-            "-H" | "--history" => report = take(),
-            "--scriptdir" => script_dirs = take(),
-            "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {
-                take();
-            }
+            "-H" | "--history" => report = given,
+            "--scriptdir" => script_dirs = given,
+            "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {}
             "--compgen" => return compgen(&location, rest.as_slice()),
             "--plan" => {}
             // crmsh 4 accepts unknown long options, too.

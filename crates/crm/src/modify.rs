@@ -1,9 +1,8 @@
 //! `configure` commands that modify existing objects (`set`, `filter`, `schema`, `erase`,
-//! `default-timeouts`), and the selectors of `show`.
+//! `default-timeouts`).
 //!
 //! Source: `spec/crmsh-more.md` §2.3, §2.4.
 
-use std::collections::BTreeSet;
 use std::process::Command;
 
 use cib::schema;
@@ -12,9 +11,7 @@ use xml::{Element, NodePath};
 use crate::checks;
 use crate::programs;
 use crate::ra::InstalledAgents;
-use crate::secrets;
-use crate::session::{Session, section_of};
-use crate::show;
+use crate::session::Session;
 
 /// The paths to all matching elements, including `root` itself.
 fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
@@ -195,46 +192,6 @@ pub(crate) fn default_timeouts(
     Ok(())
 }
 
-/// Expands the selectors of `show` to ids; plain ids are passed through. Returns `None` if there
-/// are only selectors and none matches.
-pub(crate) fn selected(session: &Session, words: &[String]) -> Option<Vec<String>> {
-    let mut ids = Vec::new();
-    for word in words {
-        if let Some(tag) = word.strip_prefix("tag:") {
-            let tag = session.object(tag).filter(|object| object.name() == "tag");
-            let members = tag.into_iter().flat_map(Element::children).filter_map(Element::id);
-            ids.extend(members.map(str::to_owned));
-        } else if let Some(id) = word.strip_prefix("related:") {
-            ids.extend(related(session, id));
-        } else if word.contains(['*', '?']) && session.object(word).is_none() {
-            ids.extend(
-                session.object_ids().into_iter().filter(|id| secrets::glob_matches(word, id)),
-            );
-        } else {
-            ids.push(word.clone());
-        }
-    }
-    (words.is_empty() || !ids.is_empty()).then_some(ids)
-}
-
-/// An object, the containers that it is in, and the constraints on it.
-fn related(session: &Session, id: &str) -> Vec<String> {
-    let refers_to_id = |element: &Element| {
-        element.attrs().any(|(name, value)| name != "id" && value == id)
-            || element.descendants().skip(1).any(|inner| {
-                inner.id() == Some(id)
-                    && (show::is_resource(inner.name()) || inner.name() == "resource_ref")
-            })
-    };
-    let mut seen = BTreeSet::new();
-    let all = session.configuration().into_iter().flat_map(Element::descendants);
-    all.filter(|element| section_of(element.name()).is_some() && element.name() != "node")
-        .filter(|element| element.id() == Some(id) || refers_to_id(element))
-        .filter_map(|element| element.id().map(str::to_owned))
-        .filter(|id| seen.insert(id.clone()))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -295,13 +252,24 @@ mod tests {
     #[test]
     fn selectors_find_objects() {
         let session = session();
-        let of = |word: &str| selected(&session, &[word.to_owned()]).unwrap_or_default();
+        let select =
+            |line: &str| crate::select::objects(&session, &crate::words::split(line).unwrap());
+        let of = |line: &str| select(line).unwrap().unwrap();
         assert_eq!(of("tag:t"), ["a", "b"]);
         assert_eq!(of("related:a"), ["g", "a", "ab"]);
         assert_eq!(of("related:b"), ["b", "ab", "l"]);
         assert_eq!(of("a*"), ["a", "ab"]);
-        assert_eq!(of("nosuch"), ["nosuch"]);
-        assert!(selected(&session, &["x*".to_owned()]).is_none());
+        assert_eq!(of("type:node or type:primitive"), ["n1", "a", "b"]);
+        assert_eq!(of("type:primitive and related:a"), ["a"]);
+        assert_eq!(of("type:node and 1"), ["n1"]);
+        assert_eq!(of("type:property and o"), ["o"]);
+        // The words are read from left to right.
+        assert_eq!(of("a or type:group and g"), ["g"]);
+        assert_eq!(of("type:primitive and a or l"), ["a", "l"]);
+        assert_eq!(select("a and nosuch"), Err("object nosuch does not exist".to_owned()));
+        for nothing in ["x*", "type:node and type:group", "and", "changed"] {
+            assert_eq!(select(nothing), Ok(None), "{nothing}");
+        }
     }
 
     #[test]

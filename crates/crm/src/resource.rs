@@ -8,6 +8,7 @@ use admin::error::AdminError;
 use admin::moves::{self, Clear, Move};
 use admin::params::{self, Kind, Parameter};
 use admin::progress::{OnProgress, Progress};
+use admin::restart::Restarted;
 use admin::source::CibLocation;
 use admin::{log, wait_idle};
 use base::dates::Duration;
@@ -314,23 +315,39 @@ pub(crate) fn wait(location: &CibLocation) -> bool {
 }
 
 fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
+    let location = &shell.location.clone();
+    let is_live = live::is_live(location);
+    // Resources that exist only in pending edits are not in the cluster's state.
+    let mut before = Vec::new();
+    let mut outcome = with_cluster(location, &mut ignore_progress, |cluster, _| {
+        for id in ids.iter().filter(|id| cluster.find(id).is_some()) {
+            before.push(Restarted::check(cluster, id)?);
+        }
+        Ok(())
+    });
+    if outcome != Outcome::Done {
+        return outcome;
+    }
+    let settle = |check: fn(&Restarted, &Cluster) -> Result<(), AdminError>| match is_live {
+        false => Outcome::Done,
+        true if !wait(location) => Outcome::Failed,
+        true => with_cluster(location, &mut ignore_progress, |cluster, _| {
+            before.iter().try_for_each(|resource| check(resource, cluster))
+        }),
+    };
     console::info(&format!("ordering {} to stop", ids.join(", ")));
     if set_meta(shell, "restart", ids, "target-role", "Stopped") != Outcome::Done {
         return Outcome::Failed;
     }
-    let stopped = !live::is_live(&shell.location) || wait(&shell.location);
-    if !stopped {
+    outcome = settle(Restarted::has_stopped);
+    if outcome != Outcome::Done {
         console::error(
-            "resource.restart: the stop may be incomplete, because waiting for the cluster to \
-             become idle failed (see above); requesting the start anyway",
+            "resource.restart: the stop may be incomplete (see above); requesting the start anyway",
         );
     }
     console::info(&format!("ordering {} to start", ids.join(", ")));
-    let started = set_meta(shell, "restart", ids, "target-role", "Started");
-    if started == Outcome::Done && stopped && live::is_live(&shell.location) {
-        return Outcome::of(wait(&shell.location));
-    }
-    first_failure(started, Outcome::of(stopped))
+    outcome = first_failure(set_meta(shell, "restart", ids, "target-role", "Started"), outcome);
+    if outcome == Outcome::Done { settle(Restarted::has_started) } else { outcome }
 }
 
 /// Moves a resource, or bans it from a node.
@@ -354,7 +371,7 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], is_move: bool) -> Outcom
     }
     let request = Move { resource: id, node, lifetime, force, promoted: false };
     let outcome =
-        with_cluster(&shell.location, &mut ignore_progress, |cluster, progress| match is_move {
+        with_cluster(&shell.location, &mut print_progress, |cluster, progress| match is_move {
             true => moves::relocate(cluster, &request, progress),
             false => moves::ban(cluster, &request, progress),
         });

@@ -40,8 +40,6 @@ pub struct Shell {
     /// Whether commands are entered at a terminal.
     pub interactive: bool,
     pub agents: InstalledAgents,
-    /// Comment lines to attach to the next definition.
-    pub comments: Vec<String>,
     /// Whether input comes from a file or pipe, where forward references are allowed.
     pub is_batch: bool,
     /// Definitions with unresolved forward references.
@@ -68,7 +66,6 @@ impl Shell {
             location: location.clone(),
             interactive,
             agents: InstalledAgents::system(),
-            comments: Vec::new(),
             is_batch: false,
             deferred: Vec::new(),
             form: None,
@@ -128,7 +125,6 @@ impl Shell {
 
     /// Discards the session, so that the CIB is read again on next use.
     pub fn discard_session(&mut self) {
-        self.comments.clear();
         self.session = None;
     }
 
@@ -142,9 +138,6 @@ impl Shell {
     pub fn line(&mut self, line: &str) -> Outcome {
         let trimmed = line.trim();
         let in_configure = self.level().name == "configure";
-        if trimmed.starts_with('#') && in_configure {
-            self.comments.push(trimmed.to_owned());
-        }
         if trimmed.is_empty() || trimmed.starts_with('#') {
             return Outcome::Done;
         }

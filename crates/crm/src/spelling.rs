@@ -13,6 +13,7 @@ const EXTRA_NAMES: &[&str] = &[
     "last-lrm-refresh",
     "master-max",
     "master-node-max",
+    "provides",
     "restart-type",
     "role",
     "resource-failure-stickiness",

@@ -80,7 +80,7 @@ fn parse_line(line: &str, agents: &dyn AgentResolver) -> Result<Definition, Stri
 }
 
 /// Attaches comments to a definition, as the first children of its element.
-pub(crate) fn add_comments(definition: &mut Definition, lines: &[String]) {
+fn add_comments(definition: &mut Definition, lines: &[String]) {
     let element = match definition {
         Definition::Object { element, .. } => element,
         Definition::Defaults { set, .. } => set,

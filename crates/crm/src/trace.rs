@@ -76,7 +76,7 @@ pub(crate) fn trace(
     let missing: Vec<&str> = match operation {
         None if session.promotable(id).is_some() => vec!["start", "stop", "promote", "demote"],
         None => vec!["start", "stop"],
-        Some("monitor") if selection.operation == Some("monitor") && !is_present("monitor") => {
+        Some("monitor") if interval.is_none() && !is_present("monitor") => {
             return Err(format!("No monitor operation configured for {id}"));
         }
         Some(name) => {
@@ -187,6 +187,10 @@ mod tests {
         assert_eq!(session.cib().to_text().matches("trace_ra").count(), 3 * 2);
         untrace(&mut session, "a", &[]).unwrap().unwrap();
         untrace(&mut session, "b", &["start"]).unwrap().unwrap();
+        // Every resource is probed, even one without a monitor.
+        trace(&mut session, "b", &["monitor", "0"]).unwrap().unwrap();
+        assert!(session.cib().find_id("b-monitor-0").unwrap().to_text().contains("trace_ra"));
+        untrace(&mut session, "b", &["monitor", "0"]).unwrap().unwrap();
         assert_eq!(session.cib(), &cib);
         for (id, words, why) in [
             ("x", &[][..], "resource x does not exist"),

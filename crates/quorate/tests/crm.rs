@@ -171,10 +171,11 @@ fn pipes_and_files_have_lines_in_any_order_and_encoding() {
         let (status, _, errors) = fixture.crm(&["configure"], text);
         assert_eq!((status, errors.as_str()), (0, ""), "{name}");
         let shown = fixture.show(&[]);
-        for part in ["# of both\ngroup g a b\n", "# of b\nprimitive b", "clone c x", "interval=10s"]
-        {
+        for part in ["group g a b\n", "primitive b", "clone c x", "interval=10s"] {
             assert!(shown.contains(part), "{name}: {part}\n{shown}");
         }
+        // Only `load` and the editor store comments.
+        assert!(!shown.contains('#'), "{name}: {shown}");
         std::fs::write(
             fixture.0.join("file"),
             format!("configure\n{}", text.trim_start_matches('\u{feff}')),
@@ -466,7 +467,7 @@ fn move_ban_and_clear() {
     assert_eq!(crm("resource move a n2").0, 0);
     assert!(fixture.show(&[]).contains("location cli-prefer-a a role=Started inf: n2"));
     let (status, printed, errors) = crm("resource ban a n1");
-    assert_eq!((status, printed.as_str()), (0, ""));
+    assert!(status == 0 && printed.contains("even if n1 is the last node"), "{printed}");
     assert!(errors.contains("Ban constraint created for a on n1"), "{errors}");
     assert!(fixture.show(&[]).contains("location cli-ban-a-on-n1 a role=Started -inf: n1"));
     // Moving the resource to a node removes the ban on that node.

@@ -50,6 +50,12 @@ pub fn attr_list(cursor: &mut Cursor<'_>, tag: &str) -> Result<Element, SyntaxEr
     while cursor.eat("rule") {
         set.push(rule::rule(cursor)?);
     }
+    pairs(cursor, &mut set)?;
+    Ok(set)
+}
+
+/// Adds pairs, and names without a value, to `set`. Stops at any other word.
+pub fn pairs(cursor: &mut Cursor<'_>, set: &mut Element) -> Result<(), SyntaxError> {
     loop {
         if let Some(pair) = nvpair(cursor)? {
             set.push(pair);
@@ -57,7 +63,7 @@ pub fn attr_list(cursor: &mut Cursor<'_>, tag: &str) -> Result<Element, SyntaxEr
             set.push(Element::new("nvpair").with("name", name));
             cursor.take();
         } else {
-            return Ok(set);
+            return Ok(());
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use xml::Element;
 
-use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
+use super::attrs::{attr_list, description, pairs, starts_implicit_list};
 use super::{Cursor, DefaultsKind, Definition, FencingLevel, SyntaxError, object, rule};
 
 pub(super) fn node(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
@@ -62,7 +62,10 @@ pub(super) fn defaults(
         if is_option {
             return Err(cursor.fail(format!("Expected a value: {word}=…")));
         }
-        if is_name && cursor.peek_at(1).is_some() {
+        if is_name && cursor.peek_at(1).is_none() {
+            return Err(cursor.fail("Expected at least one name-value pair"));
+        }
+        if is_name {
             set.set("id", word);
             cursor.take();
         } else {
@@ -77,9 +80,7 @@ pub(super) fn defaults(
     while cursor.eat("rule") {
         set.push(rule::rule(cursor)?);
     }
-    while let Some(pair) = nvpair(cursor)? {
-        set.push(pair);
-    }
+    pairs(cursor, &mut set)?;
     cursor.finish()?;
     if set.is_leaf() {
         return Err(cursor.fail("Expected at least one name-value pair"));
@@ -225,6 +226,9 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
             let pair = name.map_or(String::new(), |name| format!("[@name='{name}']"));
             format!("//nodes/node/instance_attributes/nvpair{pair}")
         }
+        ("nodeutil", None, _) => "//nodes/node/utilization".to_owned(),
+        // crmsh looks for `uname` in `utilization`, where it matches nothing.
+        ("nodeutil", Some(name), _) => format!("//nodes/node[@uname='{name}']/utilization"),
         ("node", None, _) => "//nodes/node".to_owned(),
         ("node", Some(name), _) => format!("//nodes/node[@uname='{name}']"),
         ("status", None, _) => "/cib/status".to_owned(),

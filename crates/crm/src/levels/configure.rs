@@ -183,7 +183,7 @@ pub(super) const CONFIGURE: Level = Level {
         command(
             "show",
             Action::Configure(ConfigureCmd::Show),
-            "[xml] [ID... | PATTERN | type:KIND | tag:TAG | related:ID | changed]",
+            "[xml] [ID... | PATTERN | type:KIND | tag:TAG | related:ID | changed] [and|or ...]",
             "Display CIB objects",
             &[Object],
         ),

@@ -113,9 +113,15 @@ fn shortcut(path: &str) -> Option<String> {
         ("//nodes/node", "node"),
         ("//crm_config//nvpair", "property"),
         ("//nodes/node/instance_attributes/nvpair", "nodeattr"),
+        ("//nodes/node/utilization", "nodeutil"),
     ];
     if let Some((_, word)) = PLAIN.iter().find(|(plain, _)| *plain == path) {
         return Some((*word).to_owned());
+    }
+    if let Some(node) = path.strip_prefix("//nodes/node[@uname='")
+        && let Some(node) = node.strip_suffix("']/utilization")
+    {
+        return Some(format!("nodeutil:{node}"));
     }
     // The remaining shortcuts end in a quoted name, in some cases preceded by a resource id.
     let (head, name) = path.strip_suffix("']")?.rsplit_once("='")?;

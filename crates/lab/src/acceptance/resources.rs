@@ -130,6 +130,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("resource stop, start, restart, status", 1, "crm resource stop a && crm_resource --wait && crm resource status a; crm resource start a && crm_resource --wait && crm resource restart a && crm resource status a")
         .has(&["resource a is NOT running", "resource a is running on: pacemaker0"])
         .check();
+    let line = "crm configure location nowhere a rule -inf: defined '#uname' && \
+                crm resource restart a; echo status $?; crm configure delete nowhere && \
+                crm_resource --wait";
+    runner
+        .step("restart fails if the resource does not start", 1, line)
+        .has(&["did not start again: a", "status 1"])
+        .check();
 
     let line = "crm configure primitive c ocf:pacemaker:Dummy op monitor interval=10s && crm \
                 configure clone c-clone c";
@@ -176,6 +183,21 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "attrd_updater -n lab-a -U 5 && sleep 1 && attrd_updater -n lab-a -Q -A",
         )
         .has(&["name=\"lab-a\"*value=\"5\""])
+        .check();
+    let line = "export OCF_RESKEY_CRM_meta_on_node=pacemaker02; \
+                attrd_updater -n lab-b -U 6 && attrd_updater -n lab-b -Q && \
+                attrd_updater -n lab-c -N localhost -U 7 && attrd_updater -n lab-c -Q -A && \
+                export OCF_RESKEY_CRM_meta_container_attribute_target=host \
+                OCF_RESKEY_CRM_meta_physical_host=pacemaker03 && \
+                attrd_updater -n lab-d -U 8 && attrd_updater -n lab-d -Q";
+    runner
+        .step("an agent's environment selects the node of an attribute", 1, line)
+        .has(&[
+            r#"name="lab-b" host="pacemaker02" value="6""#,
+            r#"name="lab-c" host="pacemaker02" value="7""#,
+            r#"name="lab-d" host="pacemaker03" value="8""#,
+        ])
+        .within(20)
         .check();
     runner
         .step("crm_node", 1, "crm_node -l; crm_node -n; crm_node -i; crm_node -p; crm_node -q")

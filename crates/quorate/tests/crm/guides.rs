@@ -231,3 +231,73 @@ fn missing_read_permission_is_reported() {
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success() && errors.contains("`read xpath:/cib`"), "{errors}");
 }
+
+#[test]
+fn an_option_without_its_value_changes_nothing() {
+    let fixture = Fixture::new("missing-values");
+    let before = fixture.show(&[]);
+    let options = ["-c", "--cib", "--ci", "-H", "-f", "-D", "-X", "-o", "--scriptdir"];
+    for option in options {
+        for words in [&[option][..], &[option, "-F"], &[option, ""], &["--cib="]] {
+            let (status, _, errors) = fixture.crm(words, "configure property batch-limit=9\n");
+            assert!(status == 2 && errors.contains("requires"), "{words:?}: {errors}");
+        }
+    }
+    let words = ["--ci=absent", "configure", "property", "batch-limit=9"];
+    assert!(fixture.crm(&words, "").2.contains("shadow CIB absent"));
+    assert_eq!(fixture.show(&[]), before);
+}
+
+#[test]
+fn defaults_may_have_names_without_a_value() {
+    let fixture = Fixture::new("bare-defaults");
+    let text = "rsc_defaults rsc-options: \\\n\trsc-options \\\n\tresource-stickiness=40\n";
+    let (status, errors) = load(&fixture, text);
+    assert_eq!((status, fixture.show(&["rsc-options"])), (0, text.to_owned()), "{errors}");
+    // On the command line, this is more likely a space instead of `=`.
+    let (status, errors) = fixture.configure("property batch-limit=1 stonith-enabled true");
+    assert!(status == 1 && errors.contains("Expected a value: stonith-enabled="), "{errors}");
+}
+
+#[test]
+fn usual_definitions_cause_no_warning() {
+    let fixture = Fixture::new("no-warnings");
+    let text = "primitive a ocf:test:Counted\nprimitive b ocf:test:Counted meta provides=unfencing\n\
+                group g a\norder o Mandatory: a b\nlocation l a 100: n1\n\
+                role ops read nodeutil:n1 write nodeutil\n";
+    assert_eq!(load(&fixture, text), (0, String::new()));
+    assert_eq!(fixture.show(&["ops"]), "role ops \\\n\tread nodeutil:n1 \\\n\twrite nodeutil\n");
+    let cib = xml::parse(&std::fs::read_to_string(fixture.0.join("cib.xml")).unwrap()).unwrap();
+    let xpath = cib.descendants().find_map(|element| element.get("xpath"));
+    assert_eq!(xpath, Some("//nodes/node[@uname='n1']/utilization"));
+    assert!(fixture.configure("colocation c inf: b a").1.contains("a is grouped"));
+}
+
+#[test]
+fn selectors_work_in_show_save_and_filter() {
+    let fixture = Fixture::new("selectors");
+    assert_eq!(load(&fixture, "primitive a ocf:test:Counted\nprimitive b ocf:test:Counted\n").0, 0);
+    let both =
+        "node 1: n1\nnode 2: n2\nprimitive a ocf:test:Counted\nprimitive b ocf:test:Counted\n";
+    assert_eq!(fixture.show(&["type:node", "or", "type:primitive"]), both);
+    assert_eq!(fixture.crm(&["configure", "save", "type:node", "or", "?", "-"], "").1, both);
+    // An empty selection must not be taken for the whole configuration.
+    let before = fixture.show(&[]);
+    assert_eq!(fixture.configure("filter true type:group").0, 1);
+    assert_eq!(fixture.show(&[]), before);
+}
+
+#[test]
+fn an_unmanaged_resource_is_not_restarted() {
+    let fixture = Fixture::new("restart-unmanaged");
+    let text = "primitive a ocf:test:Counted meta is-managed=false\nprimitive b ocf:test:Counted\n\
+                primitive c ocf:test:Counted\nclone cl c meta maintenance=true\n";
+    assert_eq!(load(&fixture, text).0, 0);
+    let before = fixture.show(&[]);
+    for ids in [&["a"][..], &["b", "a"], &["cl"], &["c"]] {
+        let (status, _, errors) = fixture.crm(&[&["resource", "restart"], ids].concat(), "");
+        assert!(status == 1 && errors.contains("cannot be restarted"), "{ids:?}: {errors}");
+    }
+    assert_eq!(fixture.show(&[]), before);
+    assert_eq!(fixture.crm(&["resource", "restart", "b"], "").0, 0);
+}
