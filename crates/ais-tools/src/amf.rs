@@ -20,7 +20,6 @@ pub(crate) const COMMAND: Command = Command {
         "quorate amf-control COMPONENT await|active|standby|quiesced|quiescing|unassign|terminate",
         "quorate amf-control COMPONENT instantiate|cleanup|status|forget",
     ],
-    subcommands: &[],
     description: "\
 An internal command of the resource agent ocf:quorate:amf. `status` prints the component's state,
 followed by the recommended recovery and the reason if it has failed.",

@@ -28,8 +28,6 @@ pub struct Command {
     pub name: &'static str,
     pub about: &'static str,
     pub usage: &'static [&'static str],
-    /// The words that can follow the name.
-    pub subcommands: &'static [&'static str],
     /// Paragraphs, separated by empty lines.
     pub description: &'static str,
     pub options: &'static [Opt],

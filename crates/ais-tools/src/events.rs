@@ -21,7 +21,6 @@ pub(crate) const COMMAND: Command = Command {
         "quorate events [OPTIONS] --channel NAME [PATTERN...]",
         "quorate events [OPTIONS] --channel NAME --publish TEXT [PATTERN...]",
     ],
-    subcommands: &[],
     description: "\
 Prints each new event on one line. Without --channel these are the cluster's own events, as
 `quorate timeline` lists them, optionally only those of one kind and node.

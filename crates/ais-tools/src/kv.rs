@@ -33,7 +33,6 @@ pub(crate) const COMMAND: Command = Command {
         "quorate kv [OPTIONS] dump >FILE",
         "quorate kv [OPTIONS] restore <FILE",
     ],
-    subcommands: &["get", "put", "delete", "list", "watch", "stores", "dump", "restore"],
     description: "\
 The store is in the memory of all nodes. It is lost when quorate-ais stops on all of them.
 

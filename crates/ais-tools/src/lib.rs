@@ -18,9 +18,6 @@ pub const LOCK: &Command = &lock::COMMAND;
 pub const KV: &Command = &kv::COMMAND;
 pub const EVENTS: &Command = &events::COMMAND;
 
-/// The commands that have manual pages and completions.
-pub const COMMANDS: [&Command; 3] = [LOCK, KV, EVENTS];
-
 /// The commands of this crate.
 pub fn applets() -> Vec<Applet> {
     vec![

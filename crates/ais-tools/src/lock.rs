@@ -31,7 +31,6 @@ pub(crate) const COMMAND: Command = Command {
         "quorate lock [OPTIONS] NAME -c TEXT",
         "quorate lock --list [--json] [PREFIX]",
     ],
-    subcommands: &[],
     description: "\
 Waits for the lock NAME, runs the command, and exits with the command's status. As with flock(1),
 the lock is held until the command and all its descendants have ended. Signals are forwarded to the

@@ -41,21 +41,24 @@ fn text(arg: OsString) -> String {
 /// Exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
 const BROKEN_PIPE: i32 = 141;
 
-/// Makes `crm_mon -1 | head -1` end without a message, as a C program does. Rust ignores SIGPIPE,
-/// so `println!` would panic on the closed pipe.
-fn exit_quietly_on_broken_pipe() {
+/// Why `println!` or `eprintln!` failed, if that caused the panic with this message.
+fn write_error(message: &str) -> Option<&str> {
+    Some(message.strip_prefix("failed printing to std")?.split_once(": ")?.1)
+}
+
+/// `println!` panics if it cannot write. Makes `crm_mon -1 | head -1` end without a message, as a C
+/// program does on SIGPIPE, and reports other write errors as such.
+fn exit_on_write_errors() {
     let default_hook = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |info| {
-        let text = info.payload_as_str().unwrap_or("");
-        if text.starts_with("failed printing to std") && text.contains("Broken pipe") {
-            exit(BROKEN_PIPE);
-        }
-        default_hook(info);
+    std::panic::set_hook(Box::new(move |info| match info.payload_as_str().and_then(write_error) {
+        Some(error) if error.contains("Broken pipe") => exit(BROKEN_PIPE),
+        Some(error) => exit(tools::output::report_lost_output("quorate", &error, 0)),
+        None => default_hook(info),
     }));
 }
 
 fn main() {
-    exit_quietly_on_broken_pipe();
+    exit_on_write_errors();
     let mut args: Vec<String> = std::env::args_os().map(text).collect();
     if args.is_empty() {
         args.push("quorate".into());
@@ -88,6 +91,10 @@ fn main() {
                 }
                 exit(0);
             }
+            Some(completions::OPTION) => {
+                print!("{}", completions::candidates(&args[2..]));
+                exit(0);
+            }
             // `quorate --plan COMMAND` means `quorate COMMAND --plan`.
             Some(tools::plan::OPTION) if args.len() > 2 => {
                 args.remove(0);
@@ -114,7 +121,7 @@ fn main() {
             if let (true, Some(advice)) = (status != 0, qb::access::advice()) {
                 eprintln!("{advice}");
             }
-            exit(status);
+            exit(tools::output::final_status(applet.name, status));
         }
         None => {
             eprintln!("quorate: no command `{name}`; `quorate --help` lists the commands");

@@ -8,8 +8,10 @@
 
 mod json;
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
+use std::sync::OnceLock;
 
 pub use admin::log::print_error;
 use base::CrmExit;
@@ -125,13 +127,39 @@ pub fn print_escaped(text: &str) {
     print_best_effort(&escape_lines(text));
 }
 
-/// Writes to stdout without escaping, and ignores write errors such as a closed pipe. Use it only
-/// for trusted text or machine-readable output.
+/// The first failure of [`print_best_effort`], other than a closed pipe.
+static LOST_OUTPUT: OnceLock<io::Error> = OnceLock::new();
+
+/// Writes to stdout without escaping. Use it only for trusted text or machine-readable output. A
+/// write error does not interrupt the command; [`final_status`] reports it.
 pub fn print_best_effort(text: &str) {
-    drop(print(text));
+    if let Err(error) = print(text)
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        LOST_OUTPUT.get_or_init(|| error);
+    }
 }
 
-fn print(text: &str) -> io::Result<()> {
+/// Flushes stdout at the end of the process. Returns `status`, or a failure if the command
+/// succeeded but its output was lost.
+pub fn final_status(command: &str, status: i32) -> i32 {
+    if status == 0 {
+        print_best_effort("");
+    }
+    LOST_OUTPUT.get().map_or(status, |error| report_lost_output(command, error, status))
+}
+
+/// Reports a write error, and returns the exit status to use instead of `status`.
+pub fn report_lost_output(command: &str, error: &dyn Display, status: i32) -> i32 {
+    // Not `eprintln!`, which panics if stderr is on the same full disk.
+    let _ = writeln!(
+        io::stderr(),
+        "{command}: could not write output: {error}; the output is incomplete"
+    );
+    if status == 0 { CrmExit::Ioerr.code() } else { status }
+}
+
+pub(crate) fn print(text: &str) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush())
 }
@@ -314,11 +342,7 @@ impl Out {
             Format::Text | Format::Console | Format::None => {}
         }
         let Some(error) = self.write_error else { return exit.code() };
-        print_error(&format!(
-            "{}: could not write output: {error}; the output is incomplete",
-            self.tool
-        ));
-        if exit == CrmExit::Ok { CrmExit::Ioerr.code() } else { exit.code() }
+        report_lost_output(self.tool, &error, exit.code())
     }
 }
 

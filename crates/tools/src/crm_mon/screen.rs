@@ -3,7 +3,7 @@
 //! [`Terminal`] takes over the screen and restores it on exit. The main loop waits for keys,
 //! signals, notifications and timeouts. Source: `spec/cli-pacemaker.md` §6.10.
 
-use std::io::Write;
+use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
@@ -18,7 +18,7 @@ use status::{Show, text};
 
 use super::keys;
 use super::watch::Watch;
-use crate::output::{Fail, print_best_effort};
+use crate::output::{Fail, print, print_best_effort};
 
 /// Changes arrive in bursts, so wait this long before redrawing.
 const REDRAW_DELAY: Duration = Duration::from_millis(250);
@@ -45,7 +45,7 @@ impl Terminal {
     }
 
     /// Draws as much of the text as fits, wrapping long lines.
-    fn draw(&self, text: &str) {
+    fn draw(&self, text: &str) -> io::Result<()> {
         let (columns, rows) = match termios::tcgetwinsize(rustix::stdio::stdout()) {
             Ok(size) if size.ws_row > 0 && size.ws_col > 0 => {
                 (usize::from(size.ws_col), usize::from(size.ws_row))
@@ -65,15 +65,15 @@ impl Terminal {
             }
         }
         out.push_str("\x1b[J");
-        print_best_effort(&out);
+        print(&out)
     }
 }
 
 impl Drop for Terminal {
     fn drop(&mut self) {
         // Show the cursor and leave the alternate screen.
-        print_best_effort("\x1b[?25h\x1b[?1049l");
         // If the terminal has been closed, nothing needs restoring.
+        let _ = print("\x1b[?25h\x1b[?1049l");
         let _ = termios::tcsetattr(rustix::stdio::stdin(), OptionalActions::Now, &self.before);
     }
 }
@@ -159,7 +159,13 @@ pub(super) fn run(
     let mut help = false;
     let mut next_poll = Instant::now() + interval;
     loop {
-        draw(parsed, &mut connection, &mut show, terminal.as_ref(), help);
+        match draw(parsed, &mut connection, &mut show, terminal.as_ref(), help) {
+            Ok(()) => {}
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(CrmExit::Ok),
+            Err(error) => {
+                return Err(Fail::new(CrmExit::Ioerr, format!("could not write output: {error}")));
+            }
+        }
         let drawn = Instant::now();
         let mut stale = false;
         loop {
@@ -242,7 +248,7 @@ fn draw(
     show: &mut Show,
     terminal: Option<&Terminal>,
     help: bool,
-) {
+) -> io::Result<()> {
     let page = match connection {
         _ if help => keys::help(show),
         Connection::Disconnected(why) => format!("{why}\n"),
@@ -253,13 +259,7 @@ fn draw(
     };
     match terminal {
         Some(terminal) => terminal.draw(&page),
-        None => {
-            print_best_effort(&page);
-            let mut stdout = std::io::stdout();
-            // If the pipe was closed, SIGPIPE ends the program at the next write.
-            let flushed = stdout.flush();
-            drop(flushed);
-        }
+        None => print(&page),
     }
 }
 
