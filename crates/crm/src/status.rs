@@ -140,7 +140,7 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
     };
     log::scheduler_messages(&view);
     match output_format {
-        Format::Html => console::out(&html::page(&mut view, show, &Page::default())),
+        Format::Html => console::out(&html::page(&view.blocks(show), &Page::default())),
         Format::Xml => console::out(&document::legacy_status(view.elements(show))),
         Format::Text | Format::OneLine => console::out_escaped(&text::render(&view.blocks(show))),
         Format::TextAndProblems => {

@@ -25,16 +25,21 @@ fn links() -> PathBuf {
 
 #[test]
 fn all_cases_pass() {
+    check("cli", 725);
+    check("cli-2", 56);
+}
+
+fn check(cases: &str, at_least: usize) {
     // The cases of the suite `agents` run this agent.
     const AGENT: &str = "/usr/lib/ocf/resource.d/pacemaker/Dummy";
-    if needs::cases("cli").is_none()
-        || !needs::program("python3")
-        || !needs::check(Path::new(AGENT).exists(), AGENT)
-    {
+    let Some(cases) = needs::cases(cases) else { return };
+    if !needs::program("python3") || !needs::check(Path::new(AGENT).exists(), AGENT) {
         return;
     }
     let run = Command::new("python3")
         .arg(needs::shared().join("tools/run-cli-cases"))
+        .arg("--cases")
+        .arg(cases)
         .arg("--diff")
         .arg("--bin")
         .arg(links())
@@ -46,5 +51,5 @@ fn all_cases_pass() {
     // The runner also succeeds if it finds no cases.
     let passed = output.lines().last().and_then(|line| line.split_once(" passed, 0 failed"));
     let count: usize = passed.and_then(|(count, _)| count.parse().ok()).unwrap_or(0);
-    assert!(count >= 725, "only {count} cases were run: {output}");
+    assert!(count >= at_least, "only {count} cases were run: {output}");
 }

@@ -230,3 +230,113 @@ fn cibadmin_says_why_an_xpath_is_invalid() {
     let (status, text) = run(&file, &format!("cibadmin -Q --xpath //a{}", "|//a".repeat(1100)));
     assert!(status == 105 && text.contains("operators"), "{text}");
 }
+
+const DUMMY: &str = "<primitive id='d' class='ocf' provider='pacemaker' type='Dummy'/>";
+
+/// The expected lines are those of Pacemaker 2.1.5, without the flags of its scheduler's state.
+#[test]
+fn options_that_pacemaker_hides_are_accepted() {
+    let (file, other) = (cib("hidden", "3.16.1", DUMMY, ""), cib("hidden-other", "3.16.1", "", ""));
+    for (line, expected) in [
+        (
+            "crm_resource -c",
+            "Resource: primitive d d NA pacemaker ocf Dummy NA 1 34 0x0000000000000022\n",
+        ),
+        ("crm_resource -r d -G type", "Dummy\n"),
+        ("crm_resource -r d -G description", ""),
+        ("crm_resource -r d -t primitive --set-property description -v web", ""),
+        ("crm_resource -r d --get-property description", "web\n"),
+    ] {
+        assert_eq!(run(&file, line), (0, expected.to_owned()), "{line}");
+    }
+    // `-x` overrides `CIB_file`.
+    let with_file = |line: &str| run(&other, &format!("{line} -x {}", file.display()));
+    assert!(with_file("crm_mon").1.contains("1 resource instance configured"));
+    assert_eq!(with_file("crm_ticket -t T -g --force").0, 0);
+    assert_eq!(with_file("crm_ticket --plan -t T -r --force").0, 64);
+    assert_eq!(run(&file, "crm_ticket -t T -G granted").1.trim(), "true");
+    assert!(!std::fs::read_to_string(&other).unwrap().contains("ticket"));
+}
+
+/// The expected nodes are those that Pacemaker 3.0.3 selects.
+#[test]
+fn an_agents_environment_selects_the_node() {
+    let file = cib("agent-node", "3.16.1", "", "");
+    let text = std::fs::read_to_string(&file).unwrap();
+    let text = text.replace("</nodes>", "<node id='2' uname='guest'/></nodes>");
+    for (target, line, node) in [
+        ("", "crm_attribute -l forever -n a -v 1", "guest"),
+        ("", "crm_attribute -N localhost -n a -v 1", "guest"),
+        ("host", "crm_attribute -l forever -n a -v 1", "n1"),
+        ("HOST", "crm_attribute -N auto -n a -v 1", "n1"),
+        ("host", "crm_attribute -N guest -n a -v 1", "guest"),
+        ("host", "crm_master -r db -l forever -v 1", "n1"),
+        ("host", "crm_standby -v on", "guest"),
+    ] {
+        std::fs::write(&file, &text).unwrap();
+        let status = Command::new(env!("CARGO_BIN_EXE_quorate"))
+            .args(line.split(' '))
+            .env("CIB_file", &file)
+            .env("OCF_RESKEY_CRM_meta_on_node", "guest")
+            .env("OCF_RESKEY_CRM_meta_physical_host", "n1")
+            .env("OCF_RESKEY_CRM_meta_container_attribute_target", target)
+            .status();
+        assert!(status.unwrap().success(), "{line}");
+        let cib = xml::parse(&std::fs::read_to_string(&file).unwrap()).unwrap();
+        let changed = cib.descendants().find(|it| it.name() == "node" && !it.is_leaf());
+        assert_eq!(changed.and_then(|it| it.get("uname")), Some(node), "{target} {line}");
+    }
+}
+
+#[test]
+fn invalid_choices_fail_the_verification() {
+    let meta = |name: &str, value: &str| {
+        format!(
+            "<meta_attributes id='m'><nvpair id='p' name='{name}' value='{value}'/></meta_attributes>"
+        )
+    };
+    let in_monitor = |meta: String| {
+        format!("<operations><op id='o' name='monitor' interval='9s'>{meta}</op></operations>")
+    };
+    for (inside, status, named) in [
+        (meta("multiple-active", "stop_al"), 78, "'stop_al'"),
+        (meta("multiple-active", "stop_only"), 0, ""),
+        (in_monitor(meta("on-fail", "fnce")), 78, "'fnce'"),
+        (in_monitor(meta("enabled", "nope")), 78, "'nope'"),
+        (in_monitor(meta("on-fail", "Block")), 0, ""),
+    ] {
+        let resources =
+            format!("<primitive id='f' class='stonith' type='fence_x'>{inside}</primitive>");
+        let found = run(&cib("choices", "3.16.1", &resources, ""), "crm_verify -VV -x FILE");
+        assert!(found.0 == status && found.1.contains(named), "{inside}: {found:?}");
+    }
+}
+
+#[test]
+fn the_status_file_says_when_the_cluster_is_gone() {
+    for format in ["text", "html", "xml"] {
+        let file = cib("gone", "3.16.1", DUMMY, "");
+        let page = file.with_extension(format);
+        std::fs::write(&page, "the last status").unwrap();
+        let aside = file.with_extension("aside");
+        std::fs::rename(&file, &aside).unwrap();
+        let mut monitor = Command::new(env!("CARGO_BIN_EXE_quorate"))
+            .args(["crm_mon", "-i", "100ms", "-E", "true", "--output-as", format, "--output-to"])
+            .arg(&page)
+            .env("CIB_file", &file)
+            .spawn()
+            .unwrap();
+        let shows = |text: &str| {
+            (0..1200).any(|_| {
+                std::thread::sleep(std::time::Duration::from_millis(50));
+                std::fs::read_to_string(&page).unwrap().contains(text)
+            })
+        };
+        let showed_loss = shows("Not connected to the cluster");
+        std::fs::rename(&aside, &file).unwrap();
+        let showed_node = shows("n1");
+        monitor.kill().unwrap();
+        monitor.wait().unwrap();
+        assert!(showed_node && showed_loss, "{format}");
+    }
+}

@@ -91,7 +91,7 @@ pub struct Style {
     pub v3: bool,
     /// Show node ids, and each clone instance on its own line.
     pub detail: bool,
-    /// Show the description of resources that are active on several nodes.
+    /// Show descriptions. With `v3`, that of a resource on several nodes is always shown.
     pub description: bool,
 }
 
@@ -315,12 +315,17 @@ impl Cluster {
         out
     }
 
+    /// Whether the cluster created the resource for its own use, like a guest node's connection.
+    pub fn is_internal(&self, rsc: RscIx) -> bool {
+        crate::text::is_true(self.rscs[rsc].meta.get("internal_rsc").map(|v| v.as_str()))
+    }
+
     /// The lines of a resource and its descendants.
     pub fn lines_of(&self, rsc: RscIx, level: usize, style: Style) -> Vec<Line> {
         let r = &self.rscs[rsc];
         match r.variant {
             Variant::Primitive => {
-                if crate::text::is_true(r.meta.get("internal_rsc").map(|v| v.as_str())) {
+                if self.is_internal(rsc) {
                     return Vec::new();
                 }
                 vec![self.resource_line(rsc, level, self.primitive_line(rsc, style))]
@@ -408,14 +413,20 @@ impl Cluster {
         if !flags.is_empty() {
             let _ = write!(out, " ({})", flags.join(", "));
         }
-        if r.active.len() > 1 && count > 1 {
-            if let Some(text) = r.xml.get("description").filter(|_| style.description) {
-                let _ = write!(out, " ({text})");
-            }
+        let is_on_several = r.active.len() > 1 && count > 1;
+        let description = style.description || style.v3 && is_on_several;
+        out.push_str(&self.description(rsc, Style { description, ..style }));
+        if is_on_several {
             let names: Vec<&str> = r.active.iter().map(|n| self.nodes[*n].name.as_str()).collect();
             let _ = write!(out, " [ {} ]", names.join(" "));
         }
         out
+    }
+
+    /// The description as the end of a line; empty if there is none to show.
+    fn description(&self, rsc: RscIx, style: Style) -> String {
+        let text = self.rscs[rsc].xml.get("description").filter(|_| style.description);
+        text.map(|text| format!(" ({text})")).unwrap_or_default()
     }
 
     /// The exit status of a *masked* probe failure: "invalid parameter" (2) or "not installed" (5),
@@ -507,7 +518,7 @@ impl Cluster {
         if !attrs.is_empty() {
             let _ = write!(text, " ({})", attrs.join(", "));
         }
-        text.push(':');
+        let _ = write!(text, "{}:", self.description(group, style));
         let mut lines = vec![Line::plain(level, text)];
         for member in members {
             if style.inactive || self.is_active(*member, false) {
@@ -535,7 +546,7 @@ impl Cluster {
         if !attrs.is_empty() {
             let _ = write!(text, " ({})", attrs.join(", "));
         }
-        text.push(':');
+        let _ = write!(text, "{}:", self.description(clone, style));
         text
     }
 
@@ -685,7 +696,7 @@ impl Cluster {
         if let Some(word) = self.unmanaged_word(bundle, style) {
             let _ = write!(text, " ({word})");
         }
-        text.push(':');
+        let _ = write!(text, "{}:", self.description(bundle, style));
         let mut lines = vec![Line::plain(level, text)];
         for replica in &r.bundle.replicas {
             let shown = replica.child.unwrap_or(replica.container);

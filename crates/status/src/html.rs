@@ -4,7 +4,6 @@ use scheduler::status_text::{Condition, LineSubject};
 use xml::{escape_attr, escape_text};
 
 use super::text::Block;
-use super::{Show, View};
 
 /// Options for the page header.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +41,7 @@ fn class(subject: &LineSubject) -> Option<&'static str> {
     })
 }
 
-pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
+pub fn page(blocks: &[Block], page: &Page) -> String {
     let mut out = String::new();
     if page.cgi {
         out.push_str("Content-Type: text/html\n\n");
@@ -60,7 +59,7 @@ pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
         out.push_str("\">\n");
     }
     out.push_str("</head>\n<body>\n");
-    for block in view.blocks(show) {
+    for block in blocks {
         match block {
             Block::Plain(text) => {
                 out.push_str("<p class=\"bold\">");
@@ -69,9 +68,9 @@ pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
             }
             Block::List(title, items) => {
                 out.push_str("<h2>");
-                escape_text(&title, &mut out);
+                escape_text(title, &mut out);
                 out.push_str("</h2>\n<ul>\n");
-                list(&items, &mut out);
+                list(items, &mut out);
                 out.push_str("</ul>\n");
             }
         }

@@ -199,7 +199,7 @@ impl View {
             pending: show.pending,
             v3: self.wording() == Wording::Newest,
             detail: show.detail,
-            description: false,
+            description: show.description || show.detail,
         }
     }
 

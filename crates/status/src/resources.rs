@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
-use scheduler::status_text::Line;
+use scheduler::status_text::{Line, Style};
 
 use super::{Show, View, replica_members};
 
@@ -24,6 +24,16 @@ impl View {
         })
     }
 
+    /// Whether all parts of a resource are active, including a bundle's implicit ones.
+    pub(super) fn is_fully_active(&self, rsc: RscIx) -> bool {
+        match self.sched.rscs[rsc].variant {
+            Variant::Bundle => {
+                self.parts_of(rsc).into_iter().all(|part| self.sched.is_active(part, true))
+            }
+            Variant::Primitive | Variant::Group | Variant::Clone => self.sched.is_active(rsc, true),
+        }
+    }
+
     /// The lines of the resources section.
     pub fn resource_items(&self, show: &Show, level: usize) -> Vec<Line> {
         let mut lines = Vec::new();
@@ -37,10 +47,8 @@ impl View {
                 continue;
             }
             // When grouping by node, active resources have already been listed.
-            let complete = self.sched.is_active(rsc, true);
             if show.by_node {
-                let partially = self.sched.is_active(rsc, false) && !complete;
-                if complete || !show.inactive || partially && r.variant == Variant::Bundle {
+                if self.is_fully_active(rsc) || !show.inactive {
                     continue;
                 }
             } else if show.brief && r.variant == Variant::Primitive {
@@ -243,9 +251,10 @@ impl View {
                 .map(|(agent, count)| Line::plain(level, format!("{count}\t({agent}):\tActive ")))
                 .collect();
         }
-        let style = self.style(show);
+        let style = Style { description: true, ..self.style(show) };
         running
             .into_iter()
+            .filter(|rsc| show.detail || !self.sched.is_internal(*rsc))
             .map(|rsc| {
                 let name = self.sched.printable_id(rsc).to_owned();
                 let text = self.sched.primitive_text(rsc, &name, None, 1, style);

@@ -259,10 +259,6 @@ impl View {
                 continue;
             }
             let below = self.running_items(node, show, 3);
-            // Omit offline guest nodes that have no resources to show.
-            if self.sched.is_guest(node) && !self.sched.nodes[node].online && below.is_empty() {
-                continue;
-            }
             if show.brief && below.is_empty() {
                 continue;
             }
@@ -513,7 +509,9 @@ pub fn failure_text(failure: &Failure, technical: bool, words: Wording) -> Strin
     if failure.interval_ms > 0 {
         text.push_str(&format!(" {}-interval", format_duration(failure.interval_ms)));
     }
-    text.push_str(&format!(" {} on {} ", failure.task, failure.node));
+    let is_probe = failure.task == "monitor" && failure.interval_ms == 0;
+    let task = if is_probe { "probe" } else { &failure.task };
+    text.push_str(&format!(" {task} on {} ", failure.node));
     if failure.status == 0 {
         text.push_str(&format!("returned '{result}'"));
         if !failure.reason.is_empty() {

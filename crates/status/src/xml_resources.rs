@@ -1,6 +1,6 @@
 //! Renders resources as XML. Source: `spec/cli-pacemaker.md` §6.7.
 
-use scheduler::ids::{NodeIx, RscIx};
+use scheduler::ids::RscIx;
 use scheduler::model::{Resource, Role, Variant};
 use xml::Element;
 
@@ -11,12 +11,15 @@ pub(super) fn flag(value: bool) -> &'static str {
 }
 
 impl View {
-    /// The `<resources>` element; `None` when there is nothing to show.
-    pub fn resources_xml(&self, show: &Show) -> Option<Element> {
+    /// The `<resources>` element. Grouped by node, it has only what is not fully active.
+    pub fn resources_xml(&self, show: &Show) -> Element {
         let mut list = Element::new("resources");
         for rsc in self.sched.top.iter().copied() {
             // Omit inactive orphans at the top level. Inside a configured parent, they are listed.
             if self.sched.rscs[rsc].removed && !self.sched.is_active(rsc, false) {
+                continue;
+            }
+            if show.by_node && self.is_fully_active(rsc) {
                 continue;
             }
             if let Some(element) = self.resource_xml(rsc, show) {
@@ -24,7 +27,7 @@ impl View {
             }
         }
         self.wording().arrange(&mut list);
-        (!list.is_leaf()).then_some(list)
+        list
     }
 
     /// Whether a resource is active only on nodes that the filter excludes.
@@ -54,7 +57,7 @@ impl View {
         match r.variant {
             _ if self.is_elsewhere(show, rsc) => None,
             Variant::Bundle => self.bundle_xml(rsc, show),
-            Variant::Primitive => Some(self.primitive_xml(rsc, None, show)),
+            Variant::Primitive => Some(self.primitive_xml(rsc, show)),
             Variant::Group => Some(self.group_xml(rsc, show)),
             Variant::Clone => Some(self.clone_xml(rsc, show)),
         }
@@ -131,7 +134,7 @@ impl View {
             }
             let mut part = Element::new("replica").with("id", replica.index.to_string());
             for member in members {
-                part.push(self.primitive_xml(member, None, show));
+                part.push(self.primitive_xml(member, show));
             }
             element.push(part);
         }
@@ -139,16 +142,20 @@ impl View {
     }
 
     fn add_description(&self, resource: &Resource, show: &Show, element: &mut Element) {
-        if show.description
+        if self.style(show).description
             && let Some(text) = resource.xml.get("description")
         {
             element.set("description", text);
         }
     }
 
-    /// The `<resource>` element of a primitive. When it is listed under a node (`on`), its own node
-    /// list is omitted.
-    pub fn primitive_xml(&self, rsc: RscIx, on: Option<NodeIx>, show: &Show) -> Element {
+    /// The `<resource>` element of a primitive below its node, which always has the description.
+    pub(super) fn running_xml(&self, rsc: RscIx) -> Element {
+        self.primitive_xml(rsc, &Show { description: true, ..Show::default() })
+    }
+
+    /// The `<resource>` element of a primitive.
+    fn primitive_xml(&self, rsc: RscIx, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
         let promotable = self.sched.rscs[self.sched.top_below_bundle(rsc)].promotable;
         let role =
@@ -187,13 +194,10 @@ impl View {
             element.set("locked_to", self.sched.nodes[node].name.as_str());
         }
         self.add_description(r, show, &mut element);
-        if on.is_none() {
-            for node in nodes {
-                let n = &self.sched.nodes[*node];
-                let node =
-                    Element::new("node").with("name", n.name.as_str()).with("id", n.id.as_str());
-                element.push(node.with("cached", flag(n.online)));
-            }
+        for node in nodes {
+            let n = &self.sched.nodes[*node];
+            let node = Element::new("node").with("name", n.name.as_str()).with("id", n.id.as_str());
+            element.push(node.with("cached", flag(n.online)));
         }
         element
     }

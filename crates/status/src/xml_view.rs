@@ -31,7 +31,7 @@ impl View {
             list.push(nodes);
         }
         if show.sections.has(Sections::RESOURCES) {
-            list.extend(self.resources_xml(show));
+            list.push(self.resources_xml(show));
         }
         if show.sections.has(Sections::ATTRIBUTES) {
             list.extend(self.attributes_xml(show));
@@ -184,7 +184,7 @@ impl View {
         if show.by_node {
             for rsc in n.running.iter().copied().filter(|rsc| self.is_resource_selected(show, *rsc))
             {
-                element.push(self.primitive_xml(rsc, Some(node), show));
+                element.push(self.running_xml(rsc));
             }
         }
         element

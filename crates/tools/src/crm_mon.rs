@@ -63,6 +63,7 @@ pub(crate) const TABLE: Table = Table {
         flag("as-xml", 'X', "deprecated", "Write cluster status as XML to stdout, once. Use --output-as=xml instead."),
         flag("disable-ncurses", 'N', "deprecated", "Disable the redrawn screen. Use --output-as=text instead."),
         flag("web-cgi", 'w', "deprecated", "Web mode with output suitable for CGI (preselected when run as *.cgi). Use --output-as=html --html-cgi instead."),
+        hidden_alias("xml-file", 'x', "xml-file", Arg::Required("")),
         hidden_alias("inactive-", ' ', "inactive", Arg::None),
     ],
     formats: &["console", "text", "html", "xml", "none"],
@@ -94,10 +95,15 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         args.extend(["--output-as=html".to_owned(), format!("--output-to={file}")]);
     }
     let has_format = args.iter().any(|word| word.starts_with("--output-as"));
-    if !has_format && parsed.has("one-shot") {
+    if !has_format && is_one_shot(&parsed) {
         args.push("--output-as=text".to_owned());
     }
+    let location = &crate::xml_input::location(location, &parsed);
     output::run(&TABLE, &args, |parsed, out| work(location, &args, parsed, out))
+}
+
+fn is_one_shot(parsed: &Parsed) -> bool {
+    parsed.has("one-shot") || parsed.has("xml-file")
 }
 
 /// The display options selected on the command line.
@@ -164,6 +170,15 @@ fn restrict(parsed: &Parsed, view: &View, show: &mut Show) {
     show.only_resources = parsed.value("resource").map(|word| view.resources_of(word));
 }
 
+fn page(parsed: &Parsed) -> Page {
+    Page {
+        title: parsed.value("html-title").unwrap_or("").to_owned(),
+        stylesheet: parsed.value("html-stylesheet").map(str::to_owned),
+        cgi: parsed.has("html-cgi") || parsed.has("web-cgi"),
+        refresh: None,
+    }
+}
+
 fn work(
     location: &CibLocation,
     args: &[String],
@@ -195,11 +210,11 @@ fn work(
     let to_file = parsed.value("output-to").is_some_and(|file| file != "-");
     let in_background = parsed.has("daemonize")
         || parsed.has("external-agent")
-        || out.format == Format::Html && to_file && !parsed.has("one-shot");
+        || out.format == Format::Html && to_file && !is_one_shot(parsed);
     if in_background {
         return background::run(location, parsed, &show, interval, out.format);
     }
-    let once = parsed.has("one-shot")
+    let once = is_one_shot(parsed)
         || matches!(out.format, Format::Xml | Format::None)
         || out.format == Format::Html && !to_file;
     if once {
@@ -237,16 +252,7 @@ fn one_shot(
                 out.xml(|| element);
             }
         }
-        Format::Html => {
-            let page = Page {
-                title: parsed.value("html-title").unwrap_or("").to_owned(),
-                stylesheet: parsed.value("html-stylesheet").map(str::to_owned),
-                cgi: parsed.has("html-cgi") || parsed.has("web-cgi"),
-                refresh: None,
-            };
-            let page = html::page(&mut view, &show, &page);
-            out.set_html(page);
-        }
+        Format::Html => out.set_html(html::page(&view.blocks(&show), &page(parsed))),
         Format::Console => output::print_best_effort(&text::render(&view.blocks(&show))),
         Format::Text | Format::None => {
             let blocks = view.blocks(&show);

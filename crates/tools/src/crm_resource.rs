@@ -2,6 +2,7 @@
 
 mod agent;
 mod constraints;
+mod cts;
 mod digests;
 mod list;
 mod params;
@@ -105,6 +106,9 @@ pub(crate) const TABLE: Table = Table {
         hidden_alias("un-move", ' ', "clear", Arg::None),
         hidden_alias("unmove", ' ', "clear", Arg::None),
         hidden_alias("reprobe", 'P', "refresh", Arg::None),
+        hidden_alias("list-cts", 'c', "list-cts", Arg::None),
+        hidden_alias("get-property", 'G', "get-property", Arg::Required("")),
+        hidden_alias("set-property", 'S', "set-property", Arg::Required("")),
         hidden_alias("xml-file", 'x', "xml-file", Arg::Required("")),
     ],
     formats: &["text", "xml"],
@@ -119,12 +123,14 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
 const QUERIES: &[&str] = &[
     "list",
     "list-raw",
+    "list-cts",
     "list-operations",
     "list-all-operations",
     "locate",
     "query-xml",
     "query-xml-raw",
     "get-parameter",
+    "get-property",
     "constraints",
     "stack",
     "why",
@@ -134,6 +140,7 @@ const QUERIES: &[&str] = &[
 const COMMANDS: &[&str] = &[
     "list",
     "list-raw",
+    "list-cts",
     "list-operations",
     "list-all-operations",
     "list-options",
@@ -145,6 +152,7 @@ const COMMANDS: &[&str] = &[
     "query-xml",
     "query-xml-raw",
     "get-parameter",
+    "get-property",
     "locate",
     "constraints",
     "stack",
@@ -153,6 +161,7 @@ const COMMANDS: &[&str] = &[
     "cleanup",
     "refresh",
     "set-parameter",
+    "set-property",
     "delete-parameter",
     "move",
     "ban",
@@ -343,6 +352,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         name,
         "list"
             | "list-raw"
+            | "list-cts"
             | "list-operations"
             | "list-all-operations"
             | "why"
@@ -356,14 +366,15 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     if name == "clear" && !parsed.has("resource") && !parsed.has("expired") {
         return Err(Fail::usage("Must supply a resource id with -r"));
     }
-    let location = match parsed.value("xml-file").filter(|_| QUERIES.contains(&name)) {
-        Some(file) => &CibLocation { file: Some(file.to_owned()), ..location.with_shadow(None) },
-        None => location,
-    };
+    let in_file = crate::xml_input::location(location, parsed);
+    let location = if QUERIES.contains(&name) { &in_file } else { location };
     let mut job = Job::open(location, parsed, out)?;
     match name {
         "list" => list::all(&mut job),
         "list-raw" => list::raw(&mut job),
+        "list-cts" => Ok(cts::list(&mut job)),
+        "get-property" => params::get_property(&mut job, argument.unwrap_or("")),
+        "set-property" => params::set_property(&mut job, argument.unwrap_or("")),
         "list-operations" => list::operations(&mut job, true),
         "list-all-operations" => list::operations(&mut job, false),
         "locate" => list::locate(&mut job),

@@ -43,6 +43,7 @@ pub(crate) const TABLE: Table = Table {
         value("ticket", 't', "ID", "additional", "Ticket ID"),
         value("set-name", 'n', "ID", "deprecated", "(Advanced) ID of the instance_attributes object to change"),
         value("nvpair", 'i', "ID", "deprecated", "(Advanced) ID of the nvpair object to change/delete"),
+        hidden_alias("xml-file", 'x', "xml-file", Arg::Required("")),
         hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &["text", "xml"],
@@ -109,7 +110,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     }
     let writes = !changes.is_empty() || command == "cleanup";
     let mode = if writes { OpenMode::ReadWrite } else { OpenMode::ReadOnly };
-    let mut source = location
+    if parsed.has("xml-file") && admin::plan::is_dry_run(location) {
+        return Err(Fail::usage("--plan cannot be used with --xml-file; set CIB_file instead"));
+    }
+    let mut source = crate::xml_input::location(location, parsed)
         .open("crm_ticket", mode)
         .map_err(|rc| Fail::new(rc.exit(), format!("Could not connect to the CIB: {rc}")))?;
     let document = source.document().map_err(failed)?;

@@ -3,7 +3,17 @@
 //! Users and scripts expect the three lines that upstream's tools log: the reason, the offending
 //! line, and a caret under the error position.
 
+use admin::source::CibLocation;
+use base::options::Parsed;
 use xml::{Element, ParseError};
+
+/// The file that `--xml-file` names, as if it were `CIB_file`; without that option, `default`.
+pub fn location(default: &CibLocation, parsed: &Parsed) -> CibLocation {
+    match parsed.value("xml-file") {
+        Some(file) => CibLocation { file: Some(file.to_owned()), ..default.with_shadow(None) },
+        None => default.clone(),
+    }
+}
 
 /// Parses a document and logs any syntax error.
 pub fn parse(text: &str) -> Result<Element, ParseError> {

@@ -125,6 +125,7 @@ fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static 
 #[test]
 fn the_scheduler_decides_as_upstream_does() {
     check("scheduler", 679);
+    check("scheduler-2", 173);
 }
 
 /// Generated clusters that combine many features.

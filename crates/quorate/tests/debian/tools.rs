@@ -240,6 +240,8 @@ const LINES: &[&str] = &[
     "crm_diff -u -O <cib/> -N <cib><a/></cib>",
     "crm_diff -c -O <cib/> -N <cib><a/></cib>",
     "crm_diff",
+    "crm_resource -c",
+    "crm_resource -r RSC -G type",
     "crm_mon -1 -n",
     "crm_mon -1 -r",
     "crm_mon -1 -n -r",
@@ -326,7 +328,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let has = |option: &str| line.iter().any(|word| word == option);
     let printed = |end: &Outcome, text: &str| end.err.contains(text) || end.out.contains(text);
     let codes = (theirs.code, ours.code);
-    let cases: [(bool, Reason); 22] = [
+    let cases: [(bool, Reason); 21] = [
         (theirs.code < 0 || theirs.code == 134, "that crash 2.1.5"),
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
@@ -350,10 +352,6 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
             "patterns for permanent attributes",
         ),
         (has("-z") && codes == (78, 0), "utilization of a cloned resource"),
-        (
-            tool == "crm_mon" && has("-n") && codes == (0, 0),
-            "a resource that is listed below its node",
-        ),
         (tool == "crm_error" && codes == (0, 0), "the list of codes"),
         (has("-F") && codes == (102, 105), "failing an unknown resource"),
         (tool == "iso8601" && line.len() == 1, "`iso8601` without options"),

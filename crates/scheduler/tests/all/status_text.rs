@@ -41,7 +41,7 @@ fn multiply_active_resource_shows_description() {
     ] {
         let cib = Arc::new(xml::parse(&active_on(nodes)).unwrap());
         let state = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
-        let style = Style { v3: true, description: true, ..Style::default() };
+        let style = Style { v3: true, ..Style::default() };
         let lines = state.resource_lines(1, style);
         assert_eq!(lines[0].text, expected);
     }

@@ -20,7 +20,7 @@ use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use rustix::process::{Pid, Signal};
 use status::html::{self, Page};
-use status::{Show, View, text};
+use status::{Show, View, document, text};
 use xml::Element;
 
 use super::screen::{self, Connection};
@@ -230,36 +230,41 @@ impl Agent<'_> {
     }
 }
 
-/// Replaces the output file atomically, so that readers never see partial content.
-fn write_file(
+/// The content of the output file. Without a connection it says so, because the last status would
+/// look current.
+fn content(
     parsed: &Parsed,
-    path: &str,
     format: Format,
-    (view, show): (&mut View, &Show),
+    (connection, show): (&mut Connection, &Show),
     interval: Duration,
-) -> std::io::Result<()> {
-    let content = match format {
-        Format::Html => {
-            let page = Page {
-                title: parsed.value("html-title").unwrap_or("").to_owned(),
-                stylesheet: parsed.value("html-stylesheet").map(str::to_owned),
-                cgi: parsed.has("html-cgi") || parsed.has("web-cgi"),
-                refresh: Some(interval.as_secs().max(1)),
-            };
-            html::page(view, show, &page)
-        }
-        Format::Xml => {
-            let mut root = Element::new("pacemaker-result")
-                .with("api-version", crate::output::API_VERSION)
-                .with("request", "crm_mon");
-            for element in view.elements(show) {
-                root.push(element);
-            }
-            root.push(Element::new("status").with("code", "0").with("message", "OK"));
-            root.to_pretty()
-        }
-        Format::Text | Format::Console | Format::None => text::render(&view.blocks(show)),
+) -> String {
+    let view = match connection {
+        Connection::Connected(watch) => Ok(&mut watch.view),
+        Connection::Disconnected(why) => Err(format!("Not connected to the cluster. {why}")),
     };
+    let mut show = show.clone();
+    if let Ok(view) = &view {
+        super::restrict(parsed, view, &mut show);
+    }
+    let blocks = |view: Result<&mut View, String>| match view {
+        Ok(view) => view.blocks(&show),
+        Err(why) => vec![text::Block::Plain(format!("{why}\n"))],
+    };
+    match (format, view) {
+        (Format::Xml, Ok(view)) => {
+            document::result("crm_mon", &view.elements(&show), CrmExit::Ok, &[])
+        }
+        (Format::Xml, Err(why)) => document::result("crm_mon", &[], CrmExit::Disconnect, &[why]),
+        (Format::Html, view) => {
+            let refresh = Some(interval.as_secs().max(1));
+            html::page(&blocks(view), &Page { refresh, ..super::page(parsed) })
+        }
+        (Format::Text | Format::Console | Format::None, view) => text::render(&blocks(view)),
+    }
+}
+
+/// Replaces the output file atomically, so that readers never see partial content.
+fn write_file(path: &str, content: &str) -> std::io::Result<()> {
     let temporary = format!("{path}.{}", std::process::id());
     std::fs::write(&temporary, content)?;
     std::fs::rename(&temporary, path)
@@ -294,11 +299,9 @@ pub(super) fn run(
     let mut connection = screen::connect(location);
     let mut fencer = watch_fencing(parsed);
     loop {
-        if let (Connection::Connected(watch), Some(path)) = (&mut connection, file) {
-            let view = &mut watch.view;
-            let mut show = show.clone();
-            super::restrict(parsed, view, &mut show);
-            if let Err(error) = write_file(parsed, path, format, (view, &show), interval) {
+        if let Some(path) = file {
+            let content = content(parsed, format, (&mut connection, show), interval);
+            if let Err(error) = write_file(path, &content) {
                 return Err(Fail::new(
                     CrmExit::Cantcreat,
                     format!(

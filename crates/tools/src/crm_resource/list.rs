@@ -17,7 +17,7 @@ fn all_resources() -> Show {
 
 /// `-L`: every resource with its state.
 pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
-    let mut show = all_resources();
+    let mut show = Show { description: true, ..all_resources() };
     show.only_resources = job.name().map(|name| vec![name.to_owned()]);
     let items = without_nodes(job, &show);
     let mut lines = vec![Line::plain(0, "Full List of Resources:")];
@@ -26,10 +26,7 @@ pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     }
     lines.extend(items);
     job.out.text(&status_text::render(&lines));
-    let element = job.cluster.view.resources_xml(&show);
-    if let Some(element) = element {
-        job.out.xml(|| element);
-    }
+    job.out.xml(|| job.cluster.view.resources_xml(&show));
     Ok(CrmExit::Ok)
 }
 

@@ -36,12 +36,34 @@ pub(super) fn get<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail>
         job.out.err(&format!("Attribute '{name}' not found for '{}'", parameter.resource));
         return Ok(CrmExit::Ok);
     };
-    job.out.value(&value);
+    print_value(job, "attributes", name, &value);
+    Ok(CrmExit::Ok)
+}
+
+fn print_value(job: &mut Job<'_>, list: &str, name: &str, value: &str) {
+    job.out.value(value);
     job.out.xml(|| {
-        let mut item = text_element("item", &value);
-        item.set("name", name);
-        Element::new("list").with("name", "attributes").with("count", "1").with_child(item)
+        let item = text_element("item", value).with("name", name);
+        Element::new("list").with("name", list).with("count", "1").with_child(item)
     });
+}
+
+/// `-G`: Pacemaker 2's form of `--element -g`. It prints nothing for a missing attribute.
+pub(super) fn get_property<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
+    let property = Parameter { kind: Kind::Element, ..parameter(job, name)? };
+    if let Some(value) = params::get(&job.cluster, &property)? {
+        print_value(job, "properties", name, &value);
+    }
+    Ok(CrmExit::Ok)
+}
+
+/// `-S`: Pacemaker 2's form of `--element -p`. It prints nothing. `-t` is not needed.
+pub(super) fn set_property<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail> {
+    let property = Parameter { kind: Kind::Element, ..parameter(job, name)? };
+    let Some(value) = job.parsed.value("parameter-value") else {
+        return Err(super::failure_with_reason(CrmExit::Nosuch, "Must supply -v with new value"));
+    };
+    params::set(&mut job.cluster, &property, value, &mut |_| {})?;
     Ok(CrmExit::Ok)
 }
 

@@ -241,7 +241,7 @@ impl Run {
     /// Prints the cluster status. `before` is set for the status before the transition; only that
     /// one shows pending operations.
     fn status(&mut self, out: &mut Out, view: &mut View, title: &str, before: bool) {
-        let style = Style { v3: true, pending: before, description: true, ..Style::default() };
+        let style = Style { v3: true, pending: before, ..Style::default() };
         let text = view.sched.status_block(title, style);
         self.block(out, &text);
         let mut show = self.show.clone();
