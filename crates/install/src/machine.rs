@@ -16,6 +16,8 @@ use crate::folders;
 /// The user that most daemons run as, and the group that may connect to them.
 const USER: &str = "hacluster";
 pub(crate) const GROUP: &str = "haclient";
+/// The group that may use only locks, stores and events.
+const AIS_GROUP: &str = "quorate-ais";
 const HOME: &str = "/var/lib/pacemaker";
 
 /// The target system: either the running one, or one mounted in a folder.
@@ -78,7 +80,7 @@ impl Machine {
         reserved_id(&self.os_release()).is_some() || has_database && !has("/var/lib/dpkg/status")
     }
 
-    /// Creates the group and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
+    /// Creates the groups and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
     pub(crate) fn make_account(&self) -> io::Result<Vec<String>> {
         let (has_group, has_user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
         let id = reserved_id(&self.os_release()).unwrap_or("");
@@ -114,6 +116,18 @@ impl Machine {
             self.run_with_id(&commands, "--uid", id)?;
             self.uid(USER)?;
             created.push(format!("user {USER}"));
+        }
+        if self.gid(AIS_GROUP).is_err() {
+            let commands: [&[&str]; 2] =
+                [&["groupadd", "--system", AIS_GROUP], &["addgroup", "-S", AIS_GROUP]];
+            // The cluster works without this group, so the installation continues.
+            match self.run_first_available(&commands) {
+                Ok(()) => created.push(format!("group {AIS_GROUP}")),
+                Err(_) => eprintln!(
+                    "warning: cannot create the group {AIS_GROUP}. If service accounts are to use \
+                     locks and stores, run `groupadd --system {AIS_GROUP}`"
+                ),
+            }
         }
         Ok(created)
     }
