@@ -204,6 +204,10 @@ pub(super) fn main(args: &[String]) -> i32 {
     match action {
         "start" => start(&settings, &file),
         "monitor" | "status" => monitor(&settings, &file),
+        // At this level, OCF lets an agent check the host as well as its parameters.
+        "validate-all" if std::env::var("OCF_CHECK_LEVEL").is_ok_and(|level| level == "10") => {
+            try_once(&settings.test, &file)
+        }
         // The next monitor uses the new parameters. A restart would remove the attribute, and so
         // stop the resources that depend on it.
         _ => ocf::OK,
@@ -230,6 +234,39 @@ fn start(settings: &Settings, file: &Path) -> i32 {
         attrd_updater(&["-n", &settings.attribute, "-U", &state.value.to_string()]);
     }
     code
+}
+
+/// Runs the test and prints its result, without changing a file or the attribute.
+fn try_once(test: &Test, file: &Path) -> i32 {
+    let value = match test {
+        // The start would write the file first.
+        Test::File { path, initial: Some(initial), overwrites, scale }
+            if *overwrites || !path.exists() =>
+        {
+            if !path.parent().is_some_and(Path::is_dir) {
+                let why = format!("the directory of {} is missing", path.display());
+                return failed(ocf::NOT_INSTALLED, &why);
+            }
+            if scale.is_some() || *initial == 0 { PASSED } else { FAILED }
+        }
+        _ => run(test, file, None),
+    };
+    let subject = match test {
+        Test::Command { command, .. } => format!("the command `{command}`"),
+        Test::Link(card) => format!("the link of {card}"),
+        Test::File { path, .. } => format!("the file {}", path.display()),
+        Test::Process(pattern, _) => format!("the process {}", pattern.process),
+    };
+    match (value, test) {
+        (Value::Off, _) => {
+            println!("the test of {subject} is off, as its program is not installed")
+        }
+        // Its number is a score, and 0 is no failure.
+        (_, Test::File { scale: Some(_), .. }) => println!("{subject} gives a score"),
+        (PASSED, _) => println!("the test of {subject} passes"),
+        _ => return failed(ocf::UNKNOWN_ERROR, &format!("the test of {subject} fails now")),
+    }
+    ocf::OK
 }
 
 fn monitor(settings: &Settings, file: &Path) -> i32 {

@@ -2,7 +2,7 @@
 <resource-agent name="Check" version="1.1">
 <version>1.1</version>
 <longdesc lang="en">
-Tests a command, a network card, a file or a process when it starts and at the interval of the monitor operation, and stores the result in a node attribute: 1 for success, 0 for failure. Set one of the parameters "command", "link", "file" and "process". Clone it, and use a location rule to keep resources away from nodes where the test fails or has no result yet: "location web-check web rule -inf: not_defined NAME or NAME eq 0". The agent itself does not fail when the test does; only the attribute changes.
+Tests a command, a network card, a file or a process when it starts and at the interval of the monitor operation, and stores the result in a node attribute: 1 for success, 0 for failure. Set one of the parameters "command", "link", "file" and "process". Clone it, and use a location rule to keep resources away from nodes where the test fails or has no result yet: "location web-check web rule -inf: not_defined NAME or NAME eq 0". The agent itself does not fail when the test does; only the attribute changes. With OCF_CHECK_LEVEL=10, validate-all runs the test once and reports its result.
 </longdesc>
 <shortdesc lang="en">Stores the result of a test in a node attribute</shortdesc>
 <parameters>
