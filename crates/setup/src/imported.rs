@@ -8,6 +8,8 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use corosync_conf::scratch::TempFile;
+
 use crate::create::{CreateOptions, Draft};
 use crate::{layout, machine};
 
@@ -33,19 +35,31 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
+fn only_own_node(conf: &[u8]) -> Result<(Vec<u8>, Vec<String>), String> {
+    let own: Vec<String> =
+        machine::addresses().iter().map(|address| address.ip.to_string()).collect();
+    layout::only_own_node(conf, &machine::name(), &own)
+}
+
+/// The name that this host has in the cluster of an imported `corosync.conf`.
+///
+/// # Errors
+/// This host is not in the nodelist.
+pub fn local_node(conf: &[u8]) -> Result<String, String> {
+    only_own_node(conf).map(|_| machine::name())
+}
+
 /// Reads the folder. Host names used as link addresses are replaced with local IP addresses.
 ///
 /// # Errors
-/// A file is missing, or this host is not in the nodelist.
+/// A file is missing, this host is not in the nodelist, or the definitions do not load.
 pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, String> {
     let path = folder.join("corosync.conf");
     let conf = read(&path)?;
     let definitions = read(&folder.join("cluster.crm"))?;
     let refuse = |reason: String| format!("{}: {reason}", path.display());
-    let own: Vec<String> =
-        machine::addresses().iter().map(|address| address.ip.to_string()).collect();
     let name = machine::name();
-    let (conf, others) = layout::only_own_node(&conf, &name, &own).map_err(refuse)?;
+    let (conf, others) = only_own_node(&conf).map_err(refuse)?;
     let links = machine::links(&request.links, request.v6).map_err(|error| error.to_string())?;
     let (conf, links): (Vec<u8>, Vec<(IpAddr, String)>) =
         layout::with_own_addresses(&conf, &links, !request.links.is_empty()).map_err(refuse)?;
@@ -55,7 +69,16 @@ pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, Stri
         layout::renamed(&conf, &request.cluster).map_err(|error| error.to_string())?
     };
     let conf = String::from_utf8(conf).map_err(|_| refuse("not valid UTF-8".into()))?;
-    let (initial, deferred) = split(&String::from_utf8_lossy(&definitions), &name);
+    let definitions = String::from_utf8_lossy(&definitions);
+    try_loading(&definitions).map_err(|reason| {
+        format!(
+            "nothing was changed: {} does not load: {reason}. `quorate import --check {}` names \
+             the lines to correct",
+            folder.join("cluster.crm").display(),
+            folder.display()
+        )
+    })?;
+    let (initial, deferred) = split(&definitions, &name);
     let draft = Draft { conf, links, sbd: None };
     Ok(Imported { draft, others, initial, deferred, folder: folder.to_owned() })
 }
@@ -88,6 +111,41 @@ fn split(definitions: &str, own: &str) -> (String, String) {
     (initial, deferred)
 }
 
+/// A CIB to try definitions on. Without quorum, the shell would refuse nodes that it cannot fence.
+pub fn empty_cib() -> xml::Element {
+    cib::empty(1).with("have-quorum", "1")
+}
+
+/// Loads definitions into an empty CIB in a temporary file.
+fn try_loading(definitions: &str) -> Result<(), String> {
+    let folder = std::env::temp_dir();
+    let file = TempFile::new(&folder, "cib.xml", empty_cib().to_pretty().as_bytes())
+        .map_err(|error| format!("{}: {error}", folder.display()))?;
+    load(definitions, Some(file.path()))
+}
+
+/// Loads definitions into a CIB file, or into the running cluster.
+fn load(definitions: &str, file: Option<&Path>) -> Result<(), String> {
+    let exe = std::env::current_exe().map_err(|error| error.to_string())?;
+    let mut command = Command::new(exe);
+    command.arg0("crm").args(["configure", "load", "update", "-"]).stdin(Stdio::piped());
+    if let Some(file) = file {
+        // The real load prints the same warnings again.
+        command.env("CIB_file", file).stdout(Stdio::null()).stderr(Stdio::piped());
+    }
+    let mut child = command.spawn().map_err(|error| error.to_string())?;
+    if let Some(mut input) = child.stdin.take() {
+        // If crm exits early, it prints its own error.
+        let _ = input.write_all(definitions.as_bytes());
+    }
+    let ended = child.wait_with_output().map_err(|error| error.to_string())?;
+    if ended.status.success() {
+        return Ok(());
+    }
+    eprint!("{}", String::from_utf8_lossy(&ended.stderr));
+    Err("crm reported the errors above".into())
+}
+
 impl Imported {
     /// Loads the resources into the running cluster. Returns the file to load after the other nodes
     /// have joined, if any.
@@ -101,19 +159,7 @@ impl Imported {
                 file.display()
             )
         };
-        let exe = std::env::current_exe().map_err(|error| failed(error.to_string()))?;
-        let mut command = Command::new(exe);
-        // With -F, missing agents are reported but do not prevent loading.
-        command.arg0("crm").args(["-F", "configure", "load", "update", "-"]).stdin(Stdio::piped());
-        let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
-        if let Some(mut input) = child.stdin.take() {
-            // If crm exits early, it prints its own error.
-            let _ = input.write_all(self.initial.as_bytes());
-        }
-        let status = child.wait().map_err(|error| failed(error.to_string()))?;
-        if !status.success() {
-            return Err(failed("crm reported the errors above".into()));
-        }
+        load(&self.initial, None).map_err(failed)?;
         if self.deferred.trim().is_empty() {
             return Ok(None);
         }
