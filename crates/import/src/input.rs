@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use base::limits::NODES_MAX;
+
 use crate::ledger::File;
 
 /// An input file.
@@ -156,6 +158,16 @@ const CRM: &[&str] = &[
     "fencing_topology",
 ];
 
+/// The lines that are neither blank nor comments.
+fn significant_lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']))
+}
+
+/// Whether a file has nothing but comments.
+pub fn is_empty(text: &str) -> bool {
+    significant_lines(text).next().is_none()
+}
+
 /// Detects the format. Returns `None` for XML with an unknown root element, or if the text has only
 /// comments. Any other text that matches no format counts as `haresources`.
 pub fn kind(text: &str) -> Option<Kind> {
@@ -163,11 +175,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     if trimmed.starts_with('<') {
         return xml_kind(trimmed);
     }
-    let lines: Vec<&str> = text
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty() && !line.starts_with(['#', '!']))
-        .collect();
+    let lines: Vec<&str> = significant_lines(text).collect();
     let first = lines.first()?;
     // XML after `#` comments is invalid, but leave that error to the XML parser.
     if first.starts_with('<') {
@@ -311,6 +319,14 @@ fn decode_with_invalid_comments(file: &str, bytes: &[u8]) -> Result<String, Impo
         }
     }
     Ok(out)
+}
+
+/// Fails with a message if a cluster cannot have this many nodes.
+pub fn too_many_nodes(count: usize) -> Result<(), String> {
+    if count <= NODES_MAX {
+        return Ok(());
+    }
+    Err(format!("the files name more than {NODES_MAX} nodes, the most that a cluster can have"))
 }
 
 /// Returns an error message if the value is an unfilled template placeholder.

@@ -4,7 +4,7 @@
 //! conversion then assigns it an [`Outcome`]. The report iterates over directives, so each appears
 //! exactly once, even if no rule handled it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// A handle to a registered directive, created by [`Ledger::read`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,6 +79,12 @@ pub struct Ledger {
     places: HashMap<(String, usize, String, String), Vec<usize>>,
     notes: Vec<Outcome>,
     headlines: Vec<Outcome>,
+    /// For the index of an entry that repeats another directive, that directive.
+    copies: BTreeMap<usize, Directive>,
+    /// Directives that became a parameter, each with the resource and the parameter's name.
+    parameters: Vec<(Directive, String, String)>,
+    /// Resources whose definition the user must complete, each with what to do.
+    incomplete: Vec<(String, String)>,
 }
 
 impl Ledger {
@@ -155,6 +161,53 @@ impl Ledger {
         self.record_outcome(directive, List::NoEffect, Risk::Low, why.into());
     }
 
+    /// Gives a directive the outcome that `original`, its equal, has or will get.
+    pub fn same_as(&mut self, directive: Directive, original: Directive) {
+        if directive != original {
+            self.copies.insert(directive.0, original);
+        }
+    }
+
+    /// Records the outcomes that [`same_as`](Self::same_as) has deferred.
+    pub(crate) fn resolve_copies(&mut self) {
+        for (copy, original) in std::mem::take(&mut self.copies) {
+            let Entry { file, line, outcome, .. } = &self.entries[original.0];
+            if let Some(Outcome { list, risk, .. }) = *outcome {
+                let what = if *file == self.entries[copy].file {
+                    format!("as in line {line}")
+                } else {
+                    format!("as in {file}")
+                };
+                self.record_outcome(Directive(copy), list, risk, what);
+            }
+        }
+    }
+
+    /// Remembers which parameter a directive became, in case the agent does not have it.
+    pub fn becomes_parameter(&mut self, directive: Directive, resource: &str, name: &str) {
+        self.parameters.push((directive, resource.to_owned(), name.to_owned()));
+    }
+
+    /// Withdraws the outcome of the directives that became a parameter which the agent lacks.
+    pub(crate) fn reject_parameter(&mut self, resource: &str, name: &str) {
+        for (directive, of, known) in &self.parameters {
+            if of == resource && known == name {
+                let what = format!("the agent has no parameter {name}; see the top of this report");
+                let outcome = Outcome { list: List::Dropped, risk: Risk::Service, what };
+                self.entries[directive.0].outcome = Some(outcome);
+            }
+        }
+    }
+
+    /// Records that a resource does not load or start until the user has done `what`.
+    pub fn incomplete(&mut self, resource: &str, what: impl Into<String>) {
+        self.incomplete.push((resource.to_owned(), what.into()));
+    }
+
+    pub(crate) fn take_incomplete(&mut self) -> Vec<(String, String)> {
+        std::mem::take(&mut self.incomplete)
+    }
+
     /// Adds a note that belongs to no directive. Duplicates are ignored.
     pub fn note(&mut self, list: List, risk: Risk, what: impl Into<String>) {
         let note = Outcome { list, risk, what: what.into() };
@@ -194,7 +247,7 @@ impl Ledger {
     }
 
     pub fn has_outcome(&self, directive: Directive) -> bool {
-        self.entries[directive.0].outcome.is_some()
+        self.entries[directive.0].outcome.is_some() || self.copies.contains_key(&directive.0)
     }
 }
 

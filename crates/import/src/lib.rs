@@ -6,7 +6,8 @@
 //! shared [`rules`]. [`texts`] and [`report`] render the result. The [`ledger`] tracks the outcome
 //! of every directive (a line, statement or XML attribute of the input).
 //!
-//! Only [`command`] touches files.
+//! [`command`] reads and writes the files. [`loads`] checks the result against the installed agents,
+//! which can add to the report.
 
 mod cman;
 mod command;
@@ -15,10 +16,12 @@ mod heartbeat;
 pub mod input;
 mod keepalived;
 pub mod ledger;
+mod loads;
 mod model;
 mod plugin;
 mod report;
 mod rules;
+mod storage;
 mod texts;
 
 use base::Applet;
@@ -26,7 +29,8 @@ use base::Applet;
 use draft::{Draft, Hosts};
 pub use input::{ImportError, Input, Kind};
 pub use keepalived::Include;
-use ledger::Ledger;
+use ledger::{Ledger, Risk};
+pub use loads::Agents;
 pub use report::System;
 
 /// The commands this crate contributes to the `quorate` executable.
@@ -57,20 +61,34 @@ pub struct Imported {
 /// # Errors
 /// Invalid input, with the file and, if known, the line.
 pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, ImportError> {
-    let inputs = detect_kinds(inputs)?;
+    import_with(inputs, include, Agents::Ignored)
+}
+
+/// Like [`import`], and can check the result against the agents of this machine.
+///
+/// # Errors
+/// Invalid input, with the file and, if known, the line.
+pub fn import_with(
+    inputs: Vec<Input>,
+    include: Include<'_>,
+    agents: Agents,
+) -> Result<Imported, ImportError> {
     let mut draft = Draft::default();
+    let inputs = detect_kinds(inputs, &mut draft.ledger)?;
     draft.hosts = Hosts::read(&inputs, &mut draft.ledger);
     let configuration = plugin::configuration(&mut draft, &inputs)?;
     let of = |wanted: &[Kind]| -> Vec<&Input> {
         inputs.iter().filter(|(kind, _)| wanted.contains(kind)).map(|(_, input)| input).collect()
     };
     let system = system(&inputs)?;
+    let mut lacks_cib = false;
     match system {
         System::Heartbeat => heartbeat::import(&mut draft, &inputs, configuration.is_some())?,
         System::Cman => {
             let files = of(&[Kind::Cman]);
             if let Some((first, others)) = files.split_first() {
-                cman::import(&mut draft, first, others)?;
+                let manager = cman::import(&mut draft, first, others, configuration.is_some())?;
+                lacks_cib = manager == cman::Manager::Pacemaker && configuration.is_none();
             }
         }
         System::Keepalived => keepalived::import(&mut draft, &of(&[Kind::Keepalived]), include)?,
@@ -78,6 +96,8 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
             plugin::import(&mut draft, &of(&[Kind::Corosync]), configuration.as_ref())?
         }
     }
+    input::too_many_nodes(draft.cluster.nodes.len())
+        .map_err(|why| ImportError::whole(&inputs[0].1.path, why))?;
     match &configuration {
         Some(configuration)
             if draft.cluster.resources.primitives.is_empty() || system == System::Heartbeat =>
@@ -90,6 +110,8 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
                        separately";
             return Err(ImportError::whole(&configuration.path, why));
         }
+        // Fencing stays on, because the missing CIB has the devices.
+        None if lacks_cib => rules::quorum(&mut draft.cluster, &mut draft.ledger),
         None => {
             let had_no_timeouts = system != System::Keepalived || has_script(&draft);
             rules::finish(&mut draft.cluster, &mut draft.ledger, had_no_timeouts);
@@ -97,10 +119,13 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
     }
     draft.hosts.record_outcome(&mut draft.ledger);
     rules::log_folder(&draft.cluster, &mut draft.ledger);
-    let Draft { cluster, ledger, .. } = draft;
+    let Draft { cluster, mut ledger, .. } = draft;
+    let definitions = texts::definitions(&cluster);
+    loads::report(&definitions, agents, &mut ledger);
+    ledger.resolve_copies();
     Ok(Imported {
         corosync_conf: (!cluster.lacks_nodes).then(|| texts::corosync_conf(&cluster)),
-        definitions: texts::definitions(&cluster),
+        definitions,
         report: report::text(system, &cluster, &ledger),
         name: cluster.name,
         files: cluster.files,
@@ -114,13 +139,22 @@ fn has_script(draft: &Draft) -> bool {
     draft.cluster.resources.primitives.iter().any(model::Primitive::can_be_slow)
 }
 
-fn detect_kinds(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
+/// Detects the format of each file. Empty files are reported and left out.
+fn detect_kinds(
+    inputs: Vec<Input>,
+    ledger: &mut Ledger,
+) -> Result<Vec<(Kind, Input)>, ImportError> {
+    let (empty, inputs): (Vec<Input>, Vec<Input>) =
+        inputs.into_iter().partition(|input| input::is_empty(&input.text));
+    if let (Some(first), []) = (empty.first(), inputs.as_slice()) {
+        let why = "the file is empty or has only comments, so there is nothing to import";
+        return Err(ImportError::whole(&first.path, why));
+    }
     let mut found = Vec::new();
     for input in inputs {
         let Some(kind) = input::kind(&input.text) else {
             let why = "unknown format: neither a configuration of Heartbeat, cman, keepalived, \
                        Corosync or Pacemaker, nor a hosts file";
-            let why = if input.text.trim().is_empty() { "the file is empty" } else { why };
             return Err(ImportError::whole(&input.path, why));
         };
         if kind == Kind::O2cb {
@@ -129,6 +163,19 @@ fn detect_kinds(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
             return Err(ImportError::whole(&input.path, why));
         }
         found.push((kind, input));
+    }
+    for input in empty {
+        let has = |wanted: Kind| found.iter().any(|(kind, _)| *kind == wanted);
+        // Only the name can show what an empty file is.
+        let name = input.path.rsplit('/').next().unwrap_or("");
+        let mut what =
+            format!("{} is empty or has only comments, so nothing is taken from it", input.path);
+        if name.contains("haresources") && has(Kind::HaCf) && !has(Kind::Haresources) {
+            found.push((Kind::Haresources, input));
+        } else if let Some(node) = &input.node {
+            what.push_str(&format!(". Check that the new cluster has the node {node}"));
+        }
+        ledger.headline(Risk::Service, what);
     }
     Ok(found)
 }

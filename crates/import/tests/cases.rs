@@ -174,12 +174,13 @@ fn validate_conf(conf: &str) -> Result<(), String> {
 }
 
 fn folders() -> Option<Vec<std::path::PathBuf>> {
-    let cases = needs::cases("import")?;
-    let mut folders: Vec<_> =
-        std::fs::read_dir(cases).unwrap().map(|entry| entry.unwrap().path()).collect();
-    folders.retain(|path| path.is_dir());
+    let sets = [needs::cases("import")?, needs::cases("import-2")?];
+    let entries = sets.iter().flat_map(|cases| std::fs::read_dir(cases).unwrap());
+    let mut folders: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    // OCFS2's file is refused, which `errors_name_file_and_line` tests.
+    folders.retain(|path| path.is_dir() && !path.ends_with("ocfs2-cluster-conf"));
     folders.sort();
-    assert!(folders.len() >= 15, "{} cases", folders.len());
+    assert!(folders.len() >= 40, "{} cases", folders.len());
     Some(folders)
 }
 

@@ -129,7 +129,7 @@ fn heartbeat() {
         "a IPaddr2::10.0.0.1/24/eth0 ldirectord::x.cf SendArp::10.0.0.1/eth0 LVM::vg0",
         &[
             "lvs_support=true",
-            "configfile=x.cf",
+            "configfile=\"/etc/ha.d/x.cf\"",
             "vgname=vg0 vg_access_mode=system_id",
             "announces its address itself",
         ],
@@ -317,7 +317,7 @@ fn fencing() {
             "cluster.conf",
             &file(&(apc.to_owned() + &apc.replace("'apc'", "'b'")), [two, &port("2")]),
         )],
-        &["n0: fence-apc,fence-b fence-b"],
+        &["n0: fence-apc,fence-b-n0 fence-b-n0-2"],
         &["n1: fence"],
     );
     let manual = "<method name='1'><device name='m' nodename='x'/></method>";
@@ -408,7 +408,7 @@ fn errors_name_file_and_line() {
             "contains itself",
         ),
         (vec![("o", "cluster:\n name = x\nnode:\n name = y")], "o", "OCFS2"),
-        (vec![("e", "# nothing")], "e", "neither"),
+        (vec![("e", "# nothing")], "e", "only comments"),
         (vec![("ha.cf", HA), ("k", "vrrp_instance V {\n}")], "k", "each cluster separately"),
         (vec![("corosync.conf", "totem {\n version: 2")], "corosync.conf:1", "never closed"),
     ] {

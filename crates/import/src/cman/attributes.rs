@@ -5,13 +5,69 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 use crate::input::{ImportError, Input, placeholder};
-use crate::ledger::{Directive, Ledger, mask_secret};
+use crate::ledger::{Directive, Ledger, Risk, mask_secret};
+use crate::rules;
 
 /// Line, column and name of an attribute. The name is empty for an element without attributes.
 type Location = (u32, u32, String);
 
 /// Attributes with user-chosen values, which are exempt from placeholder detection.
 const FREE_TEXT: &[&str] = &["name", "domain", "ref", "label", "passwd", "login", "alias"];
+
+/// Attributes that are true or false.
+#[rustfmt::skip]
+const BOOLEANS: &[&str] = &[
+    "autostart", "clean_start", "disabled", "exclusive", "force_fsck", "force_unmount",
+    "hardrecovery", "monitor_link", "nfslock", "no_kill", "no_unmount", "nofailback", "ordered",
+    "quick_status", "restricted", "secauth", "self_fence", "tunnelled", "two_node",
+];
+
+/// Attributes that are whole numbers, 0 or more.
+#[rustfmt::skip]
+const COUNTS: &[&str] = &[
+    "__max_failures", "__max_restarts", "expected_votes", "max_restarts", "post_fail_delay",
+    "priority", "votes",
+];
+
+/// Elements whose attributes decide where a service runs.
+const PLACING: &[&str] = &["service", "failoverdomain", "failoverdomainnode"];
+
+/// Whether an attribute is true.
+pub(super) fn is_on(element: &Element, name: &str) -> bool {
+    element.get(name).and_then(rules::boolean) == Some(true)
+}
+
+/// Parses one of rgmanager's durations, which may also be in hours or days.
+pub(super) fn milliseconds(text: &str) -> Option<u64> {
+    let scaled = |unit: [char; 2], seconds: u64| {
+        text.strip_suffix(unit)?.parse::<u16>().ok().map(|count| u64::from(count) * seconds * 1000)
+    };
+    scaled(['h', 'H'], 3600).or(scaled(['d', 'D'], 86_400)).or(rules::milliseconds(text))
+}
+
+/// What an attribute's value should be, if it is something else.
+fn expected(name: &str, value: &str) -> Option<&'static str> {
+    let is_one_of = |words: &[&str]| words.contains(&value);
+    let (is_valid, expected) = match name {
+        _ if BOOLEANS.contains(&name) => (rules::boolean(value).is_some(), "0 or 1"),
+        _ if COUNTS.contains(&name) => (value.parse::<u32>().is_ok(), "a number, 0 or more"),
+        "post_join_delay" => (value == "-1" || value.parse::<u32>().is_ok(), "seconds, or -1"),
+        "restart_expire_time" | "__restart_expire_time" => {
+            (milliseconds(value).is_some(), "seconds")
+        }
+        "__independent_subtree" => (is_one_of(&["0", "1", "2"]), "0, 1 or 2"),
+        "depend_mode" => (is_one_of(&["hard", "soft"]), "hard or soft"),
+        "migrate" => (is_one_of(&["live", "pause"]), "live or pause"),
+        "recovery" => (
+            ["restart", "relocate", "disable", "restart-disable"]
+                .iter()
+                .any(|word| word.eq_ignore_ascii_case(value)),
+            "restart, relocate, disable or restart-disable",
+        ),
+        _ => return None,
+    };
+    (!is_valid).then_some(expected)
+}
 
 /// The ledger handles of all attributes in the file. The methods select attributes, and call
 /// `record` to store the outcome of each. "Remaining" attributes are those without an outcome yet.
@@ -57,6 +113,10 @@ impl Attributes {
         ImportError { file: self.path.clone(), line, why: why.into() }
     }
 
+    pub(super) fn directive(&self, element: &Element, name: &str) -> Option<Directive> {
+        self.ids.get(&location(element, name)).copied()
+    }
+
     /// Records the outcome of an attribute, if present.
     pub(super) fn record_one(
         &self,
@@ -65,8 +125,8 @@ impl Attributes {
         name: &str,
         record: impl FnOnce(&mut Ledger, Directive),
     ) {
-        if let Some(id) = self.ids.get(&location(element, name)) {
-            record(ledger, *id);
+        if let Some(id) = self.directive(element, name) {
+            record(ledger, id);
         }
     }
 
@@ -114,12 +174,44 @@ impl Attributes {
         }
     }
 
-    /// Records the outcome of all remaining directives.
-    pub(super) fn record_all(&self, ledger: &mut Ledger, record: impl Fn(&mut Ledger, Directive)) {
-        for id in self.ids.values() {
-            if !ledger.has_outcome(*id) {
-                record(ledger, *id);
+    /// Gives each directive the outcome of its equal in `original`, a file with the same content.
+    pub(super) fn record_as_copy_of(&self, ledger: &mut Ledger, original: &Attributes) {
+        for (copy, original) in self.ids.values().zip(original.ids.values()) {
+            ledger.same_as(*copy, *original);
+        }
+    }
+
+    /// Records the attributes whose values are empty or invalid. The conversion uses their defaults.
+    pub(super) fn record_invalid_values(&self, ledger: &mut Ledger, root: &Element) {
+        // Each fence agent interprets its own parameters.
+        for part in root.descendants().filter(|one| !matches!(one.name(), "fencedevice" | "device"))
+        {
+            for (name, value) in part.attrs() {
+                self.record_one(ledger, part, name, |ledger, id| {
+                    if value.is_empty() {
+                        ledger.no_effect(id, "it is empty");
+                    } else if let Some(expected) = expected(name, value) {
+                        let why = format!("the import expects {expected}, and uses the default");
+                        ledger.dropped_placement(id, why);
+                    }
+                });
             }
+        }
+    }
+
+    /// Records all remaining directives as not carried over.
+    pub(super) fn record_untranslated(&self, ledger: &mut Ledger, root: &Element) {
+        const WHY: &str = "the import does not translate it. Find out what it did, and whether the \
+                           new cluster needs it";
+        for part in root.descendants() {
+            self.record_one(ledger, part, "", |ledger, id| ledger.no_effect(id, "it is empty"));
+            self.record_rest(ledger, part, |ledger, id| {
+                if PLACING.contains(&part.name()) {
+                    ledger.dropped_placement(id, WHY);
+                } else {
+                    ledger.dropped(id, Risk::Service, WHY);
+                }
+            });
         }
     }
 }

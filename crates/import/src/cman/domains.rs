@@ -3,12 +3,14 @@
 
 use xml::Element;
 
-use super::attributes::Attributes;
-use super::ring::is_on;
+use super::attributes::{Attributes, is_on};
+use super::branch::Branch;
 use crate::draft::Draft;
-use crate::ledger::Risk;
 use crate::model::{Cluster, Failback, Score};
 use crate::rules::RANK;
+
+/// With more ranks, the best one outweighs the usual stickiness of a service that must stay.
+const RANKS_MAX: usize = 9;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Domain {
@@ -36,13 +38,19 @@ pub(super) fn read(
     let mut domains = Vec::new();
     for element in manager.children_named("failoverdomains").flat_map(Element::children) {
         let name = element.get("name").unwrap_or("").to_owned();
+        if !used.contains(&name.as_str()) {
+            attrs.record_subtree(ledger, element, |ledger, id| {
+                ledger.no_effect(id, format!("no service uses the domain {name}"));
+            });
+            continue;
+        }
         let is_ordered = is_on(element, "ordered");
         let priority = |member: &Element| -> i64 {
             member
                 .get("priority")
                 .filter(|_| is_ordered)
-                .and_then(|text| text.parse().ok())
-                .unwrap_or(1)
+                .and_then(|text| text.parse::<u32>().ok())
+                .map_or(1, i64::from)
         };
         let mut found: Vec<(String, i64)> = Vec::new();
         for member in element.children() {
@@ -55,16 +63,19 @@ pub(super) fn read(
                     &["name"],
                     &format!("a location constraint for each service in the domain {name}"),
                 );
-                let what = if is_ordered {
-                    "the score of this node's location constraints"
-                } else {
-                    "ignored, as before: the domain is not ordered"
-                };
-                attrs.carried(ledger, member, &["priority"], what);
-            } else {
-                attrs.record_rest(ledger, member, |ledger, id| {
-                    ledger.dropped(id, Risk::Low, format!("{node} is not a node of the cluster"));
+                attrs.record_one(ledger, member, "priority", |ledger, id| {
+                    if is_ordered {
+                        ledger.carried(id, "the score of this node's location constraints");
+                    } else {
+                        ledger.no_effect(id, "the domain is not ordered");
+                    }
                 });
+            } else {
+                let why = format!("{node} is not a node of the cluster");
+                attrs.record_one(ledger, member, "name", |ledger, id| {
+                    ledger.dropped_placement(id, &why);
+                });
+                attrs.record_rest(ledger, member, |ledger, id| ledger.no_effect(id, &why));
             }
         }
         let mut ranks: Vec<i64> = found.iter().map(|(_, priority)| *priority).collect();
@@ -74,38 +85,36 @@ pub(super) fn read(
             let rank = ranks.iter().position(|rank| rank == priority).unwrap_or(0);
             *priority = i64::try_from(rank).unwrap_or(0);
         }
-        let stays = is_on(element, "nofailback");
-        if used.contains(&name.as_str()) {
-            let what = if stays { "resource-stickiness=1000" } else { "resource-stickiness=1" };
-            attrs.carried(ledger, element, &["nofailback"], what);
-            attrs.carried(ledger, element, &["ordered"], "the scores of its location constraints");
-            attrs.carried(
-                ledger,
-                element,
-                &["restricted"],
-                "if the domain is restricted, nodes outside it get the score -INFINITY",
-            );
-            attrs.record_rest(ledger, element, |ledger, id| {
-                ledger.carried(id, "location constraints of its services")
-            });
-        } else {
-            attrs.record_subtree(ledger, element, |ledger, id| {
-                ledger.no_effect(id, format!("no service uses the domain {name}"));
-            });
-        }
+        let (failback, what) = match is_on(element, "nofailback") {
+            false => (Failback::Returns, "services return to a node that they prefer"),
+            true if ranks.len() > RANKS_MAX => {
+                (Failback::AlwaysStays, "services stay on their node")
+            }
+            true => (Failback::Stays, "services stay on their node"),
+        };
+        attrs.carried(ledger, element, &["nofailback"], &format!("resource-stickiness: {what}"));
+        attrs.carried(ledger, element, &["ordered"], "the scores of its location constraints");
+        let what = "if the domain is restricted, nodes outside it get the score -INFINITY";
+        attrs.carried(ledger, element, &["restricted"], what);
+        attrs.carried(ledger, element, &["name"], "location constraints of its services");
         domains.push(Domain {
             name,
             members: found,
             ranks: i64::try_from(ranks.len()).unwrap_or(1),
             is_ordered,
             is_restricted: is_on(element, "restricted"),
-            failback: if stays { Failback::Stays } else { Failback::Returns },
+            failback,
         });
     }
     domains
 }
 
 impl Domain {
+    /// The domain of a service, if it names one that is defined.
+    pub(super) fn of<'a>(service: &Branch<'_>, domains: &'a [Domain]) -> Option<&'a Domain> {
+        domains.iter().find(|one| Some(one.name.as_str()) == service.get("domain"))
+    }
+
     /// The single node that this domain restricts its services to, if any.
     pub(super) fn only_node(&self) -> Option<&str> {
         match self.members.as_slice() {

@@ -6,7 +6,7 @@ use crate::ledger::{List, Risk};
 use crate::model::pair;
 
 /// Sets the utilization of each service, given its resource ID and whether it is exclusive.
-pub(super) fn import(draft: &mut Draft, services: &[(&str, bool)]) {
+pub(super) fn import(draft: &mut Draft, services: &[(String, bool)]) {
     if !services.iter().any(|(_, is_exclusive)| *is_exclusive) || services.len() < 2 {
         return;
     }
@@ -18,7 +18,7 @@ pub(super) fn import(draft: &mut Draft, services: &[(&str, bool)]) {
     for (target, is_exclusive) in services {
         let group = cluster.resources.groups.iter().find(|group| group.id == *target);
         let first = group.and_then(|group| group.members.first()).cloned();
-        let first = first.unwrap_or_else(|| (*target).to_owned());
+        let first = first.unwrap_or_else(|| target.clone());
         if let Some(member) = cluster.primitive(&first) {
             member.load = Some(if *is_exclusive { room } else { 1 });
         }

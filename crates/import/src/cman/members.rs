@@ -1,473 +1,285 @@
-//! Converts the elements of an rgmanager service to resources.
+//! Converts the addresses, storage, exports and scripts of an rgmanager service to resources.
 
-use xml::Element;
-
-use super::ring::is_on;
-use crate::ledger::{Ledger, Risk};
+use super::applications::{self, Member};
+use super::branch::{Branch, Reader};
+use crate::ledger::{List, Risk};
 use crate::model::Primitive;
-use crate::rules;
+use crate::{rules, storage};
 
-/// An element of a service, with the definition it references and its children.
+/// Values that an element inherits from its service and its ancestors.
 #[derive(Clone, Debug)]
-pub(super) struct Branch<'a> {
-    pub element: &'a Element,
-    pub definition: Option<&'a Element>,
-    pub children: Vec<Branch<'a>>,
-}
-
-impl<'a> Branch<'a> {
-    /// Looks up an attribute in the element or its definition.
-    pub(super) fn get(&self, name: &str) -> Option<&'a str> {
-        self.element.get(name).or_else(|| self.definition?.get(name))
-    }
-
-    pub(super) fn is_on(&self, name: &str) -> bool {
-        is_on(self.element, name)
-            || self.definition.is_some_and(|definition| is_on(definition, name))
-    }
-
-    fn is_off(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|value| rules::boolean(value) == Some(false))
-    }
-
-    /// The resource type, which is the element's name: `ip`, `fs`, `script`, ….
-    pub(super) fn kind(&self) -> &'a str {
-        self.element.name()
-    }
-
-    pub(super) fn name(&self) -> &'a str {
-        self.get("name").or(self.element.get("ref")).unwrap_or(self.kind())
-    }
-
-    /// The element and its definition.
-    pub(super) fn parts(&self) -> impl Iterator<Item = &'a Element> {
-        std::iter::once(self.element).chain(self.definition)
-    }
-}
-
-/// Values that an element inherits from its ancestors.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Inherited {
-    /// Mount point of the nearest file system.
-    pub path: String,
+pub(super) struct Inherited<'a> {
+    pub service: &'a Branch<'a>,
+    /// The nearest mount point or exported folder.
+    pub path: &'a str,
     /// That file system's ID in NFS exports.
-    pub fsid: String,
+    pub fsid: &'a str,
     /// An address of the service.
-    pub address: String,
-    /// Whether NFS locks fail over with the exports.
-    pub has_locks: bool,
+    pub address: &'a str,
+    /// Whether the new cluster has a fence device.
+    pub is_fenced: bool,
+}
+
+impl<'a> Inherited<'a> {
+    pub(super) fn of(service: &'a Branch<'a>, is_fenced: bool) -> Inherited<'a> {
+        let top = Inherited { service, path: "", fsid: "", address: "", is_fenced };
+        let first = service.subtree().into_iter().find(|one| one.kind() == "ip");
+        first.map_or(top.clone(), |ip| top.below(ip))
+    }
+
+    /// What the children of `branch` inherit.
+    pub(super) fn below(&self, branch: &Branch<'a>) -> Inherited<'a> {
+        let exported = branch.get("path").filter(|_| branch.kind().starts_with("nfs"));
+        let address = branch.get("address").filter(|_| branch.kind() == "ip");
+        Inherited {
+            path: branch.get("mountpoint").or(exported).unwrap_or(self.path),
+            fsid: branch.get("fsid").unwrap_or(self.fsid),
+            address: address.and_then(|text| text.split('/').next()).unwrap_or(self.address),
+            ..self.clone()
+        }
+    }
 }
 
 /// What an element of a service becomes.
 pub(super) enum Converted {
-    /// Resources in start order: primitive, preferred ID, and the prefix for an ID that is taken.
-    Resources(Vec<(Primitive, String, &'static str)>),
+    /// Resources in start order.
+    Resources(Vec<Member>),
     /// The service runs where this DRBD device is promoted.
     Drbd(String),
-    /// A file system that several nodes mount at once, and its preferred ID.
-    Shared(Primitive, String),
+    /// A file system that several nodes mount at once.
+    Shared(Primitive),
     /// The element only groups its children, and needs no resource.
     Nothing,
     /// An agent that is not known.
     Unknown,
 }
 
-/// Elements that map directly to an agent: element, agent, and the renamed parameters (old name,
-/// new name).
-const DIRECT_MAPPINGS: &[(&str, &str, &[(&str, &str)])] = &[
-    ("apache", "apache", &[("httpd_options", "options")]),
-    ("mysql", "mysql", &[("config_file", "config"), ("mysqld_options", "additional_parameters")]),
-    ("postgres-8", "pgsql", &[("config_file", "config"), ("postmaster_user", "pgdba")]),
-    ("tomcat-5", "tomcat", &[("catalina_options", "catalina_opts")]),
-    ("tomcat-6", "tomcat", &[("catalina_options", "catalina_opts")]),
-    ("named", "named", &[("config_file", "named_config")]),
-    (
-        "openldap",
-        "slapd",
-        &[("config_file", "config"), ("url_list", "services"), ("slapd_options", "parameters")],
-    ),
-    ("orainstance", "oracle", &[("name", "sid")]),
-    ("oralistener", "oralsnr", &[("name", "listener")]),
-    ("oradg", "oracle", &[("name", "sid")]),
-    ("db2", "db2", &[]),
-    ("ASEHAagent", "sybaseASE", &[]),
-    ("SAPInstance", "SAPInstance", &[]),
-    ("SAPDatabase", "SAPDatabase", &[]),
-];
-
-/// Attributes that are internal to rgmanager or handled elsewhere.
-const NO_PARAMETERS: &[&str] = &[
-    "name",
-    "ref",
-    "service_name",
-    "shutdown_wait",
-    "startup_wait",
-    "use_findmnt",
-    "domain",
-    "autostart",
-    "recovery",
-    "exclusive",
-    "depend",
-    "depend_mode",
-    "max_restarts",
-    "restart_expire_time",
-    "priority",
-    "nfslock",
-    "server_root",
-    "config_file",
-    "postmaster_options",
-    "listen_address",
-    "login_file",
-    "named_working_dir",
-];
-
 /// Converts one element, without its children.
 pub(super) fn convert(
-    branch: &Branch<'_>,
-    above: &Inherited,
-    ledger: &mut Ledger,
+    from: &mut Reader<'_, '_>,
+    above: &Inherited<'_>,
 ) -> Result<Converted, String> {
-    let get = |name: &str| branch.get(name).unwrap_or("");
-    let name = branch.name();
-    let one = |agent: Primitive, preferred_id: &str, kind| {
-        Ok(Converted::Resources(vec![(agent, preferred_id.to_owned(), kind)]))
-    };
-    match branch.kind() {
+    let name = from.branch.name();
+    let one = |agent: Primitive, kind| Converted::Resources(vec![Member::new(agent, name, kind)]);
+    common_attributes(from, above);
+    Ok(match from.branch.kind() {
         "ip" => {
-            let (ip, mask) = get("address").split_once('/').unwrap_or((get("address"), ""));
+            let address = from.take("address");
+            let (ip, mask) = address.split_once('/').unwrap_or((address, ""));
             if ip.parse::<std::net::IpAddr>().is_err() {
-                return Err(format!("address=\"{}\" is not an IP address", get("address")));
+                return Err(format!("address=\"{address}\" is not an IP address"));
             }
             let agent = Primitive::new("IPaddr2")
                 .param("ip", ip)
                 .param("cidr_netmask", mask)
-                .param("nic", get("prefer_interface"))
+                .param("nic", from.take("prefer_interface"))
                 .monitor("20s");
-            one(agent, &format!("ip-{ip}"), "ip")
+            Converted::Resources(vec![Member::new(agent, &format!("ip-{ip}"), "ip")])
         }
         "fs" => {
-            let agent = Primitive::new("Filesystem")
-                .param("device", get("device"))
-                .param("directory", get("mountpoint"))
-                .param("fstype", get("fstype"))
-                .param("options", get("options"))
-                .param("run_fsck", if branch.is_on("force_fsck") { "force" } else { "" });
-            if branch.is_off("force_unmount") {
-                ledger.note(
-                    crate::ledger::List::Different,
-                    Risk::Service,
-                    format!(
-                        "{name}: processes that use the file system are killed when it is \
-                         unmounted (force_unmount was off)"
-                    ),
-                );
-            }
-            one(with_monitor(agent, !branch.is_on("quick_status")), name, "fs")
+            let (device, fstype) = (from.take("device"), from.take("fstype"));
+            let agent = filesystem(from, device, fstype, "")
+                .param("run_fsck", if from.take_flag("force_fsck") { "force" } else { "" });
+            let is_thorough = !from.take_flag("quick_status");
+            one(with_monitor(agent, is_thorough), "fs")
         }
-        "clusterfs" => {
-            let fstype = if get("fstype").is_empty() { "gfs2" } else { get("fstype") };
-            if fstype == "gfs" {
-                ledger.to_do(
-                    Risk::Data,
-                    format!(
-                        "{name}: current kernels do not support GFS. Back up {}, then convert it \
-                         with `gfs2_convert`",
-                        get("device")
-                    ),
-                );
-            }
-            let fstype = if fstype == "gfs" { "gfs2" } else { fstype };
-            let agent = Primitive::new("Filesystem")
-                .param("device", get("device"))
-                .param("directory", get("mountpoint"))
-                .param("fstype", fstype)
-                .param("options", get("options"));
-            if !branch.is_on("force_unmount") {
-                ledger.note(
-                    crate::ledger::List::Different,
-                    Risk::Low,
-                    format!(
-                        "{name}: under rgmanager, the file system stayed mounted when its \
-                         service left a node; now it is unmounted"
-                    ),
-                );
-            }
-            Ok(Converted::Shared(with_monitor(agent, true), name.to_owned()))
-        }
+        "clusterfs" => Converted::Shared(cluster_filesystem(from)),
         "netfs" => {
-            let fstype = if get("fstype").is_empty() { "nfs" } else { get("fstype") };
-            let device = match fstype {
-                "cifs" | "smbfs" => {
-                    format!("//{}/{}", get("host"), get("export").trim_start_matches('/'))
-                }
-                _ => format!("{}:{}", get("host"), get("export")),
-            };
-            let options = if get("options").is_empty() { "sync" } else { get("options") };
-            let agent = Primitive::new("Filesystem")
-                .param("device", device)
-                .param("directory", get("mountpoint"))
-                .param("fstype", fstype)
-                .param("options", options);
-            if branch.is_on("no_unmount") {
-                ledger.note(
-                    crate::ledger::List::Different,
-                    Risk::Low,
-                    format!(
-                        "{name}: the file system is unmounted when its service leaves a node; \
-                         no_unmount has no counterpart"
-                    ),
-                );
+            let fstype = from.take_or("fstype", "nfs");
+            let export = from.take_or("export", from.get("exportpath"));
+            if from.get("export").is_empty() {
+                from.take("exportpath");
             }
-            one(with_monitor(agent, true), name, "fs")
+            let device = match (fstype, from.take("host")) {
+                ("cifs" | "smbfs", host) => format!("//{host}/{}", export.trim_start_matches('/')),
+                (_, host) => format!("{host}:{export}"),
+            };
+            if from.branch.is_on("no_unmount") {
+                let why = "the file system is unmounted when its service leaves a node";
+                from.dropped("no_unmount", Risk::Service, why);
+            }
+            from.take("no_unmount");
+            one(with_monitor(filesystem(from, &device, fstype, "sync"), true), "fs")
         }
         "bind-mount" => {
-            let agent = Primitive::new("Filesystem")
-                .param("device", get("source"))
-                .param("directory", get("mountpoint"))
-                .param("fstype", "none")
-                .param("options", "bind");
-            one(with_monitor(agent, false), name, "fs")
+            let agent =
+                storage::filesystem(from.take("source"), from.take("mountpoint"), "none", "bind");
+            one(with_monitor(agent, false), "fs")
         }
-        "nfsexport" => Ok(Converted::Nothing),
-        "nfsclient" => {
-            let own = |name: &str, inherited: &str| match get(name) {
-                "" => inherited.to_owned(),
-                value => value.to_owned(),
-            };
-            let agent = Primitive::new("exportfs")
-                .param("clientspec", get("target"))
-                .param("directory", own("path", &above.path))
-                .param("options", get("options"))
-                .param("fsid", own("fsid", &above.fsid))
-                .param("unlock_on_stop", if above.has_locks { "1" } else { "" })
-                .monitor("30s");
-            if agent.get("fsid").is_none() {
-                ledger.to_do(
-                    Risk::Service,
-                    format!(
-                        "{name}: the agent needs an fsid that is the same on all nodes. rgmanager \
-                         generated it; now set it with `crm resource param {name} set fsid 1`"
-                    ),
-                );
-            }
-            ledger.to_do(Risk::Service, "keep starting the NFS server at boot on all nodes");
-            one(agent, name, "export")
+        "nfsexport" => {
+            from.take("path");
+            from.not_needed("device", "exports need only the folder");
+            Converted::Nothing
         }
+        "nfsclient" => Converted::Resources(vec![export(from, above)]),
         "nfsserver" => {
-            let path = if get("path").is_empty() { above.path.as_str() } else { get("path") };
+            let path = from.take_or("path", "");
+            let path = if path.is_empty() { above.path } else { path }.trim_end_matches('/');
+            let state = from.take_or("nfspath", ".clumanager/nfs").trim_start_matches('/');
             let agent = Primitive::new("nfsserver")
-                .param("nfs_shared_infodir", format!("{path}/.clumanager/nfs"))
-                .param("nfs_ip", &above.address)
+                .param("nfs_shared_infodir", format!("{path}/{state}"))
+                .param("nfs_ip", above.address)
                 .monitor("30s");
-            one(agent, name, "nfsserver")
+            one(agent, "nfsserver")
         }
-        "script" => {
-            if get("file").is_empty() {
-                return Err(format!(
-                    "the script `{name}` has no attribute `file`; add it with the script's path"
-                ));
-            }
-            let (agent, service) = rules::script(get("file"));
-            rules::check_script(ledger, service.as_deref().unwrap_or(get("file")));
-            one(agent, name, "script")
-        }
+        "script" => one(script(from)?, "script"),
         "lvm" => {
+            let group = from.take("vg_name");
             let agent = Primitive::new("LVM-activate")
-                .param("vgname", get("vg_name"))
-                .param("lvname", get("lv_name"))
+                .param("vgname", group)
+                .param("lvname", from.take("lv_name"))
                 .param("vg_access_mode", "tagging")
                 .monitor("30s");
-            ledger.to_do(
+            from.ledger.to_do(
                 Risk::Data,
                 format!(
-                    "volume group {0}: `volume_list` in /etc/lvm/lvm.conf on all nodes must list \
-                     the volume group of the root file system, and must not list {0} or `@HOST`",
-                    get("vg_name")
+                    "volume group {group}: `volume_list` in /etc/lvm/lvm.conf on all nodes must \
+                     list the volume group of the root file system, and must not list {group} or \
+                     `@HOST`"
                 ),
             );
-            one(agent, name, "lvm")
+            one(agent, "lvm")
         }
-        "drbd" => Ok(Converted::Drbd(
-            if get("resource").is_empty() { name } else { get("resource") }.to_owned(),
-        )),
-        "samba" | "smb" => {
-            ledger.to_do(
-                Risk::Service,
-                format!(
-                    "{name}: rgmanager generated smb.conf from a template. Write an smb.conf with \
-                     the service's address in `interfaces`, the same on all nodes. On Debian the \
-                     service is called smbd"
-                ),
-            );
-            rules::check_script(ledger, "smb");
-            one(rules::service("smb"), name, "samba")
-        }
-        "oracledb" => Ok(Converted::Resources(oracle(branch, ledger))),
-        "vm" => one(virtual_domain(branch, ledger), name, "vm"),
-        kind => match DIRECT_MAPPINGS.iter().find(|(known, ..)| *known == kind) {
-            Some((_, agent, renamed)) => {
-                one(map_directly(branch, agent, renamed, ledger), name, "script")
-            }
-            None => Ok(Converted::Unknown),
-        },
-    }
+        "drbd" => Converted::Drbd(from.take_or("resource", name).to_owned()),
+        _ => applications::convert(from, above.service)
+            .map_or(Converted::Unknown, Converted::Resources),
+    })
 }
 
-/// Adds monitoring like rgmanager's, which checked the mount and by default also wrote a test file.
-fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
-    if is_thorough {
-        agent.op("monitor", &[("interval", "60s"), ("OCF_CHECK_LEVEL", "20")])
+/// Records the attributes that several kinds of element have.
+fn common_attributes(from: &mut Reader<'_, '_>, above: &Inherited<'_>) {
+    for name in ["service_name", "use_findmnt", "sleeptime", "family", "disable_rdisc"] {
+        from.not_needed(name, "only rgmanager's agent used it");
+    }
+    for name in ["shutdown_wait", "startup_wait"] {
+        from.not_needed(name, "the agent waits until the operation's timeout");
+    }
+    match (from.branch.is_on("self_fence"), above.is_fenced) {
+        (true, true) => from.carried("self_fence", "a node where the stop fails is fenced"),
+        (false, true) => {
+            from.different(
+                "self_fence",
+                Risk::Service,
+                "a node where the stop fails is now fenced",
+            );
+        }
+        (true, false) => from.dropped_placement(
+            "self_fence",
+            "without a fence device, a service whose stop fails stays blocked on its node",
+        ),
+        (false, false) => from.carried("self_fence", "a service whose stop fails stays blocked"),
+    }
+    let inherits = |one: &&Branch<'_>| one.kind() == "nfsclient";
+    if from.branch.subtree().iter().any(inherits) {
+        from.take("fsid");
     } else {
-        agent.monitor("60s")
+        from.no_effect("fsid", "nothing below it is exported");
     }
 }
 
-/// Converts an element listed in `DIRECT_MAPPINGS`: most attributes become parameters.
-fn map_directly(
-    branch: &Branch<'_>,
-    agent: &str,
-    renamed: &[(&str, &str)],
-    ledger: &mut Ledger,
+fn filesystem(
+    from: &mut Reader<'_, '_>,
+    device: &str,
+    fstype: &str,
+    options: &'static str,
 ) -> Primitive {
-    let get = |name: &str| branch.get(name).unwrap_or("");
-    let name = branch.name();
-    let mut primitive = Primitive::new(agent);
-    for (old, new) in renamed {
-        primitive = primitive.param(new, get(old));
+    if from.branch.is_off("force_unmount") {
+        let what = "the file system is unmounted when its service leaves a node, and processes that \
+                    use it are killed";
+        from.different("force_unmount", Risk::Service, what);
     }
-    let mut seen: Vec<&str> = Vec::new();
-    for (attribute, value) in branch.parts().flat_map(Element::attrs) {
-        let is_plain = !NO_PARAMETERS.contains(&attribute)
-            && !attribute.starts_with("__")
-            && renamed.iter().all(|(old, _)| *old != attribute)
-            && !seen.contains(&attribute);
-        if is_plain {
-            seen.push(attribute);
-            primitive = primitive.param(attribute, value);
-        }
-    }
-    match branch.kind() {
-        "apache" => {
-            let (root, file) = (get("server_root"), get("config_file"));
-            if !(root.is_empty() && file.is_empty()) {
-                let root = if root.is_empty() { "/etc/httpd" } else { root.trim_end_matches('/') };
-                let file = if file.is_empty() { "conf/httpd.conf" } else { file };
-                primitive = primitive.param("configfile", format!("{root}/{file}"));
-            }
-            ledger.to_do(
-                Risk::Service,
-                format!(
-                    "{name}: rgmanager added `Listen` with the service's addresses to a copy of \
-                     Apache's configuration. Add these `Listen` lines to the configuration on all \
-                     nodes"
-                ),
-            );
-        }
-        "mysql" if !get("listen_address").is_empty() => {
-            let bind = format!("--bind-address={}", get("listen_address"));
-            match primitive.params.iter_mut().find(|(name, _)| name == "additional_parameters") {
-                Some((_, value)) => *value = format!("{value} {bind}"),
-                None => primitive = primitive.param("additional_parameters", bind),
-            }
-        }
-        "postgres-8" => {
-            let mut rest = Vec::new();
-            let mut words = get("postmaster_options").split_whitespace();
-            while let Some(word) = words.next() {
-                match word.strip_prefix("-D") {
-                    Some("") => primitive = primitive.param("pgdata", words.next().unwrap_or("")),
-                    Some(folder) => primitive = primitive.param("pgdata", folder),
-                    None => rest.push(word),
-                }
-            }
-            primitive = primitive.param("start_opt", rest.join(" "));
-        }
-        "tomcat-5" | "tomcat-6" => ledger.to_do(
-            Risk::Service,
-            format!(
-                "{name}: the agent needs the paths of Java and Tomcat: `crm resource \
-                     param {name} set java_home DIR`, and catalina_home"
-            ),
-        ),
-        "named" if get("named_options").contains("-t") => {
-            primitive = primitive.param("named_rootdir", get("named_working_dir"));
-        }
-        "ASEHAagent" => ledger.to_do(
-            Risk::Service,
-            format!(
-                "{name}: set the resource parameters db_user and db_passwd; their values are in {}",
-                get("login_file")
-            ),
-        ),
-        _ => {}
-    }
-    primitive.monitor("30s")
+    from.take("force_unmount");
+    storage::filesystem(device, from.take("mountpoint"), fstype, from.take_or("options", options))
 }
 
-fn oracle(branch: &Branch<'_>, ledger: &mut Ledger) -> Vec<(Primitive, String, &'static str)> {
-    let get = |name: &str| branch.get(name).unwrap_or("");
-    let name = branch.name();
-    let database = Primitive::new("oracle")
-        .param("sid", name)
-        .param("user", get("user"))
-        .param("home", get("home"))
-        .monitor("30s");
-    let listener = Primitive::new("oralsnr")
-        .param("sid", name)
-        .param("user", get("user"))
-        .param("home", get("home"))
-        .param("listener", get("listener_name"))
-        .monitor("30s");
-    if get("type").ends_with("-em") {
-        ledger.to_do(
+fn cluster_filesystem(from: &mut Reader<'_, '_>) -> Primitive {
+    let (name, device) = (from.branch.name(), from.take("device"));
+    let mut fstype = from.take_or("fstype", "gfs2");
+    if fstype == "gfs" {
+        fstype = "gfs2";
+        let what = format!(
+            "current kernels do not support GFS. Back up {device}, then convert it with \
+             `gfs2_convert`"
+        );
+        from.record("fstype", |ledger, id| ledger.by_hand(id, Risk::Data, what));
+    }
+    if from.get("force_unmount").is_empty() {
+        let what = "under rgmanager, the file system stayed mounted when its service left a node; \
+                    now it is unmounted";
+        from.ledger.note(List::Different, Risk::Low, format!("{name}: {what}"));
+    }
+    let is_thorough = !from.take_flag("quick_status");
+    with_monitor(filesystem(from, device, fstype, ""), is_thorough)
+}
+
+/// Adds monitoring like rgmanager's, which checked the mount and by default also wrote a test file,
+/// unless the file system was read-only.
+fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
+    match storage::check_level(&agent) {
+        level if is_thorough && level > 0 => {
+            agent.op("monitor", &[("interval", "60s"), ("OCF_CHECK_LEVEL", &level.to_string())])
+        }
+        _ => agent.monitor("60s"),
+    }
+}
+
+fn export(from: &mut Reader<'_, '_>, above: &Inherited<'_>) -> Member {
+    let name = from.branch.name();
+    let directory = Some(from.take("path")).filter(|path| !path.is_empty()).unwrap_or(above.path);
+    let options = from.take("options");
+    // The agent's parameter overrides an fsid among the options, so it must repeat that one.
+    let in_options = options.split(',').find_map(|option| option.trim().strip_prefix("fsid="));
+    let given =
+        in_options.into_iter().chain([from.get("fsid"), above.fsid]).find(|id| !id.is_empty());
+    let fsid = given.map(str::to_owned).unwrap_or_else(|| {
+        let fsid = fsid_of(directory);
+        from.ledger.note(
+            List::Different,
             Risk::Service,
             format!(
-                "{name}: rgmanager also started Enterprise Manager, but the new agent does not. \
-                 Start Enterprise Manager with a script of your own"
+                "the export of {directory} had no fsid, but the agent needs one, so it gets \
+                 {fsid}. Its clients must mount it again after the change-over"
             ),
         );
+        fsid.to_string()
+    });
+    let agent = Primitive::new("exportfs")
+        .param("clientspec", from.take("target"))
+        .param("directory", directory)
+        .param("options", options)
+        .param("fsid", fsid)
+        .param("unlock_on_stop", if above.service.is_on("nfslock") { "1" } else { "" })
+        .monitor("30s");
+    from.ledger.to_do(Risk::Service, "keep starting the NFS server at boot on all nodes");
+    let mut member = Member::new(agent, name, "export");
+    if directory.is_empty() {
+        member.lacks = Some("add `directory=`, the folder to export".to_owned());
     }
-    vec![(database, name.to_owned(), "oracle"), (listener, format!("{name}-listener"), "oracle")]
+    member
 }
 
-fn virtual_domain(branch: &Branch<'_>, ledger: &mut Ledger) -> Primitive {
-    let get = |name: &str| branch.get(name).unwrap_or("");
-    let name = branch.name();
-    let config = match (get("xmlfile"), get("path")) {
-        ("", "") => format!("/etc/libvirt/qemu/{name}.xml"),
-        ("", path) => {
-            let first = path.split(':').next().unwrap_or(path).trim_end_matches('/');
-            if first.ends_with(".xml") { first.to_owned() } else { format!("{first}/{name}.xml") }
-        }
-        (file, _) => file.to_owned(),
-    };
-    let mut primitive = Primitive::new("VirtualDomain")
-        .param("config", config)
-        .param("hypervisor", get("hypervisor_uri"))
-        .param("monitor_scripts", get("status_program"))
-        .monitor("30s");
-    if get("migrate") != "pause" {
-        primitive.meta.push(crate::model::pair("allow-migrate", "true"));
+/// An fsid that depends only on the folder, so that all its exports agree. It is above the 16-bit
+/// numbers that rgmanager's tools chose. The hash is FNV-1a.
+fn fsid_of(directory: &str) -> u32 {
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    let hash = directory.trim_end_matches('/').bytes().fold(0x811c_9dc5, step);
+    0x1_0000 + (hash >> 2)
+}
+
+fn script(from: &mut Reader<'_, '_>) -> Result<Primitive, String> {
+    let (name, file) = (from.branch.name(), from.take("file"));
+    if file.is_empty() {
+        return Err(format!(
+            "the script `{name}` has no attribute `file`; add it with the script's path"
+        ));
     }
-    let pairs: Vec<(&str, &str)> = get("migration_mapping")
-        .split(',')
-        .filter_map(|pair| pair.trim().split_once(':'))
-        .collect();
-    let suffixes: Vec<Option<&str>> =
-        pairs.iter().map(|(node, to)| to.strip_prefix(node)).collect();
-    match suffixes.as_slice() {
-        [] => {}
-        [Some(suffix), rest @ ..] if rest.iter().all(|other| *other == Some(suffix)) => {
-            primitive = primitive.param("migration_network_suffix", suffix);
-        }
-        _ => ledger.to_do(
-            Risk::Low,
-            format!(
-                "{name}: guests migrated over {}. The agent can only add a suffix to a node's name \
-                 (migration_network_suffix): define host names with such a suffix",
-                get("migration_mapping")
-            ),
-        ),
+    let (agent, service) = rules::script(file);
+    rules::check_script(from.ledger, service.as_deref().unwrap_or(file));
+    if matches!(service.as_deref(), Some("clvmd" | "gfs" | "gfs2" | "cmirrord")) {
+        let what = "this script needs dlm, which cman started, and current systems no longer have \
+                    it. Replace it in cluster.crm: start ocf:pacemaker:controld first, then \
+                    ocf:heartbeat:lvmlockd in place of clvmd, and ocf:heartbeat:Filesystem for GFS2";
+        from.record("file", |ledger, id| ledger.by_hand(id, Risk::Service, what));
     }
-    primitive
+    Ok(agent)
 }

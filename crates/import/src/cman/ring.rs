@@ -2,9 +2,9 @@
 
 use xml::Element;
 
-use super::attributes::Attributes;
+use super::attributes::{Attributes, is_on};
 use crate::draft::Draft;
-use crate::input::ImportError;
+use crate::input::{ImportError, too_many_nodes};
 use crate::ledger::{List, Risk};
 use crate::model::{Settings, pair};
 use crate::rules::boolean;
@@ -16,14 +16,9 @@ const LOG: &str = "/var/log/cluster/corosync.log";
 /// Default of `dc-deadtime`, in seconds.
 const DC_DEADTIME: i64 = 20;
 
-/// Whether an attribute is true. An empty value counts as true.
-pub(super) fn is_on(element: &Element, name: &str) -> bool {
-    element.get(name).is_some_and(|value| value.is_empty() || boolean(value) == Some(true))
-}
-
 pub(super) fn import(
     draft: &mut Draft,
-    attrs: &mut Attributes,
+    attrs: &Attributes,
     root: &Element,
 ) -> Result<(), ImportError> {
     draft.cluster.is_encrypted = true;
@@ -45,7 +40,6 @@ pub(super) fn import(
     let part = |name: &str| root.child(name).unwrap_or(&none).clone();
     totem(draft, attrs, &part("totem"))?;
     quorum(draft, attrs, &part("cman"), root.child("quorumd").is_some());
-    daemon(draft, attrs, &part("fence_daemon"));
     logging(draft, attrs, &part("logging"));
     Ok(())
 }
@@ -56,6 +50,7 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
         .children_named("clusternodes")
         .flat_map(|nodes| nodes.children_named("clusternode"))
         .collect();
+    too_many_nodes(all.len()).map_err(|why| attrs.error_at(root, why))?;
     let has_second_link = !all.is_empty() && all.iter().all(|node| node.child("altname").is_some());
     for element in &all {
         let name = element.get("name").filter(|name| !name.is_empty());
@@ -148,7 +143,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
         ledger.note(List::Carried, Risk::Low, what);
     }
     if let Some(consensus) = number("consensus")? {
-        if consensus * 5 >= token.unwrap_or(TOKEN) * 6 {
+        if consensus.saturating_mul(5) >= token.unwrap_or(TOKEN).saturating_mul(6) {
             cluster.totem.push(pair("consensus", consensus));
             attrs.carried(ledger, totem, &["consensus"], "consensus");
         } else {
@@ -165,7 +160,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
             attrs.carried(ledger, totem, &[name], name);
         }
     }
-    if totem.has("secauth") && !is_on(totem, "secauth") {
+    if totem.get("secauth").and_then(boolean) == Some(false) {
         cluster.is_encrypted = false;
         let what = "crypto_cipher: none, crypto_hash: none, as before. Safer: aes256 and sha256, \
                     with a key";
@@ -194,7 +189,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
         });
     }
     attrs.record_rest(ledger, totem, |ledger, id| {
-        ledger.not_needed(id, "this value is not imported; the new cluster uses its own default")
+        ledger.dropped(id, Risk::Low, "the new cluster uses its own default")
     });
     Ok(())
 }
@@ -218,7 +213,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
     }
     let Draft { cluster, ledger, .. } = draft;
     attrs.carried(ledger, cman, &["keyfile"], "totem.keyfile");
-    let votes: u32 = cluster.nodes.iter().map(|node| node.votes.unwrap_or(1)).sum();
+    let votes: u64 = cluster.nodes.iter().map(|node| u64::from(node.votes.unwrap_or(1))).sum();
     let two = is_on(cman, "two_node");
     if is_pair && !two && !has_disk {
         cluster.quorum.extend([pair("two_node", "0"), pair("wait_for_all", "0")]);
@@ -235,26 +230,31 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
             ledger.no_effect(id, "the cluster does not have two nodes");
         });
     }
-    attrs.carried(
-        ledger,
-        cman,
-        &["two_node"],
-        "two_node, and wait_for_all: 0: a node starts the services without waiting for the other, \
-         unless post_join_delay is -1",
-    );
-    if let Some(expected) = cman.get("expected_votes") {
-        let differs_from_sum = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
-        if two || has_disk || is_pair || !differs_from_sum {
-            attrs.carried(
-                ledger,
-                cman,
-                &["expected_votes"],
-                "the new cluster counts the votes of the node list",
-            );
-        } else {
-            cluster.quorum.push(pair("expected_votes", expected));
-            attrs.carried(ledger, cman, &["expected_votes"], "expected_votes");
+    attrs.record_one(ledger, cman, "two_node", |ledger, id| match (two, is_pair && has_disk) {
+        (true, _) => ledger.carried(
+            id,
+            "two_node, and wait_for_all: 0: a node starts the services without waiting for the \
+             other, unless post_join_delay is -1",
+        ),
+        (false, true) => {
+            ledger.different(id, Risk::Service, "two_node: 1 replaces the quorum disk")
         }
+        (false, false) => ledger.carried(id, "quorum needs more than half of the votes"),
+    });
+    if let Some(Ok(expected)) = cman.get("expected_votes").map(str::parse::<u64>) {
+        let counted = "the new cluster counts the votes of the node list";
+        attrs.record_one(ledger, cman, "expected_votes", |ledger, id| {
+            if expected == votes || two && is_pair && expected == 1 {
+                ledger.carried(id, counted);
+            } else if has_disk {
+                ledger.different(id, Risk::Low, format!("{counted}, without the quorum disk"));
+            } else if two || is_pair {
+                ledger.dropped_placement(id, format!("{counted}, which are {votes}"));
+            } else {
+                cluster.quorum.push(pair("expected_votes", expected));
+                ledger.carried(id, "expected_votes");
+            }
+        });
     }
     if let Some(port) = cman.get("port").filter(|port| *port != "5405") {
         match cluster.links.iter_mut().find(|(link, _)| *link == 0) {
@@ -274,8 +274,9 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
 }
 
 /// Converts `fence_daemon`, except for `post_fail_delay`.
-fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
+pub(super) fn fence_daemon(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
+    let Some(daemon) = root.child("fence_daemon") else { return };
     match daemon.get("post_join_delay").and_then(|delay| delay.parse::<i64>().ok()) {
         // -1 means that cman waited indefinitely for the other nodes.
         Some(-1) => {
@@ -380,9 +381,9 @@ fn logging(draft: &mut Draft, attrs: &Attributes, logging: &Element) {
                     own.extend(settings);
                 }
             }
-            attrs.record_rest(ledger, daemon, |ledger, id| {
-                ledger.carried(id, "the same key in logging or logger_subsys")
-            });
+            let names: Vec<&str> =
+                KEYS.iter().map(|(old, _)| *old).chain(["name", "subsys"]).collect();
+            attrs.carried(ledger, daemon, &names, "the same key in logging or logger_subsys");
         } else if is_on(daemon, "debug") {
             attrs.record_rest(ledger, daemon, |ledger, id| {
                 let what = format!(

@@ -2,7 +2,7 @@
 
 use super::{HaCfSettings, Line, boolean, lines, stonith, time};
 use crate::draft::Draft;
-use crate::input::{ImportError, Input};
+use crate::input::{ImportError, Input, too_many_nodes};
 use crate::ledger::{Directive, File, List, Risk};
 use crate::model::{Primitive, pair};
 use crate::rules;
@@ -21,7 +21,7 @@ struct Medium {
 }
 
 /// Imports the `ha.cf` files of one or more nodes. The first file takes precedence; the others only
-/// add networks and peer addresses.
+/// add networks, peer addresses and fence devices.
 pub(super) fn import(
     draft: &mut Draft,
     inputs: &[&Input],
@@ -39,7 +39,7 @@ pub(super) fn import(
         return Ok(config);
     };
     let first_lines = lines(first, draft)?;
-    names(draft, &first_lines);
+    names(draft, &first.file(), &first_lines)?;
     if draft.cluster.nodes.is_empty() {
         draft.cluster.lacks_nodes = true;
         draft.ledger.to_do(
@@ -61,12 +61,26 @@ pub(super) fn import(
             && matches!(word.as_str(), "yes" | "on" | "true" | "y" | "1" | "respawn" | "manual")
     };
     config.uses_cib = first_lines.iter().any(is_managed);
+    // Of the lines that make the same setting, the last one counts.
+    let mut settings: Vec<&str> = Vec::new();
+    for line in first_lines.iter().rev() {
+        let Some(setting) = setting(&line.name) else { continue };
+        if settings.contains(&setting) {
+            draft.ledger.no_effect(line.directive, "a later line overrides it");
+        } else {
+            settings.push(setting);
+        }
+    }
     times(draft, &first.file(), &first_lines)?;
     for line in &first_lines {
+        if setting(&line.name).is_some() && draft.ledger.has_outcome(line.directive) {
+            continue;
+        }
         directive(draft, &mut config, &first.file(), line, has_cib)?;
     }
+    let mut devices = Vec::new();
     for other in others {
-        compare(draft, &mut media, first, &first_lines, other)?;
+        compare(draft, &mut media, (first, &first_lines), other, config.uses_cib, &mut devices)?;
     }
     addresses(draft, &media);
     logging(draft, &first_lines);
@@ -81,8 +95,26 @@ pub(super) fn import(
     Ok(config)
 }
 
+/// The setting that a directive makes, if it can have only one value.
+fn setting(name: &str) -> Option<&str> {
+    match name {
+        "auto_failback" | "failback" | "nice_failback" => Some("auto_failback"),
+        "deadtime"
+        | "warntime"
+        | "initdead"
+        | "deadping"
+        | "logfile"
+        | "logfacility"
+        | "debug"
+        | "watchdog"
+        | "compression"
+        | "compression_threshold" => Some(name),
+        _ => None,
+    }
+}
+
 /// Adds the nodes. A `node` line may list several names, sometimes separated by commas.
-fn names(draft: &mut Draft, first_lines: &[Line]) {
+fn names(draft: &mut Draft, file: &File<'_>, first_lines: &[Line]) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts } = draft;
     for line in first_lines.iter().filter(|line| line.name == "node") {
         let words = line.args.iter().flat_map(|word| word.split(','));
@@ -92,6 +124,8 @@ fn names(draft: &mut Draft, first_lines: &[Line]) {
                 let address = hosts.address_or_name(name);
                 cluster.add_node(name, &address);
                 added.push(name);
+                too_many_nodes(cluster.nodes.len())
+                    .map_err(|why| ImportError::at(file, line.number, why))?;
             }
         }
         if added.is_empty() {
@@ -103,6 +137,7 @@ fn names(draft: &mut Draft, first_lines: &[Line]) {
             ledger.carried(line.directive, text);
         }
     }
+    Ok(())
 }
 
 /// Adds the interfaces and the peer address of a `bcast`, `mcast` or `ucast` line to `media`.
@@ -129,26 +164,47 @@ fn add_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
     }
 }
 
-/// Compares another node's file, which should differ only in the peer addresses.
+/// Compares another node's file, which should differ only in the peer addresses and the fence
+/// devices. `devices` collects the devices that the first file lacks.
 fn compare(
     draft: &mut Draft,
     media: &mut Vec<Medium>,
-    first: &Input,
-    first_lines: &[Line],
+    (first, first_lines): (&Input, &[Line]),
     other: &Input,
+    uses_cib: bool,
+    devices: &mut Vec<Line>,
 ) -> Result<(), ImportError> {
+    const PLACING: &[&str] = &[
+        "auto_failback",
+        "crm",
+        "failback",
+        "nice_failback",
+        "node",
+        "pacemaker",
+        "ping",
+        "ping6",
+        "ping_group",
+        "respawn",
+    ];
     for line in lines(other, draft)? {
+        let mut known = first_lines.iter().chain(devices.iter());
+        let same = known.rfind(|known| known.name == line.name && known.args == line.args);
+        let is_known_node =
+            line.name == "node" && line.args.iter().all(|name| draft.cluster.has_node(name));
+        let why = format!("{} does not have this line, and takes precedence", first.path);
         if matches!(line.name.as_str(), "bcast" | "mcast" | "mcast6" | "ucast" | "ucast6") {
             add_medium(media, other, &line);
-        } else if draft.ledger.has_outcome(line.directive) {
-            // The same file, given for another node.
-        } else if first_lines.iter().any(|known| known.name == line.name && known.args == line.args)
-        {
-            draft.ledger.carried(line.directive, format!("as in {}", first.path));
+        } else if let Some(same) = same {
+            draft.ledger.same_as(line.directive, same.directive);
+        } else if line.name == "stonith_host" && !uses_cib {
+            stonith::host(draft, &line);
+            devices.push(line);
+        } else if is_known_node {
+            draft.ledger.not_needed(line.directive, &format!("{} has the same nodes", first.path));
+        } else if PLACING.contains(&line.name.as_str()) {
+            draft.ledger.dropped_placement(line.directive, why);
         } else {
-            let text =
-                format!("ignored: {} does not have this line, and takes precedence", first.path);
-            draft.ledger.different(line.directive, Risk::Low, text);
+            draft.ledger.dropped(line.directive, Risk::Low, why);
         }
     }
     Ok(())
@@ -260,13 +316,6 @@ fn times(draft: &mut Draft, file: &File<'_>, first_lines: &[Line]) -> Result<(),
             format!("token_warning: {percent} (percent of the token timeout)"),
         );
     }
-    for line in
-        first_lines.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime"))
-    {
-        if !ledger.has_outcome(line.directive) {
-            ledger.no_effect(line.directive, "a later line overrides it");
-        }
-    }
     Ok(())
 }
 
@@ -317,6 +366,12 @@ fn directive(
                 format!("dc-deadtime={wait}: how long a node that starts waits for others"),
             );
         }
+        "auto_failback" | "failback" | "nice_failback" if config.uses_cib => {
+            ledger.no_effect(id, "with `crm` on, the CIB's resource-stickiness decided");
+        }
+        "stonith_host" | "stonith" if config.uses_cib => {
+            ledger.no_effect(id, "with `crm` on, only the fence devices of the CIB were used");
+        }
         "auto_failback" | "failback" => {
             config.fails_back = match line.arg(0).to_ascii_lowercase().as_str() {
                 "legacy" => true,
@@ -366,10 +421,13 @@ fn directive(
                  All current nodes must be in corosync.conf: compare it with \
                  /var/lib/heartbeat/hostcache",
             ),
-            _ => ledger.carried(id, "only nodes of corosync.conf are in the cluster"),
+            "none" => ledger.carried(id, "only nodes of corosync.conf are in the cluster"),
+            _ => ledger.dropped(id, Risk::Low, "expected `none`, `other` or `any`"),
         },
         "debug" => {
-            if line.arg(0).parse::<u32>().is_ok_and(|level| level > 0) {
+            if line.arg(0).parse::<u32>().is_ok_and(|level| level > 0)
+                || rules::boolean(line.arg(0)) == Some(true)
+            {
                 cluster.logging.push(pair("debug", "on"));
                 ledger.carried(id, "debug: on");
             } else {
@@ -419,11 +477,16 @@ fn compression(draft: &mut Draft, line: &Line) {
     let Draft { cluster, ledger, .. } = draft;
     let (key, value) = match (line.name.as_str(), line.arg(0)) {
         ("compression", "bz2") => ("knet_compression_model", "bzip2".to_owned()),
-        ("compression", model) => ("knet_compression_model", model.to_owned()),
+        ("compression", "zlib") => ("knet_compression_model", "zlib".to_owned()),
+        ("compression", _) => {
+            return ledger.dropped(line.directive, Risk::Low, "expected `zlib` or `bz2`");
+        }
         (_, size) => {
             // Heartbeat's threshold is in KiB, knet's in bytes.
-            let size = size.parse::<u64>().unwrap_or(2).saturating_mul(1024);
-            ("knet_compression_threshold", size.to_string())
+            let Ok(size) = size.parse::<u16>() else {
+                return ledger.dropped(line.directive, Risk::Low, "expected a number of KiB");
+            };
+            ("knet_compression_threshold", (u32::from(size) * 1024).to_string())
         }
     };
     ledger.carried(line.directive, format!("{key}: {value}"));
@@ -442,6 +505,12 @@ fn respawn(draft: &mut Draft, config: &mut HaCfSettings, line: &Line) {
             ledger.no_effect(id, "an earlier line already starts ipfail")
         }
         "ipfail" => config.ipfail = Some(id),
+        "pingd" => ledger.dropped_placement(
+            id,
+            "pingd set the node attribute that location rules use. Add a clone of \
+             ocf:pacemaker:ping to cluster.crm, with the ping nodes in host_list, and pingd's \
+             options -m and -d as multiplier and dampen",
+        ),
         "dopd" => ledger.by_hand(
             id,
             Risk::Data,
@@ -477,13 +546,11 @@ fn respawn(draft: &mut Draft, config: &mut HaCfSettings, line: &Line) {
 fn logging(draft: &mut Draft, first_lines: &[Line]) {
     let Draft { cluster, ledger, .. } = draft;
     let mut keys = Vec::new();
-    let is_quiet =
-        |line: &&Line| line.name == "logfacility" && line.arg(0).eq_ignore_ascii_case("none");
-    let quiet = first_lines.iter().any(|line| is_quiet(&line));
+    let facility = first_lines.iter().rfind(|line| line.name == "logfacility");
+    let quiet = facility.is_some_and(|line| line.arg(0).eq_ignore_ascii_case("none"));
     keys.push(pair("to_syslog", if quiet { "no" } else { "yes" }));
     for name in ["logfacility", "logfile"] {
-        let mut of_name = first_lines.iter().filter(|line| line.name == name).rev();
-        let Some(line) = of_name.next() else { continue };
+        let Some(line) = first_lines.iter().rfind(|line| line.name == name) else { continue };
         let value = line.arg(0);
         if name == "logfile" {
             keys.extend([pair("to_logfile", "yes"), pair("logfile", value)]);
@@ -494,7 +561,6 @@ fn logging(draft: &mut Draft, first_lines: &[Line]) {
             keys.push(pair("syslog_facility", value));
             ledger.carried(line.directive, format!("syslog_facility: {value}"));
         }
-        of_name.for_each(|line| ledger.no_effect(line.directive, "a later line overrides it"));
     }
     keys.append(&mut cluster.logging);
     cluster.logging = keys;

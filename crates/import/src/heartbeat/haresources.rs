@@ -4,7 +4,7 @@ use super::scripts::{Converted, convert};
 use super::{HaCfSettings, refuse_templates};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
-use crate::ledger::{Directive, List, Risk};
+use crate::ledger::{Directive, Risk};
 use crate::model::{Failback, Primitive, Score};
 use crate::rules::{self, RANK};
 
@@ -107,12 +107,10 @@ fn compare(
                 );
                 return Err(ImportError::at(&other.file(), line.number, why));
             };
-            let as_there = format!("as in {}", first.path);
-            line.resources
-                .iter()
-                .filter(|(id, _)| !own.resources.iter().any(|(known, _)| known == id))
-                .for_each(|(id, _)| draft.ledger.carried(*id, as_there.clone()));
-            if own.owner.1 != line.owner.1 {
+            for ((copy, _), (original, _)) in line.resources.iter().zip(&own.resources) {
+                draft.ledger.same_as(*copy, *original);
+            }
+            if !own.owner.1.eq_ignore_ascii_case(&line.owner.1) {
                 ownerless.push(at);
                 draft.ledger.different(
                     line.owner.0,
@@ -124,8 +122,8 @@ fn compare(
                         first.path, own.owner.1
                     ),
                 );
-            } else if own.owner.0 != line.owner.0 {
-                draft.ledger.carried(line.owner.0, as_there);
+            } else {
+                draft.ledger.same_as(line.owner.0, own.owner.0);
             }
         }
         if theirs.len() < lines.len() {
@@ -164,7 +162,7 @@ fn service(
                 (agent, preferred_id, kind, Some(review_note))
             }
             Converted::Nothing(why) => {
-                ledger.dropped(*id, Risk::Service, why);
+                ledger.dropped_placement(*id, why);
                 continue;
             }
             Converted::Drbd(resource) => {
@@ -188,11 +186,10 @@ fn service(
         }
         addresses.extend(agent.get("ip").map(str::to_owned));
         let monitor_interval = interval(&agent);
-        let (agent_name, service_name) =
-            (agent.agent.clone(), agent.agent.strip_prefix("service:").map(str::to_owned));
+        let agent_name = agent.agent.clone();
         let resource = cluster.add(agent, &preferred_id, kind);
-        if let Some(name) = service_name {
-            rules::check_script(ledger, &name);
+        if let Some(("service" | "lsb", name)) = agent_name.split_once(':') {
+            rules::check_script(ledger, name);
         }
         if let Some(review_note) = review_note {
             ledger.to_do(Risk::Service, format!("{resource}: {review_note}"));
@@ -243,39 +240,38 @@ fn place(
             }
             target.clone()
         }
-        (None, [(_, clone), ..]) => clone.clone(),
+        (None, [(_, clone), ..]) => {
+            let why = format!(
+                "the line has only DRBD, and its agent decides where {clone} is promoted. For a \
+                 preference, add `location {name}-home {clone} role=Promoted {RANK}: {owner}` to \
+                 cluster.crm"
+            );
+            return ledger.dropped_placement(*id, why);
+        }
         (None, []) => {
             ledger.no_effect(*id, "the line has no resource");
             return;
         }
     };
+    // Heartbeat ignored the case of node names.
+    let node =
+        cluster.nodes.iter().map(|node| &node.name).find(|name| name.eq_ignore_ascii_case(owner));
+    let node = node.or(cluster.lacks_nodes.then_some(owner)).cloned();
     if is_ownerless {
-        ledger.different(
-            *id,
-            Risk::Data,
-            format!(
-                "an error in the old cluster: haresources names another owner on the other node, \
-                 so Heartbeat would have started {target} on both. It now has no preferred node"
-            ),
+        let what = format!(
+            "an error in the old cluster: haresources names another owner on the other node, so \
+             Heartbeat would have started {target} on both. It now has no preferred node"
         );
-    } else if cluster.has_node(owner) || cluster.lacks_nodes {
-        cluster.add_location(&format!("{name}-home"), &target, Score::Points(RANK), owner);
-        ledger.carried(*id, format!("{target} prefers {owner}"));
+        ledger.headline(Risk::Data, &what);
+        ledger.different(*id, Risk::Data, what);
+    } else if let Some(node) = node {
+        cluster.add_location(&format!("{name}-home"), &target, Score::Points(RANK), &node);
+        ledger.carried(*id, format!("{target} prefers {node}"));
     } else {
-        ledger.note(
-            List::Different,
-            Risk::Service,
-            format!(
-                "{target} has no preferred node: give it one with `crm configure location`, if it needs one"
-            ),
+        let why = format!(
+            "{owner} is not a node of ha.cf, so {target} has no preferred node. With auto_failback \
+             on it did not start by itself; now it starts on any node"
         );
-        ledger.different(
-            *id,
-            Risk::Service,
-            format!(
-                "{owner} is not a node of ha.cf: the resources had no preferred node, and with \
-                 auto_failback on they did not start by themselves. They start now, on any node"
-            ),
-        );
+        ledger.dropped_placement(*id, why);
     }
 }

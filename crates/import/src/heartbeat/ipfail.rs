@@ -18,6 +18,14 @@ pub(super) fn import(draft: &mut Draft, config: &HaCfSettings) {
         .collect();
     let hosts: Vec<String> = config.pings.iter().flat_map(|(_, hosts)| hosts.clone()).collect();
     let count = hosts.len() + config.ping_groups.len();
+    if config.uses_cib {
+        let why = "with `crm` on, ipfail moved nothing. Only pingd used the ping nodes: \
+                   ocf:pacemaker:ping needs them in its parameter host_list";
+        for id in directives.into_iter().chain(config.ipfail) {
+            ledger.no_effect(id, why);
+        }
+        return;
+    }
     let Some(ipfail) = config.ipfail else {
         all(ledger, &directives, |ledger, id| {
             let why = "ipfail did not run, so nothing moved when a ping node was lost. To move \
@@ -37,7 +45,7 @@ pub(super) fn import(draft: &mut Draft, config: &HaCfSettings) {
             "with more than {PINGS_MAX} ping nodes their scores add up to INFINITY, so services do \
              not move when one is lost. Keep at most {PINGS_MAX} in ha.cf, and repeat the import"
         );
-        ledger.dropped(ipfail, Risk::Service, why.clone());
+        ledger.dropped_placement(ipfail, why.clone());
         all(ledger, &directives, |ledger, id| ledger.dropped(id, Risk::Service, why.clone()));
         return;
     }

@@ -5,7 +5,7 @@ mod ha_cf;
 mod haresources;
 mod ipfail;
 mod scripts;
-pub use scripts::{Script, netmask, script};
+pub use scripts::{SCRIPTS, Script, netmask, script};
 mod stonith;
 
 use crate::draft::Draft;
@@ -43,16 +43,15 @@ pub fn import(
     if config.uses_cib {
         haresources::unused(draft, &tables);
         if !has_cib {
-            draft.ledger.to_do(
+            draft.ledger.headline(
                 Risk::Service,
                 "the resources are in the cluster's CIB, not in haresources: repeat the import \
                  with /var/lib/heartbeat/crm/cib.xml as an additional file",
             );
-            draft.cluster.resources.properties.clear();
         }
-        return Ok(());
+    } else {
+        haresources::import(draft, &tables, &config)?;
     }
-    haresources::import(draft, &tables, &config)?;
     ipfail::import(draft, &config);
     Ok(())
 }

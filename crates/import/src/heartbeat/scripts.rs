@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use crate::model::Primitive;
-use crate::rules;
+use crate::{rules, storage};
 
 pub(super) enum Converted {
     /// A resource, its preferred ID, and a prefix such as `ip` or `fs`. The ID gets the prefix if
@@ -20,6 +20,9 @@ pub(super) enum Converted {
     NeedsReview(Primitive, String, &'static str, String),
 }
 
+/// Heartbeat looked for a script here first, then among the init scripts.
+pub const SCRIPTS: &str = "/etc/ha.d/resource.d";
+
 /// Scripts that map directly to an agent. Each entry has the script, the agent, the agent's
 /// parameters in the order of the script's arguments, and the monitor interval.
 const DIRECT_MAPPINGS: &[(&str, &str, &[&str], Option<&str>)] = &[
@@ -27,7 +30,6 @@ const DIRECT_MAPPINGS: &[(&str, &str, &[&str], Option<&str>)] = &[
     ("apache", "apache", &["configfile"], Some("30s")),
     ("IPsrcaddr", "IPsrcaddr", &["ipaddress"], Some("30s")),
     ("portblock", "portblock", &["protocol", "portno", "action"], Some("30s")),
-    ("ldirectord", "ldirectord", &["configfile"], Some("30s")),
     ("Xinetd", "Xinetd", &["service"], Some("30s")),
     ("db2", "db2", &["instance"], Some("30s")),
     ("ids", "ids", &["informixdir", "informixserver", "onconfig"], Some("30s")),
@@ -87,17 +89,25 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
     match name {
         "IPaddr" | "IPaddr2" => address(rest, name == "IPaddr2" && has_ldirectord),
         "Filesystem" => {
-            let primitive = Primitive::new("Filesystem")
-                .param("device", arg(0))
-                .param("directory", arg(1))
-                .param("fstype", arg(2))
-                .param("options", arg(3))
-                .monitor("20s");
+            let primitive = storage::filesystem(arg(0), arg(1), arg(2), arg(3)).monitor("20s");
             let last = arg(1).trim_end_matches('/').rsplit('/').next().unwrap_or("");
             let last = if last.is_empty() { "root" } else { last };
             resource(primitive, &format!("fs-{last}"), "fs")
         }
         "drbddisk" | "drbdupper" if !arg(0).is_empty() => Ok(Converted::Drbd(arg(0).to_owned())),
+        "drbddisk" | "drbdupper" => Ok(Converted::Nothing(
+            "without a name it promoted all DRBD resources, and the import does not know them. Write \
+             `drbddisk::NAME` for each in haresources, then repeat the import",
+        )),
+        "ldirectord" => {
+            // The agent would look in its working directory.
+            let file = match arg(0) {
+                "" => "/etc/ha.d/ldirectord.cf".to_owned(),
+                file if file.starts_with('/') => file.to_owned(),
+                file => format!("/etc/ha.d/{file}"),
+            };
+            resource(Primitive::new(name).param("configfile", file).monitor("30s"), name, "script")
+        }
         "LVM" => {
             let primitive = Primitive::new("LVM-activate")
                 .param("vgname", arg(0))
@@ -141,30 +151,33 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
         "OCF" => {
             let (kind, settings) = (arg(0), arg(1));
             let why = format!(
-                "the parameters are in /etc/ha.d/conf/OCF/{kind}/{settings}: set each with `crm \
-                 resource param NAME set PARAMETER VALUE`"
+                "the parameters are in /etc/ha.d/conf/OCF/{kind}/{settings}: add them to its \
+                 line in cluster.crm, after `params`"
             );
             let primitive = Primitive::new(&format!("ocf:heartbeat:{kind}")).monitor("30s");
             let preferred_id =
                 if settings.is_empty() { kind.to_lowercase() } else { settings.to_owned() };
             Ok(Converted::NeedsReview(primitive, preferred_id, "script", why))
         }
+        _ if args.is_empty() && name.starts_with('/') => {
+            let (agent, _) = rules::script(name);
+            resource(agent, name.rsplit('/').next().unwrap_or(name), "script")
+        }
         _ if args.is_empty() => {
             let agent = CUSTOM_SCRIPTS.iter().find(|(known, _)| *known == name);
             let agent =
-                agent.map(|(_, agent)| format!(" Perhaps an agent does the same: {agent}."));
-            let Some(agent) = agent else {
-                return resource(rules::service(name), name, "service");
-            };
+                agent.map(|(_, agent)| format!(". Perhaps an agent does the same: {agent}"));
             let why = format!(
-                "{name} is a script of your own.{agent} If you keep the script and it is in \
-                 /etc/ha.d/resource.d, not in /etc/init.d, change its agent in cluster.crm to \
-                 `lsb:/etc/ha.d/resource.d/{name}`"
+                "this is now the init script or systemd unit {name}. Heartbeat first looked in \
+                 {SCRIPTS}: if the script is there, change its agent in cluster.crm to \
+                 `lsb:{SCRIPTS}/{name}`{}",
+                agent.unwrap_or_default()
             );
             Ok(Converted::NeedsReview(rules::service(name), name.to_owned(), "service", why))
         }
         _ => {
-            let path = format!("/etc/ha.d/resource.d/{name} {}", args.join(" "));
+            let folder = if name.starts_with('/') { String::new() } else { format!("{SCRIPTS}/") };
+            let path = format!("{folder}{name} {}", args.join(" "));
             let primitive = Primitive::new("ocf:quorate:Script")
                 .param("start", format!("{path} start"))
                 .param("stop", format!("{path} stop"))
@@ -272,6 +285,14 @@ mod tests {
             ("WAS::80", "WAS port=80"),
             ("SendArp::10.0.0.1/eth0", "SendArp ip=10.0.0.1 nic=eth0"),
             ("httpd", "service:httpd"),
+            ("/opt/run", "lsb:/opt/run"),
+            ("ldirectord::lvs.cf", "ldirectord configfile=/etc/ha.d/lvs.cf"),
+            ("ldirectord::/etc/lvs.cf", "ldirectord configfile=/etc/lvs.cf"),
+            ("ldirectord", "ldirectord configfile=/etc/ha.d/ldirectord.cf"),
+            (
+                "Filesystem::UUID=1-a::/srv",
+                "Filesystem device=/dev/disk/by-uuid/1-a directory=/srv fstype=",
+            ),
         ] {
             assert_eq!(params(word), want, "{word}");
         }

@@ -67,17 +67,14 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
         let test = Condition::Is("#uname".into(), "ne", from.clone());
         cluster.add_location_rule(&format!("{id}-at-{from}"), &id, Score::Never, test);
     }
-    if known.is_none() || !left.is_empty() {
-        let text = format!(
-            "{id}: the import does not know all parameter names of this device. `stonith -t {kind} \
-             -n` lists them: set {} with `crm resource param {id} set NAME VALUE`",
-            if left.is_empty() {
-                "them".to_owned()
-            } else {
-                format!("the last {} of them", left.len())
-            }
+    if !left.is_empty() {
+        let what = format!(
+            "the import does not know the names of the device's last {} arguments. `stonith -t \
+             {kind} -n` lists them: add each as NAME=VALUE",
+            left.len()
         );
-        ledger.to_do(Risk::Data, text);
+        ledger.incomplete(&id, &what);
+        ledger.by_hand(line.directive, Risk::Data, format!("{id}: {what}"));
     }
     if matches!(short, "ssh" | "null") {
         let text = format!(

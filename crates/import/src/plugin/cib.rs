@@ -1,15 +1,18 @@
 //! Reads the old cluster's CIB, upgrades it to the current schema, and renders it as crm shell
 //! text.
 
+use base::limits::NODES_MAX;
+use cib::upgrade::Level;
 use crm::grammar::AgentResolver;
 use crm::session::Session;
 use crm::show;
 use xml::Element;
 
+use super::outcome::{GENERATED_OPTIONS, record_outcome, script_words};
 use crate::draft::Draft;
 use crate::heartbeat::{Script, script};
 use crate::input::{ImportError, Input, is_bracketed, placeholder};
-use crate::ledger::{Directive, Risk, mask_secret};
+use crate::ledger::{List, Risk, mask_secret};
 use crate::model::Cluster;
 
 /// The old cluster's CIB.
@@ -31,15 +34,6 @@ impl AgentResolver for NoResolver {
         None
     }
 }
-
-/// Options that the cluster writes itself.
-const GENERATED_OPTIONS: &[&str] = &[
-    "dc-version",
-    "cluster-infrastructure",
-    "expected-quorum-votes",
-    "last-lrm-refresh",
-    "have-watchdog",
-];
 
 pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, ImportError> {
     let parsed = xml::parse(&input.text).map_err(|error| {
@@ -92,6 +86,7 @@ pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     let mut found: Vec<(String, String)> = Vec::new();
     let mut add = |id: &str, name: Option<&str>| {
         if let Some(name) = name.filter(|name| !name.is_empty())
+            && found.len() <= NODES_MAX
             && !found.iter().any(|(_, known)| known == name)
         {
             found.push((id.to_owned(), name.to_owned()));
@@ -132,7 +127,7 @@ fn register_object(
         kind => format!("{kind} {}", part.id().unwrap_or("")),
     };
     let id = draft.ledger.read(&input.file(), line, "", &text);
-    record_outcome(draft, id, section, part);
+    record_outcome(&mut draft.ledger, id, section, &[part]);
     Ok(())
 }
 
@@ -161,61 +156,6 @@ pub(super) fn check_placeholder(
     Ok(())
 }
 
-pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
-    let ledger = &mut draft.ledger;
-    let name = part.get("name").unwrap_or("");
-    if section == "crm_config" {
-        match name {
-            _ if GENERATED_OPTIONS.contains(&name) => {
-                ledger.not_needed(id, "the cluster sets this option itself")
-            }
-            "no-quorum-policy" if part.get("value") == Some("ignore") => {
-                let what = "it is kept. With two nodes it is unnecessary but harmless. With more, \
-                            every partition starts all resources: to prevent that, run `crm \
-                            configure property no-quorum-policy=stop`";
-                ledger.carried(id, what);
-            }
-            "stonith-enabled" if part.get("value") == Some("false") => {
-                let what = "fencing stays off: when a node hangs, its services can run twice. \
-                            `quorate cluster add-fence` finds a device";
-                ledger.carried(id, what);
-            }
-            "default-resource-stickiness" | "default-resource-failure-stickiness" => {
-                ledger.carried(id, "rsc_defaults resource-stickiness");
-            }
-            _ => ledger.carried(id, "the same option"),
-        }
-        return;
-    }
-    let has = |class: &str, kind: &str| {
-        part.descendants().any(|one| {
-            one.name() == "primitive"
-                && one.get("class") == Some(class)
-                && (kind.is_empty() || one.get("type") == Some(kind))
-        })
-    };
-    match part.name() {
-        "master" => ledger.carried(id, "a promotable clone"),
-        "node" => ledger
-            .carried(id, "the node's attributes are kept; node ids now come from corosync.conf"),
-        _ if part.descendants().any(has_no_replacement) => ledger.different(
-            id,
-            Risk::Low,
-            "no agent replaces the Heartbeat script; see the top of this report",
-        ),
-        _ if has("heartbeat", "") => {
-            ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
-        }
-        _ if has("ocf", "pingd") => {
-            ledger.different(id, Risk::Low, "ocf:pacemaker:ping does what pingd did")
-        }
-        _ if has("upstart", "") => {
-            ledger.different(id, Risk::Low, "an upstart job becomes a resource of class service")
-        }
-        _ => ledger.carried(id, "unchanged"),
-    }
-}
-
 /// Renders the configuration as crm shell text, with the new node IDs.
 ///
 /// # Errors
@@ -236,7 +176,25 @@ pub(super) fn text(
         draft.ledger.to_do(Risk::Service, note);
     }
     renumber(&mut document, &draft.cluster);
-    if document.get("validate-with").is_none_or(|name| cib::schema::version_of(name).is_none()) {
+    let has_all_names =
+        !draft.cluster.lacks_nodes && draft.cluster.nodes.iter().all(|node| !node.name.is_empty());
+    for (_, name) in old.iter().filter(|(_, name)| has_all_names && !draft.cluster.has_node(name)) {
+        let what = "is in the resource configuration, but not in corosync.conf. Rules for it apply to \
+                    no node: correct the name in cluster.crm, or remove its lines";
+        draft.ledger.headline(Risk::Service, format!("the node {name} {what}"));
+    }
+    for script in document.descendants().filter(|part| part.get("class") == Some("heartbeat")) {
+        let what = format!(
+            "no agent does what the Heartbeat script `{}` did. Replace it, for example with \
+             ocf:quorate:Script, or DRBD's with a promotable clone of ocf:linbit:drbd",
+            script_words(script).join(" ")
+        );
+        draft.ledger.incomplete(script.id().unwrap_or(""), what);
+    }
+    // Text for the shell names no schema, and may have options that only an old one allows.
+    if document.get("validate-with").is_none_or(|name| cib::schema::version_of(name).is_none())
+        || cib::schema::validate(&document).is_err()
+    {
         document.set("validate-with", "pacemaker-1.0");
     }
     let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::DEFAULT).map_err(|_| {
@@ -247,6 +205,14 @@ pub(super) fn text(
              import"
         ))
     })?;
+    for message in upgraded.steps.iter().flat_map(|step| &step.messages) {
+        let what = format!("the upgrade to today's schema: {}", message.text);
+        match message.level {
+            Level::Warning => draft.ledger.headline(Risk::Service, what),
+            Level::Info => draft.ledger.note(List::Different, Risk::Low, what),
+            Level::Debug => {}
+        }
+    }
     let mut document = upgraded.document;
     document.for_each_mut(&mut promotable);
     if let Some(all) =
@@ -325,7 +291,10 @@ fn modernize(part: &mut Element, nodes: &[(String, String)], review_notes: &mut 
         }
         "primitive" | "template" => match part.get("class") {
             Some("upstart") => part.set("class", "service"),
-            Some("ocf") if part.get("type") == Some("pingd") => part.set("type", "ping"),
+            Some("ocf") if part.get("type") == Some("pingd") => {
+                part.set("provider", "pacemaker");
+                part.set("type", "ping");
+            }
             Some("heartbeat") => convert_heartbeat_script(part, review_notes),
             _ => {}
         },
@@ -399,24 +368,6 @@ fn promotable(part: &mut Element) {
     }
 }
 
-/// The name and arguments of a resource of class `heartbeat`, a script with numbered parameters.
-fn script_words(part: &Element) -> Vec<String> {
-    let mut args: Vec<(u32, String)> = part
-        .children_named("instance_attributes")
-        .flat_map(|set| set.descendants().filter(|pair| pair.name() == "nvpair"))
-        .filter_map(|pair| Some((pair.get("name")?.parse().ok()?, pair.get("value")?.to_owned())))
-        .collect();
-    args.sort();
-    let words = std::iter::once(part.get("type").unwrap_or("").to_owned())
-        .chain(args.into_iter().map(|(_, value)| value));
-    words.collect()
-}
-
-/// Whether this is a resource of class `heartbeat` for whose script no agent exists.
-fn has_no_replacement(part: &Element) -> bool {
-    part.get("class") == Some("heartbeat") && matches!(script(&script_words(part)), Script::None)
-}
-
 /// Replaces a resource of class `heartbeat` with an agent.
 fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) {
     let words = script_words(part);
@@ -426,14 +377,7 @@ fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) 
             review_notes.extend(note.map(|note| format!("{id}: {note}")));
             agent
         }
-        Script::None => {
-            review_notes.push(format!(
-                "{id}: no agent does what {} did; the resource was copied unchanged. Replace it in \
-                 cluster.crm, for example with ocf:quorate:Script",
-                words.join(" ")
-            ));
-            return;
-        }
+        Script::None => return,
     };
     let full = if agent.agent.contains(':') {
         agent.agent.clone()

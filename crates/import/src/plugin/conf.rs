@@ -14,6 +14,9 @@ use crate::rules;
 /// Corosync 1's default token timeout, in milliseconds.
 const TOKEN: u64 = 1000;
 
+/// Sections of real files nest three deep.
+const DEPTH_MAX: usize = 16;
+
 #[derive(Clone, Debug)]
 struct Key {
     directive: Directive,
@@ -43,6 +46,13 @@ impl Section {
         self.sections.iter().filter(move |section| section.name == name)
     }
 
+    /// All keys, each with the names of the sections around it.
+    fn paths(&self) -> Vec<(String, &Key)> {
+        let own = self.keys.iter().map(|key| (String::new(), key));
+        let all = own.chain(self.sections.iter().flat_map(Section::paths));
+        all.map(|(path, key)| (format!("{}.{path}", self.name), key)).collect()
+    }
+
     fn each(&self, visit: &mut impl FnMut(&Key)) {
         self.keys.iter().for_each(&mut *visit);
         self.sections.iter().for_each(|section| section.each(visit));
@@ -70,6 +80,10 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
                     number,
                     "text after `{`: move the section's keys to the next line",
                 ));
+            }
+            if open.len() > DEPTH_MAX {
+                let why = format!("more than {DEPTH_MAX} sections are open; close them with `}}`");
+                return Err(ImportError::at(&file, number, why));
             }
             let name = name.trim().trim_end_matches(':').to_owned();
             open.push((number, Section { name, ..Section::default() }));
@@ -142,30 +156,31 @@ pub(super) fn import(
     nodes(draft, &files, main, totem, configuration);
     convert_totem(draft, inputs[main], totem)?;
     logging(draft, file);
-    quorum(draft, file);
-    for section in file.all("uidgid") {
-        let keys = section.keys.iter().map(|key| pair(&key.name, &key.value)).collect();
-        draft.cluster.sections.push(("uidgid".to_owned(), keys));
-        section.each(&mut |key| draft.ledger.carried(key.directive, "the section uidgid"));
-    }
-    for (at, (input, other_file)) in files.iter().enumerate() {
-        other_file.each(&mut |key| {
-            if draft.ledger.has_outcome(key.directive) {
-                return;
+    quorum(draft, file, configuration);
+    let own = file.paths();
+    for (_, other) in &files {
+        let is_copy = !std::ptr::eq(other, file) && other.all("totem").next().is_some();
+        // /etc/corosync/uidgid.d has these sections in files of their own.
+        for section in other.all("uidgid").filter(|_| !is_copy) {
+            let ids =
+                || section.keys.iter().filter(|key| matches!(key.name.as_str(), "uid" | "gid"));
+            let keys = ids().map(|key| pair(&key.name, &key.value)).collect();
+            draft.cluster.sections.push(("uidgid".to_owned(), keys));
+            ids().for_each(|key| draft.ledger.carried(key.directive, "the section uidgid"));
+        }
+        for (path, key) in other.paths() {
+            let same = own.iter().find(|(of, known)| {
+                (of, &known.name, &known.value) == (&path, &key.name, &key.value)
+            });
+            match same {
+                _ if !is_copy => record_obsolete(&mut draft.ledger, key),
+                Some((_, same)) => draft.ledger.same_as(key.directive, same.directive),
+                None => {
+                    let why = format!("all nodes get the settings of {}", files[main].0.path);
+                    draft.ledger.dropped(key.directive, Risk::Low, why);
+                }
             }
-            let same = at != main && other_file.all("totem").next().is_some();
-            if same {
-                let what = format!(
-                    "the settings of {} are used instead; all nodes of a ring need the same \
-                     settings",
-                    files[main].0.path
-                );
-                draft.ledger.carried(key.directive, what);
-            } else {
-                let _ = input;
-                record_obsolete(&mut draft.ledger, key);
-            }
-        });
+        }
     }
     Ok(())
 }
@@ -209,7 +224,16 @@ fn nodes(
         cluster.names.reserve(node.value("name"));
         let name = node.value("name").to_owned();
         cluster.nodes.push(Node { name, id, addresses: addresses.collect(), votes });
-        node.each(&mut |key| ledger.carried(key.directive, "the node list"));
+        node.each(&mut |key| {
+            let is_number = matches!(key.name.as_str(), "nodeid" | "quorum_votes");
+            let is_address = (0..8).any(|link| key.name == format!("ring{link}_addr"));
+            if key.name == "name" || is_address || is_number && key.value.parse::<u32>().is_ok() {
+                ledger.carried(key.directive, "the node list");
+            } else {
+                let why = "the import takes only a node's name, addresses, numeric id and votes";
+                ledger.dropped(key.directive, Risk::Low, why);
+            }
+        });
     }
     let members: Vec<Vec<&Key>> = totem
         .all("interface")
@@ -264,10 +288,13 @@ fn nodes(
                 ),
             );
         }
-        members
-            .iter()
-            .flatten()
-            .for_each(|key| ledger.carried(key.directive, "the address of a node"));
+        for (at, key) in members.iter().flat_map(|ring| ring.iter().enumerate()) {
+            if at < first.len() {
+                ledger.carried(key.directive, "the address of a node");
+            } else {
+                ledger.dropped(key.directive, Risk::Service, "the first ring has fewer members");
+            }
+        }
     }
     if cluster.nodes.is_empty() {
         for (_, name) in &known {
@@ -303,7 +330,7 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
     cluster.is_encrypted = if is_old {
         totem.value("secauth") != "off"
     } else {
-        totem.value("crypto_cipher") != "none"
+        totem.value("crypto_cipher") != "none" || !matches!(totem.value("crypto_hash"), "" | "none")
     };
     if totem.get("token").is_none() {
         cluster.totem.push(pair("token", TOKEN));
@@ -328,22 +355,30 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
     for key in &totem.keys {
         let id = key.directive;
         match key.name.as_str() {
-            "version" => ledger.carried(id, "version: 2"),
+            "version" => ledger.not_needed(id, "the version is always 2"),
             "cluster_name" => {
                 cluster.name = Some(key.value.clone());
                 ledger.carried(id, "cluster_name");
             }
             "secauth" | "crypto_cipher" | "crypto_hash" => {
-                let what = if cluster.is_encrypted {
-                    "aes256 and sha256"
+                if !is_old && key.name == "secauth" {
+                    ledger.no_effect(id, "crypto_cipher overrides it");
+                } else if cluster.is_encrypted {
+                    ledger.different(id, Risk::Low, "packets are encrypted with aes256 and sha256");
+                } else if matches!(key.value.as_str(), "off" | "none") {
+                    ledger.carried(
+                        id,
+                        "no encryption, as before. Safer: aes256 and sha256, with a key",
+                    );
                 } else {
-                    "no encryption, as before. Safer: aes256 and sha256, with a key"
-                };
-                ledger.carried(id, what);
+                    ledger.no_effect(id, "`secauth: off` overrides it");
+                }
             }
-            "transport" => {
-                ledger.carried(id, "transport: knet, which sends to the addresses of the node list")
-            }
+            "transport" => ledger.different(
+                id,
+                Risk::Low,
+                "transport: knet, which sends to the addresses of the node list",
+            ),
             "rrp_mode" | "link_mode" if matches!(key.value.as_str(), "active" | "passive") => {
                 cluster.totem.push(pair("link_mode", &key.value));
                 ledger.carried(id, "link_mode");
@@ -351,7 +386,7 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
             "nodeid" | "clear_node_high_bit" => {
                 ledger.not_needed(id, "the node list has the node ids: 1, 2, …")
             }
-            "consensus" if number(key)? * 5 < token * 6 => {
+            "consensus" if number(key)?.saturating_mul(5) < token.saturating_mul(6) => {
                 ledger.different(
                     id,
                     Risk::Low,
@@ -389,7 +424,9 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
                     key.directive,
                     "the node list has each node's address on this network",
                 ),
-                name if name.starts_with("knet_") => {
+                name if name.starts_with("knet_")
+                    && key_status("totem.interface", name) == KeyStatus::Known =>
+                {
                     keys.push(pair(name, &key.value));
                     ledger.carried(key.directive, "the same key");
                 }
@@ -439,7 +476,10 @@ fn logging(draft: &mut Draft, file: &Section) {
                 });
                 continue;
             }
-            let is_kept = |key: &&Key| key.name != "tags";
+            let is_kept = |key: &&Key| {
+                key.name == "subsys"
+                    || key.name != "tags" && key_status("logging", &key.name) == KeyStatus::Known
+            };
             let keys = subsystem
                 .keys
                 .iter()
@@ -448,10 +488,13 @@ fn logging(draft: &mut Draft, file: &Section) {
                 .collect();
             cluster.subsystems.push(keys);
             subsystem.each(&mut |key| {
-                if key.name == "tags" {
-                    ledger.not_needed(key.directive, "messages have no tags any more");
-                } else {
+                if is_kept(&key) {
                     ledger.carried(key.directive, "the same key");
+                } else {
+                    ledger.not_needed(
+                        key.directive,
+                        "current versions of Corosync do not use this key",
+                    );
                 }
             });
         }
@@ -461,12 +504,19 @@ fn logging(draft: &mut Draft, file: &Section) {
     }
 }
 
-fn quorum(draft: &mut Draft, file: &Section) {
+fn quorum(draft: &mut Draft, file: &Section, configuration: Option<&Configuration>) {
     let Draft { cluster, ledger, .. } = draft;
     for quorum in file.all("quorum") {
         for key in &quorum.keys {
             match key.name.as_str() {
-                "provider" => ledger.carried(key.directive, "provider: corosync_votequorum"),
+                "provider" if key.value == "corosync_votequorum" => {
+                    ledger.carried(key.directive, "the same key");
+                }
+                "provider" => ledger.different(
+                    key.directive,
+                    Risk::Low,
+                    "corosync_votequorum counts the votes",
+                ),
                 name if key_status("quorum", name) == KeyStatus::Known => {
                     cluster.quorum.push(pair(name, &key.value));
                     ledger.carried(key.directive, "the same key");
@@ -481,6 +531,23 @@ fn quorum(draft: &mut Draft, file: &Section) {
                 ledger.by_hand(key.directive, Risk::Service, what);
             });
         }
+    }
+    let ignores_quorum = |found: &Configuration| {
+        found.document.descendants().any(|pair| {
+            matches!(pair.get("name"), Some("no-quorum-policy" | "no_quorum_policy"))
+                && pair.get("value") == Some("ignore")
+        })
+    };
+    let is_set = cluster.quorum.iter().any(|(name, _)| name == "two_node");
+    if cluster.nodes.len() == 2
+        && !is_set
+        && configuration.is_some_and(|found| !ignores_quorum(found))
+    {
+        ledger.headline(
+            Risk::Service,
+            "one of the two nodes alone had no quorum, and ran no services. Now it runs them \
+             (two_node: 1)",
+        );
     }
     rules::quorum(cluster, ledger);
 }

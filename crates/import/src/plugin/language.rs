@@ -5,7 +5,8 @@ use crm::session::{Scope, Session};
 use crm::words;
 
 use super::Configuration;
-use super::cib::{NoResolver, check_placeholder, nodes, record_outcome};
+use super::cib::{NoResolver, check_placeholder, nodes};
+use super::outcome::record_outcome;
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
 use crate::ledger::mask_secret;
@@ -79,20 +80,10 @@ fn statement(
     let definition =
         grammar::parse(&all, &NoResolver).map_err(|error| refuse(error.to_string()))?;
     match &definition {
-        Definition::Object { element, .. } => record_outcome(draft, id, "", element),
+        Definition::Object { element, .. } => record_outcome(&mut draft.ledger, id, "", &[element]),
         Definition::Defaults { set, kind } => {
-            // If a line sets several options, report the most important one.
-            let is_important = |name: &str| matches!(name, "no-quorum-policy" | "stonith-enabled");
-            let of_cluster = kind.section() == "crm_config";
-            let reported = set
-                .children()
-                .find(|pair| of_cluster && pair.get("name").is_some_and(is_important));
-            let is_own = |name: &str| matches!(name, "dc-version" | "cluster-infrastructure");
-            let reported = reported.filter(|pair| !pair.get("name").is_some_and(is_own));
-            match reported {
-                Some(pair) => record_outcome(draft, id, "crm_config", pair),
-                None => draft.ledger.carried(id, "the same options"),
-            }
+            let options: Vec<_> = set.children_named("nvpair").collect();
+            record_outcome(&mut draft.ledger, id, kind.section(), &options);
         }
         _ => draft.ledger.carried(id, "the same"),
     }

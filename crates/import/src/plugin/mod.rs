@@ -4,6 +4,7 @@
 mod cib;
 mod conf;
 mod language;
+mod outcome;
 
 use crate::draft::Draft;
 use crate::input::{ImportError, Input, Kind};
@@ -39,7 +40,7 @@ pub fn import(
 ) -> Result<(), ImportError> {
     conf::import(draft, inputs, configuration)?;
     if configuration.is_none() {
-        draft.ledger.to_do(
+        draft.ledger.headline(
             Risk::Service,
             "the resources are in the cluster's CIB: repeat the import with \
              /var/lib/heartbeat/crm/cib.xml or /var/lib/pacemaker/cib/cib.xml as an additional \
