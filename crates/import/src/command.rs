@@ -10,10 +10,13 @@ use base::options::{UsageError, flag, value};
 use base::text::{escape_for_terminal, escape_lines};
 
 use crate::input::{ImportError, Input, decode};
-use crate::{Imported, import};
+use crate::loads::DEFINITIONS;
+use crate::trial::{self, Verdict};
+use crate::{Agents, Imported, import_with};
 
 const USAGE: &str = "\
 Usage: quorate import [--output DIR] [NODE=]FILE...
+       quorate import --check DIR
 
 Turns the files of an old cluster into a corosync.conf, a configuration for the crm shell, and a \
 report
@@ -31,13 +34,16 @@ does not contact or change any cluster.
   -o, --output DIR     write into this folder; - prints everything (default: a new folder, named \
   after
                        the cluster)
+      --check DIR      on a node, before the change-over: look for the agents, programs, network
+                       cards and devices that the result in DIR needs, and run its health checks
   -h, --help           show this help
 
 The folder gets corosync.conf, cluster.crm and report.txt: read the report first. `quorate \
 cluster create
 --from DIR` makes this machine the first node of the new cluster. docs/import.md has examples.
 
-Exit status: 0 done, 1 invalid input or write error, 64 usage error.
+Exit status: 0 done, 1 invalid input or write error, 64 usage error. With --check: 0 nothing that
+could be checked would fail, 1 something would fail, 66 DIR cannot be read.
 ";
 
 /// Default output directory for a cluster without a name.
@@ -46,23 +52,32 @@ const UNNAMED: &str = "cluster";
 #[derive(Debug, Default, PartialEq)]
 struct Options {
     output: Option<String>,
+    check: Option<String>,
     files: Vec<String>,
     help: bool,
 }
 
 fn parse(args: &[String]) -> Result<Options, String> {
-    let known = [value("output", 'o', "DIR", "", ""), flag("help", 'h', "", "")];
+    let known = [
+        value("output", 'o', "DIR", "", ""),
+        value("check", ' ', "DIR", "", ""),
+        flag("help", 'h', "", ""),
+    ];
     let parsed = base::options::parse(&known, args).map_err(|error| match error {
         UsageError::MissingArgument(option) => format!("`{option}` needs a folder"),
         UsageError::Unknown(option) => format!("unknown option `{option}`; see --help"),
         UsageError::UnexpectedArgument(_) => error.to_string(),
     })?;
     let output = parsed.value("output").map(str::to_owned);
-    let options = Options { output, help: parsed.has("help"), files: parsed.rest };
+    let check = parsed.value("check").map(str::to_owned);
+    let options = Options { output, check, help: parsed.has("help"), files: parsed.rest };
     if options.output.as_ref().is_some_and(String::is_empty) {
         return Err("`--output` needs a folder".to_owned());
     }
-    if options.files.is_empty() && !options.help {
+    if options.check.is_some() && (options.output.is_some() || !options.files.is_empty()) {
+        return Err("`--check` takes only the folder that an import wrote".to_owned());
+    }
+    if options.files.is_empty() && options.check.is_none() && !options.help {
         return Err("no input files; --help lists the supported ones".to_owned());
     }
     Ok(options)
@@ -76,27 +91,54 @@ pub(crate) fn run(args: &[String]) -> i32 {
             return CrmExit::Usage.code();
         }
     };
-    if options.help {
-        print!("{USAGE}");
-        return CrmExit::Ok.code();
+    let done = |result: Result<(), String>| {
+        result.map(|()| CrmExit::Ok).map_err(|why| (CrmExit::Error, why))
+    };
+    let result = match &options.check {
+        _ if options.help => done(print(USAGE)),
+        Some(folder) => check(Path::new(folder)),
+        None => done(perform(&options)),
+    };
+    let exit = result.unwrap_or_else(|(exit, why)| {
+        eprintln!("quorate import: {}", escape_lines(&why));
+        exit
+    });
+    exit.code()
+}
+
+/// Checks the result of an import on this node.
+fn check(folder: &Path) -> Result<CrmExit, (CrmExit, String)> {
+    let read = |name: &str| {
+        let path = folder.join(name);
+        read(&path, &path.display().to_string()).map_err(|error| {
+            (
+                CrmExit::Noinput,
+                format!("{error}; name a folder that `quorate import` wrote, as root"),
+            )
+        })
+    };
+    let definitions = read(DEFINITIONS)?;
+    let conf = folder.join("corosync.conf").exists().then(|| read("corosync.conf")).transpose()?;
+    let found = trial::run(conf.as_deref(), &definitions);
+    let mut text = String::new();
+    for (verdict, what) in &found {
+        text += &format!("{verdict:<12} {}\n", escape_for_terminal(what));
     }
-    match perform(&options) {
-        Ok(()) => CrmExit::Ok.code(),
-        Err(why) => {
-            eprintln!("quorate import: {}", escape_lines(&why));
-            CrmExit::Error.code()
-        }
-    }
+    let count = |wanted: Verdict| found.iter().filter(|(verdict, _)| *verdict == wanted).count();
+    let (failed, unchecked) = (count(Verdict::Fails), count(Verdict::Unchecked));
+    text += &format!("On this node, {failed} would fail, and {unchecked} could not be checked.\n");
+    print(&text).map_err(|why| (CrmExit::Error, why))?;
+    Ok(if failed == 0 { CrmExit::Ok } else { CrmExit::Error })
 }
 
 fn perform(options: &Options) -> Result<(), String> {
     let inputs = inputs(&options.files).map_err(|error| error.to_string())?;
-    let imported = import(inputs, &include).map_err(|error| error.to_string())?;
+    let imported =
+        import_with(inputs, &include, Agents::Installed).map_err(|error| error.to_string())?;
     if options.output.as_deref() == Some("-") {
-        for (name, text, _) in results(&imported) {
-            println!("#### {name}\n{}", escape_lines(text));
-        }
-        return Ok(());
+        let files = results(&imported).into_iter();
+        let all = files.map(|(name, text, _)| format!("#### {name}\n{}\n", escape_lines(text)));
+        return print(&all.collect::<String>());
     }
     let folder = match &options.output {
         Some(folder) => PathBuf::from(folder),
@@ -104,12 +146,17 @@ fn perform(options: &Options) -> Result<(), String> {
     };
     write(&folder, &imported)?;
     let names: Vec<&str> = results(&imported).iter().map(|(name, ..)| *name).collect();
-    println!("{}: {}", folder.display(), names.join(", "));
+    let mut text = format!("{}: {}\n", folder.display(), names.join(", "));
     for headline in imported.ledger.headlines() {
-        println!("! {}", escape_for_terminal(&headline.what));
+        text += &format!("! {}\n", escape_for_terminal(&headline.what));
     }
-    println!("Read {} first.", folder.join(REPORT).display());
-    Ok(())
+    print(&format!("{text}Read {} first.\n", folder.join(REPORT).display()))
+}
+
+fn print(text: &str) -> Result<(), String> {
+    let mut out = io::stdout().lock();
+    let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    written.map_err(|error| format!("cannot write to standard output: {error}"))
 }
 
 const REPORT: &str = "report.txt";
@@ -120,7 +167,7 @@ fn results(imported: &Imported) -> Vec<(&str, &str, u32)> {
     let more = imported.files.iter().map(|(name, text)| (name.as_str(), text.as_str(), 0o600));
     // The definitions contain the passwords of fence devices, and the report quotes the input.
     let own =
-        [("cluster.crm", imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o600)];
+        [(DEFINITIONS, imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o600)];
     conf.into_iter().chain(own).chain(more).collect()
 }
 
@@ -275,7 +322,7 @@ mod tests {
         let options = parse("--output=x a n=b -- -c").unwrap();
         assert_eq!((options.output.as_deref(), options.files.len()), (Some("x"), 3));
         assert_eq!(parse("-o - a").unwrap().output.as_deref(), Some("-"));
-        for bad in ["--what a", "a --output", "--output= a", "-o x"] {
+        for bad in ["--what a", "a --output", "--output= a", "-o x", "--check x a"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
     }
@@ -290,7 +337,7 @@ mod tests {
         };
         let ha_cf = "node a b\nbcast eth0\nstonith_host * apcmaster 10.0.0.9 apc S3CRET\n";
         let inputs = vec![input("ha.cf", ha_cf), input("haresources", "a httpd\n")];
-        let imported = import(inputs, &|_, _| Ok(Vec::new())).unwrap();
+        let imported = crate::import(inputs, &|_, _| Ok(Vec::new())).unwrap();
         let mut files = results(&imported);
         files.retain(|(_, text, _)| text.contains("S3CRET"));
         assert!(!files.is_empty() && files.iter().all(|(.., mode)| *mode == 0o600), "{files:?}");

@@ -7,7 +7,7 @@
 //! of every directive (a line, statement or XML attribute of the input).
 //!
 //! [`command`] reads and writes the files. [`loads`] checks the result against the installed agents,
-//! which can add to the report.
+//! which can add to the report. [`trial`] checks it on a node before the change-over.
 
 mod cman;
 mod command;
@@ -23,6 +23,7 @@ mod report;
 mod rules;
 mod storage;
 mod texts;
+mod trial;
 
 use base::Applet;
 

@@ -25,7 +25,8 @@ pub struct Verdict {
 /// # Errors
 /// One message for each syntax error.
 pub fn parse(definitions: &str) -> Result<Element, Vec<String>> {
-    embedded::load(setup::imported::empty_cib(), definitions, Format::Text, Scope::Update).map(|(cib, _)| cib)
+    embedded::load(setup::imported::empty_cib(), definitions, Format::Text, Scope::Update)
+        .map(|(cib, _)| cib)
 }
 
 /// The agent of a primitive or template.

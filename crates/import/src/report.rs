@@ -178,6 +178,10 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
              authkey into /etc/corosync. Check both: `corosync -t`, `quorate doctor`."
         ),
         format!(
+            "On {all}: run `quorate import --check FOLDER` as root, with a copy of this folder. \
+             Correct what would fail, and check by hand what it could not check."
+        ),
+        format!(
             "On {all}: stop {stop}, and keep it from starting at boot (`systemctl disable`, \
              `chkconfig … off`): otherwise the old and the new cluster would claim the same \
              addresses. From here on the services are down."
@@ -194,7 +198,8 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
     ];
     if system == System::Plugin {
         // The installation replaces the packages of Corosync 1, so it must be stopped first.
-        steps.swap(0, 1);
+        steps[1].push_str(" It works before the installation: copy only the executable `quorate`.");
+        steps[..3].rotate_left(1);
     }
     for (n, step) in steps.iter().enumerate() {
         wrap(out, &format!("{}. ", n + 1), step);

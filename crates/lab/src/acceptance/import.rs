@@ -163,6 +163,9 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
+    let check = "mkdir -p /etc/new && cp /etc/corosync/corosync.conf /etc/cluster.crm /etc/new && \
+                 quorate import --check /etc/new";
+    runner.step("  nothing would fail on the first", 1, check).has(&["0 would fail"]).check();
     let load = "crm configure load update /etc/cluster.crm && crm_verify -L && corosync -t";
     runner.step("  the result loads and is valid", 1, load).check();
     expect_service_on(runner, 1, 1, "  the service runs on the node that it prefers", old);
