@@ -1,4 +1,4 @@
-//! Fence agents: builds their standard input, parses target lists and exit statuses, and adjusts
+//! Fence agents: builds their standard input, interprets their results, and adjusts
 //! their metadata.
 //!
 //! Source: `spec/agents.md` §5; `spec/pacemaker-cluster.md` §15.5.
@@ -195,53 +195,6 @@ pub fn patched_metadata(text: &str) -> Result<String, MetadataError> {
     Ok(root.to_pretty())
 }
 
-/// The targets named by a `list` output or by `pcmk_host_list`.
-pub fn targets(text: &str) -> Vec<String> {
-    let mut found = Vec::new();
-    for line in text.replace("\\n", "\n").split(['\n', '\0']) {
-        if line.contains("invalid") || line.contains("variable") {
-            continue;
-        }
-        for piece in line.split([' ', '\t', ',', ';']) {
-            let end = piece
-                .find(|c: char| !(c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.')))
-                .unwrap_or(piece.len());
-            let name = &piece[..end];
-            if !name.is_empty()
-                && !name.eq_ignore_ascii_case("on")
-                && !name.eq_ignore_ascii_case("off")
-            {
-                found.push(name.to_owned());
-            }
-        }
-    }
-    found
-}
-
-/// Parses `pcmk_host_map`, which maps node names to the device's names for them.
-pub fn host_map(text: &str) -> BTreeMap<String, String> {
-    let mut map = BTreeMap::new();
-    let (mut name, mut value, mut in_value) = (String::new(), String::new(), false);
-    let mut chars = text.chars().chain([';']);
-    while let Some(c) = chars.next() {
-        let part = if in_value { &mut value } else { &mut name };
-        match c {
-            '\\' => part.extend(chars.next()),
-            ':' | '=' if !in_value => in_value = true,
-            ';' | ' ' | '\t' | '\n' => {
-                if in_value && !name.is_empty() && !value.is_empty() {
-                    map.insert(std::mem::take(&mut name), std::mem::take(&mut value));
-                }
-                name.clear();
-                value.clear();
-                in_value = false;
-            }
-            c => part.push(c),
-        }
-    }
-    map
-}
-
 /// The line of an agent's error output that names the error.
 fn error_line(stderr: &str) -> Option<&str> {
     // fence-agents print this hint after the error.
@@ -349,24 +302,6 @@ mod tests {
         ] {
             let want = Outcome::new(1, ExecStatus::Error).with_reason(want);
             assert_eq!(outcome_of(&Ended::Exited(1), stderr), want);
-        }
-    }
-
-    #[test]
-    fn lists_and_maps_are_read() {
-        assert_eq!(targets("a,b on\nc;off\\nd invalid\ne@x f."), ["a", "b", "c", "e", "f."]);
-        let map = host_map("n1:1;n2=2 n\\:3:a\\;b\tbroken");
-        assert_eq!(
-            map.into_iter().collect::<Vec<_>>(),
-            [
-                ("n1".to_owned(), "1".to_owned()),
-                ("n2".to_owned(), "2".to_owned()),
-                ("n:3".to_owned(), "a;b".to_owned())
-            ]
-        );
-        for text in ["", "\\", ":::", ";;;", "a:\\"] {
-            host_map(text);
-            targets(text);
         }
     }
 

@@ -226,7 +226,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
                 out.err(&format!("Couldn't list targets: {text}"));
                 return Err(Fail::silent(exit));
             }
-            let targets = agents::fence::targets(outcome.output.as_deref().unwrap_or(""));
+            let targets = cib::fencing::targets(outcome.output.as_deref().unwrap_or(""));
             Ok(list(out, &targets, Kind::Targets))
         }
         "register" => register::register(parsed, &mut fencer, subject),

@@ -55,7 +55,7 @@ pub fn watchdog_nodes(found: &Element) -> Option<Vec<String>> {
     })?;
     let mut pairs = device.children_named("instance_attributes").flat_map(Element::children);
     let list = pairs.find(|pair| pair.get("name") == Some("pcmk_host_list"))?.get("value")?;
-    let nodes = agents::fence::targets(list);
+    let nodes = cib::fencing::targets(list);
     Some(nodes.into_iter().collect()).filter(|nodes: &Vec<String>| !nodes.is_empty())
 }
 

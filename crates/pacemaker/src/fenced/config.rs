@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use cib::fencing::Topology;
 use pacemaker_client::cib::Event;
 use scheduler::Input;
 use scheduler::fence_devices::fence_devices;
@@ -18,92 +19,11 @@ use super::names::Names;
 pub struct Config {
     /// Devices this node may use, by id.
     pub devices: BTreeMap<String, Device>,
-    /// `fencing-level` elements.
-    pub levels: Vec<Level>,
-    /// Permanent node attributes, for levels that select by them: node → name → value.
-    pub node_attributes: BTreeMap<String, BTreeMap<String, String>>,
+    pub topology: Topology,
     /// The cluster nodes.
     pub names: Names,
     /// When date rules must be evaluated again, in seconds since 1970.
     pub changes_at: Option<i64>,
-}
-
-/// The nodes that a topology level applies to.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Selector {
-    Name(String),
-    /// Nodes whose names match a regular expression.
-    Pattern(String),
-    /// Nodes whose attribute of this name has this value.
-    Attribute(String, String),
-}
-
-/// One level of the fencing topology.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Level {
-    pub selector: Selector,
-    /// Levels are tried in this order, from 1 to 9.
-    pub index: u32,
-    /// All of these devices must succeed.
-    pub devices: Vec<String>,
-}
-
-impl Selector {
-    /// Reads the selector of a `fencing-level`.
-    pub fn from_element(element: &Element) -> Option<Selector> {
-        let get = |name: &str| element.get(name).filter(|value| !value.is_empty());
-        if let Some(target) = get("target") {
-            Some(Selector::Name(target.to_owned()))
-        } else if let Some(pattern) = get("target-pattern") {
-            Some(Selector::Pattern(pattern.to_owned()))
-        } else {
-            let (name, value) = (get("target-attribute")?, get("target-value")?);
-            Some(Selector::Attribute(name.to_owned(), value.to_owned()))
-        }
-    }
-
-    /// The description used in notifications.
-    pub fn describe(&self) -> String {
-        match self {
-            Selector::Name(name) => name.clone(),
-            Selector::Pattern(pattern) => pattern.clone(),
-            Selector::Attribute(name, value) => format!("{name}={value}"),
-        }
-    }
-
-    pub fn selects(
-        &self,
-        node: &str,
-        attributes: &BTreeMap<String, BTreeMap<String, String>>,
-    ) -> bool {
-        match self {
-            Selector::Name(name) => name.eq_ignore_ascii_case(node),
-            Selector::Pattern(pattern) => {
-                regex_lite::Regex::new(pattern).is_ok_and(|regex| regex.is_match(node))
-            }
-            Selector::Attribute(name, value) => attributes
-                .get(node)
-                .and_then(|known| known.get(name))
-                .is_some_and(|known| known == value),
-        }
-    }
-}
-
-impl Level {
-    /// Reads a `fencing-level`.
-    pub fn from_element(element: &Element) -> Option<Level> {
-        let index =
-            element.get("index")?.trim().parse().ok().filter(|index| (1..=9).contains(index))?;
-        let devices = element
-            .get("devices")
-            .unwrap_or_default()
-            .split([',', ' '])
-            .map(str::trim)
-            .filter(|device| !device.is_empty())
-            .map(str::to_owned)
-            .collect();
-        Some(Level { selector: Selector::from_element(element)?, index, devices })
-    }
 }
 
 /// Whether a CIB event may affect devices or levels. A change of only the status does not.
@@ -139,32 +59,14 @@ pub fn read(cib: &Arc<Element>, own: &str, clock: Input) -> Config {
             found.meta.get("priority").and_then(|text| text.parse().ok()).unwrap_or(0);
         config.devices.insert(device.id.clone(), device);
     }
-    if let Some(topology) = configuration.child("fencing-topology") {
-        config.levels =
-            topology.children_named("fencing-level").filter_map(Level::from_element).collect();
-    }
-    for node in
-        configuration.child("nodes").into_iter().flat_map(|nodes| nodes.children_named("node"))
-    {
-        if let Some(name) = node.get("uname") {
-            config.node_attributes.insert(name.to_owned(), nvpairs(node, "instance_attributes"));
-            // The id of a remote node is its name, which may be a number.
-            let id = node.id().filter(|_| node.get("type") != Some("remote"));
-            config.names.extend(id.and_then(|id| id.parse().ok()).map(|id| (id, name.to_owned())));
-        }
-    }
+    config.topology = Topology::read(configuration);
+    let nodes = configuration.child("nodes").into_iter().flat_map(|all| all.children_named("node"));
+    // The id of a remote node is its name, which may be a number.
+    config.names = nodes
+        .filter(|node| node.get("type") != Some("remote"))
+        .filter_map(|node| Some((node.id()?.parse().ok()?, node.get("uname")?.to_owned())))
+        .collect();
     config
-}
-
-fn nvpairs(parent: &Element, set: &str) -> BTreeMap<String, String> {
-    let mut found = BTreeMap::new();
-    for pair in parent.children_named(set).flat_map(Element::children) {
-        if let (Some(name), Some(value)) = (pair.get("name"), pair.get("value")) {
-            // The first set that names it wins.
-            found.entry(name.to_owned()).or_insert_with(|| value.to_owned());
-        }
-    }
-    found
 }
 
 #[cfg(test)]
@@ -189,15 +91,7 @@ mod tests {
         assert_eq!(config.devices["f1"].params["pcmk_host_list"], "a b");
         assert_eq!(at("b").devices.len(), 2);
         assert_eq!(config.names, [(1, "a".to_owned()), (2, "b".to_owned())].into());
-        assert_eq!(config.levels.len(), 2);
-        assert_eq!(config.levels[0].devices, ["f1", "f3"]);
-        let selects = |at: usize, node: &str| {
-            config.levels[at].selector.selects(node, &config.node_attributes)
-        };
-        assert!(selects(0, "B") && !selects(0, "a") && selects(1, "a1") && !selects(1, "ba"));
-        let rack = Selector::Attribute("rack".into(), "r1".into());
-        assert!(rack.selects("a", &config.node_attributes));
-        assert!(!rack.selects("b", &config.node_attributes));
+        assert_eq!(config.topology.levels.len(), 2);
         let nothing = Arc::new(Element::new("cib"));
         assert_eq!(read(&nothing, "a", Input::default()), Config::default());
     }

@@ -10,9 +10,10 @@ use agents::exit_status::Ended;
 use agents::fence::{Capabilities, FenceCall};
 use base::log::Priority;
 use base::{Now, Time};
+use cib::fencing::{Level, Topology};
 use xml::Element;
 
-use super::config::{Config, Level};
+use super::config::Config;
 use super::device::Device;
 use super::down::FencedNodes;
 use super::execute::{Job, Search};
@@ -156,11 +157,10 @@ pub struct Core {
     pub(super) metadata_errors: BTreeMap<String, Outcome>,
     /// Registrations whose answer waits for the agent's metadata: device id, client, request.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
-    pub(super) cib_levels: Vec<Level>,
+    /// The levels in the CIB.
+    pub(super) topology: Topology,
     /// Topology levels that clients registered.
     pub(super) api_levels: Vec<Level>,
-    /// By node name; topology levels can select their targets by attribute.
-    pub(super) node_attributes: BTreeMap<String, BTreeMap<String, String>>,
     /// The active fencers, including this one: node ids by name.
     pub(super) peers: BTreeMap<String, u32>,
     pub(super) names: NodeNames,
@@ -193,9 +193,8 @@ impl Core {
             metadata_retries: BTreeMap::new(),
             metadata_errors: BTreeMap::new(),
             registering: Vec::new(),
-            cib_levels: Vec::new(),
+            topology: Topology::default(),
             api_levels: Vec::new(),
-            node_attributes: BTreeMap::new(),
             peers: BTreeMap::new(),
             names: NodeNames::default(),
             incarnations: PeerIncarnations::default(),

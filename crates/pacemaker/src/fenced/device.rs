@@ -5,27 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use agents::fence::{Capabilities, host_map, targets};
+use agents::fence::Capabilities;
 use base::Time;
+use cib::fencing::{HostCheck, Parameters, targets};
 use xml::Element;
 
 /// How long the agent's target list is cached.
 const LIST_LIFETIME: Duration = Duration::from_secs(60);
-
-/// How to determine whether a device can fence a target (`pcmk_host_check`).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HostCheck {
-    /// By `pcmk_host_list` and `pcmk_host_map`.
-    Static,
-    /// By the agent's `list`.
-    Dynamic,
-    /// By the agent's `status` of the target.
-    Status,
-    /// The device can fence any node.
-    Always,
-    /// An invalid value. As in upstream, the device fences no node.
-    Unknown,
-}
 
 /// Whether a device can fence a target, or which agent action decides that.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,6 +30,8 @@ pub struct Device {
     pub id: String,
     pub agent: String,
     pub params: BTreeMap<String, String>,
+    /// The parsed `pcmk_*` parameters.
+    pub settings: Parameters,
     /// The device must unfence a node before the node runs resources (`provides=unfencing`).
     pub provides_unfencing: bool,
     /// What the agent can do; `None` until its metadata was read.
@@ -58,6 +46,7 @@ pub struct Device {
     pub priority: i64,
     /// When the agent's `list` last ran, and the targets that it printed.
     listed: Option<(Time, BTreeSet<String>)>,
+    has_failed_to_list: bool,
 }
 
 impl Device {
@@ -65,6 +54,7 @@ impl Device {
         Device {
             id: id.to_owned(),
             agent: agent.to_owned(),
+            settings: Parameters::parse(&params),
             params,
             provides_unfencing: false,
             capabilities: None,
@@ -73,6 +63,7 @@ impl Device {
             verified: false,
             priority: 0,
             listed: None,
+            has_failed_to_list: false,
         }
     }
 
@@ -91,34 +82,11 @@ impl Device {
         Some(device)
     }
 
-    fn param(&self, name: &str) -> Option<&str> {
-        self.params.get(name).map(String::as_str).filter(|value| !value.is_empty())
-    }
-
-    /// The device's name for a target, from `pcmk_host_map`.
-    pub fn alias(&self, target: &str) -> Option<String> {
-        let map = host_map(self.param("pcmk_host_map")?);
-        map.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(target)).map(|(_, alias)| alias)
-    }
-
-    pub fn host_check(&self) -> HostCheck {
-        match self.param("pcmk_host_check") {
-            Some("static-list") => return HostCheck::Static,
-            Some("dynamic-list") => return HostCheck::Dynamic,
-            Some("status") => return HostCheck::Status,
-            Some("none") => return HostCheck::Always,
-            Some(_) => return HostCheck::Unknown,
-            None => {}
-        }
+    fn host_check(&self) -> HostCheck {
         let capabilities = self.capabilities.unwrap_or_default();
-        if self.param("pcmk_host_list").is_some() || self.param("pcmk_host_map").is_some() {
-            HostCheck::Static
-        } else if capabilities.list {
-            HostCheck::Dynamic
-        } else if capabilities.status {
-            HostCheck::Status
-        } else {
-            HostCheck::Always
+        match self.settings.configured_host_check() {
+            None if self.has_failed_to_list => HostCheck::Status,
+            _ => self.settings.host_check(capabilities.list, capabilities.status),
         }
     }
 
@@ -137,18 +105,12 @@ impl Device {
             HostCheck::Always => Capability::Yes,
             HostCheck::Unknown => Capability::No,
             HostCheck::Status => Capability::AskStatus,
-            HostCheck::Static => {
-                let listed = targets(self.param("pcmk_host_list").unwrap_or_default());
-                let mapped = host_map(self.param("pcmk_host_map").unwrap_or_default());
-                let mut names = listed.into_iter().chain(mapped.into_keys());
-                let found = names.any(|name| name.eq_ignore_ascii_case(target));
-                if found { Capability::Yes } else { Capability::No }
-            }
+            HostCheck::Static if self.settings.lists(target) => Capability::Yes,
+            HostCheck::Static => Capability::No,
             HostCheck::Dynamic => match &self.listed {
                 Some((at, names)) if now.since(*at) < LIST_LIFETIME => {
                     // The agent lists the mapped names.
-                    let alias = self.alias(target);
-                    let wanted = alias.as_deref().unwrap_or(target);
+                    let wanted = self.settings.alias(target).unwrap_or(target);
                     let known = names.iter().any(|name| name.eq_ignore_ascii_case(wanted));
                     if known { Capability::Yes } else { Capability::No }
                 }
@@ -164,38 +126,8 @@ impl Device {
             Some(output) => {
                 self.listed = Some((now, targets(output).into_iter().collect()));
             }
-            None if self.param("pcmk_host_check").is_none() => {
-                self.params.insert("pcmk_host_check".into(), "status".into());
-            }
+            None if self.settings.explicit_host_check().is_none() => self.has_failed_to_list = true,
             None => self.listed = Some((now, BTreeSet::new())),
-        }
-    }
-
-    /// Returns `pcmk_<action>_timeout`, or `otherwise` if it is not set.
-    pub fn timeout(&self, action: &str, otherwise: Duration) -> Duration {
-        let custom = self.custom_timeout_s(action);
-        custom.map_or(otherwise, |seconds| Duration::from_secs(seconds.into()))
-    }
-
-    /// The configured timeout of an action in seconds.
-    pub fn custom_timeout_s(&self, action: &str) -> Option<u32> {
-        let text = self.param(&format!("pcmk_{action}_timeout"))?;
-        let ms = base::interval::parse_ms(text).ok()?;
-        Some(ms / 1000).filter(|seconds| *seconds > 0)
-    }
-
-    /// The total number of attempts for an action.
-    pub fn tries(&self, action: &str) -> u32 {
-        let text = self.param(&format!("pcmk_{action}_retries"));
-        text.and_then(|text| text.trim().parse().ok()).unwrap_or(2).max(1)
-    }
-
-    /// How many actions may run at once; `None` means unlimited.
-    pub fn action_limit(&self) -> Option<usize> {
-        match self.param("pcmk_action_limit").and_then(|text| text.trim().parse::<i64>().ok()) {
-            Some(-1) => None,
-            Some(limit) => Some(usize::try_from(limit).unwrap_or(1).max(1)),
-            None => Some(1),
         }
     }
 }
@@ -251,22 +183,5 @@ mod tests {
         assert_eq!(listing.can(now, Some("b"), "off"), Capability::AskStatus);
         let unknown = Device::new("d", "x", BTreeMap::new());
         assert_eq!(unknown.can(now, None, "off"), Capability::No);
-    }
-
-    #[test]
-    fn limits_are_read() {
-        let of = |value: &str| device(&[("pcmk_action_limit", value)], Capabilities::default());
-        assert_eq!(of("3").action_limit(), Some(3));
-        assert_eq!(of("0").action_limit(), Some(1));
-        assert_eq!(of("-1").action_limit(), None);
-        assert_eq!(of("x").action_limit(), Some(1));
-        let slow = device(
-            &[("pcmk_off_timeout", "90s"), ("pcmk_off_retries", "4")],
-            Capabilities::default(),
-        );
-        assert_eq!(
-            (slow.custom_timeout_s("off"), slow.tries("off"), slow.tries("on")),
-            (Some(90), 4, 2)
-        );
     }
 }

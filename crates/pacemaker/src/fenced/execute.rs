@@ -15,7 +15,7 @@ use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
 use super::operation::is_good;
-use super::query::{self, Delays};
+use super::query;
 use super::{watchdog, wire};
 
 pub(super) use search::Search;
@@ -183,7 +183,7 @@ impl Core {
             self.outputs.push_back(Output::Log(Priority::Notice, text));
             action = "off";
         }
-        if let Some(other) = device.params.get(&format!("pcmk_{action}_action"))
+        if let Some(other) = device.settings.command(action)
             && target.is_some()
         {
             let text = format!(
@@ -192,12 +192,11 @@ impl Core {
             );
             self.outputs.push_back(Output::Log(Priority::Notice, text));
         }
-        let otherwise = match timeout_s {
+        let timeout = match device.settings.timeout_s(action).unwrap_or(timeout_s) {
             0 => DEFAULT_TIMEOUT,
             seconds => Duration::from_secs(seconds.into()),
         };
-        let timeout = device.timeout(action, otherwise);
-        let tries = device.tries(action);
+        let tries = device.settings.tries(action);
         let fences = matches!(action, "off" | "reboot" | "poweroff");
         let pause = if fences && delay_s >= 0 {
             self.delay_of(id, target.as_deref(), delay_s)
@@ -233,7 +232,7 @@ impl Core {
     /// nodes from fencing each other simultaneously.
     fn delay_of(&mut self, id: &str, target: Option<&str>, requested_s: i64) -> Duration {
         let Some(device) = self.devices.get(id) else { return Duration::ZERO };
-        let delays = Delays::of(device, target);
+        let delays = device.settings.delays(target);
         let spread = delays.max.saturating_sub(delays.base).as_secs();
         let random = Duration::from_secs(self.random_below(spread));
         Duration::from_secs(u64::try_from(requested_s).unwrap_or(0)) + delays.base + random
@@ -262,7 +261,7 @@ impl Core {
                 continue;
             };
             let busy = running.entry(job.device.clone()).or_default();
-            if device.action_limit().is_some_and(|limit| *busy >= limit) {
+            if device.settings.action_limit().is_some_and(|limit| *busy >= limit) {
                 // Started when one of the others has ended.
                 job.not_before = None;
                 continue;
@@ -288,7 +287,7 @@ impl Core {
             job.running = true;
             job.not_before = None;
             let begun = *job.begun.get_or_insert(now.mono);
-            let alias = job.target.as_deref().and_then(|target| device.alias(target));
+            let alias = job.target.as_deref().and_then(|target| device.settings.alias(target));
             let nodeid = job.target.as_ref().and_then(|target| self.names.id_of(target));
             job.target_is_back = false;
             job.target_incarnation =
@@ -297,7 +296,7 @@ impl Core {
                 action: job.action.clone(),
                 target: job.target.clone(),
                 nodeid,
-                alias,
+                alias: alias.map(str::to_owned),
                 params: device.params.clone(),
                 capabilities: device.capabilities.unwrap_or_default(),
             };

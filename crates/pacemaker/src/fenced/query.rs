@@ -6,11 +6,9 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.4, `spec/remote-and-fencing.md` §10.2.
 
-use std::time::Duration;
-
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
-use agents::fence::{Capabilities, host_map};
+use agents::fence::Capabilities;
 use xml::Element;
 
 use super::device::Device;
@@ -89,35 +87,6 @@ pub fn is_required_for_unfencing(device: &Device) -> bool {
         || device.capabilities.is_some_and(|capabilities| capabilities.automatic)
 }
 
-/// A device's delays before fencing.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Delays {
-    /// The fixed delay.
-    pub base: Duration,
-    /// The limit on the fixed plus the random delay.
-    pub max: Duration,
-}
-
-impl Delays {
-    /// Reads `pcmk_delay_base` (a time, or a map of nodes to times) and `pcmk_delay_max`.
-    pub fn of(device: &Device, target: Option<&str>) -> Delays {
-        let span = |text: &str| base::interval::parse(text).unwrap_or(Duration::ZERO);
-        let base = match device.params.get("pcmk_delay_base") {
-            Some(text) if text.contains(':') => {
-                let map = host_map(text);
-                let found = map.iter().find(|(node, _)| {
-                    target.is_some_and(|target| node.eq_ignore_ascii_case(target))
-                });
-                found.map_or(Duration::ZERO, |(_, delay)| span(delay))
-            }
-            Some(text) => span(text),
-            None => Duration::ZERO,
-        };
-        let max = device.params.get("pcmk_delay_max").map_or(Duration::ZERO, |text| span(text));
-        Delays { base, max: max.max(base) }
-    }
-}
-
 /// Builds a device's entry in a query reply. `action` holds the queried action, its target, and
 /// this node's relation to the target. Without it, the entry omits the action properties.
 pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -> Element {
@@ -133,10 +102,10 @@ pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -
         if action == "on" && is_required_for_unfencing(device) {
             element.set("st_required", "1");
         }
-        if let Some(seconds) = device.custom_timeout_s(action) {
+        if let Some(seconds) = device.settings.timeout_s(action) {
             element.set("st_action_timeout", seconds.to_string());
         }
-        let delays = Delays::of(device, Some(target));
+        let delays = device.settings.delays(Some(target));
         if action != "on" && !delays.max.is_zero() {
             element.set("st_delay_max", delays.max.as_secs().to_string());
             element.set("st_delay_base", delays.base.as_secs().to_string());
@@ -294,18 +263,5 @@ mod tests {
                     id='off' st_action_disallowed='true'/><st_device_action id='on'/></st_device_id>";
         let candidate = QueryResult::read(&xml::parse(text).unwrap()).unwrap();
         assert!(candidate.verified && candidate.requested.disallowed && !candidate.on.disallowed);
-    }
-
-    #[test]
-    fn delays_are_read() {
-        let of = |base: &str, max: &str, target: &str| {
-            let device = device(PLAIN, &[("pcmk_delay_base", base), ("pcmk_delay_max", max)]);
-            let delays = Delays::of(&device, Some(target));
-            (delays.base.as_secs(), delays.max.as_secs())
-        };
-        assert_eq!(of("5s", "10", "a"), (5, 10));
-        assert_eq!(of("a:3;b:4", "", "B"), (4, 4));
-        assert_eq!(of("a:3", "9", "c"), (0, 9));
-        assert_eq!(of("x", "-1", "c"), (0, 0));
     }
 }

@@ -8,11 +8,12 @@ use std::time::Duration;
 use agents::Outcome;
 use agents::fence::Capabilities;
 use base::log::Priority;
+use cib::fencing::{Level, Selector, levels_of};
 use xml::Element;
 
-use super::config::{Config, Level, Selector};
+use super::config::Config;
 use super::core::{Core, Output, ReplyTo};
-use super::device::{Device, HostCheck};
+use super::device::Device;
 use super::operation::why;
 use super::wire;
 
@@ -37,6 +38,13 @@ impl Core {
     /// Adds or replaces a device. A replacement inherits `by_api` and `by_cib`.
     fn insert_device(&mut self, mut device: Device) {
         device.capabilities = self.capabilities.get(&device.agent).copied();
+        if self.devices.get(&device.id).is_none_or(|known| known.params != device.params) {
+            for error in device.settings.errors() {
+                let id = &device.id;
+                let text = format!("Fence device {id} may not work as intended: {error}");
+                self.log(Priority::Error, text);
+            }
+        }
         if let Some(known) = self.devices.get(&device.id) {
             if !device.by_cib {
                 // Client registrations carry no priority.
@@ -133,9 +141,8 @@ impl Core {
     }
 
     pub(super) fn on_config(&mut self, config: Config) {
-        self.cib_levels = config.levels;
+        self.topology = config.topology;
         self.names.configure(config.names);
-        self.node_attributes = config.node_attributes;
         let gone: Vec<String> = self
             .devices
             .values()
@@ -156,14 +163,6 @@ impl Core {
             });
             if !same {
                 self.log(Priority::Info, format!("Added '{id}' to device list"));
-                if device.host_check() == HostCheck::Unknown {
-                    let word = device.params.get("pcmk_host_check").map_or("", String::as_str);
-                    let text = format!(
-                        "{id} cannot fence any node: pcmk_host_check is '{word}', expected dynamic-list, \
-                         static-list, status or none"
-                    );
-                    self.log(Priority::Error, text);
-                }
                 self.insert_device(device);
             }
         }
@@ -209,17 +208,8 @@ impl Core {
 
     /// The levels for a target, by index; empty without topology.
     pub(super) fn levels_of(&self, target: &str) -> BTreeMap<u32, Vec<String>> {
-        let mut levels: BTreeMap<u32, Vec<String>> = BTreeMap::new();
-        let all = || self.cib_levels.iter().chain(&self.api_levels);
-        let matching = all().filter(|level| level.selector.selects(target, &self.node_attributes));
-        // Only one selector applies. Names take precedence over patterns, and patterns over
-        // attributes.
-        let Some(first) = matching.map(|level| &level.selector).min() else { return levels };
-        for level in all().filter(|level| level.selector == *first) {
-            levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
-        }
-        levels.retain(|_, devices| !devices.is_empty());
-        levels
+        let all = self.topology.levels.iter().chain(&self.api_levels);
+        levels_of(all, target, &self.topology.node_attributes)
     }
 
     /// A pseudo-random number below `limit` (xorshift64); 0 if `limit` is 0.

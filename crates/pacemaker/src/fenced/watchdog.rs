@@ -11,10 +11,12 @@ use std::time::Duration;
 
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
-use agents::fence::{Capabilities, host_map, targets};
+use agents::fence::Capabilities;
 use base::Now;
 use base::log::Priority;
 use cib::document::primitives;
+use cib::fencing::Parameters;
+pub use cib::fencing::watchdog::{AGENT, DEVICE};
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
 use xml::Element;
 
@@ -23,11 +25,6 @@ use super::device::Device;
 use super::operation::{Operation, State};
 use super::plan::StepState;
 use super::wire;
-
-/// The id of the device.
-pub const DEVICE: &str = "watchdog";
-/// The agent of the resource that lists the participating nodes.
-pub const AGENT: &str = "fence_watchdog";
 
 /// What the fencer's own device can do.
 const ABILITIES: Capabilities = Capabilities {
@@ -95,16 +92,11 @@ impl Settings {
 
 /// The nodes in a resource's `pcmk_host_list` and `pcmk_host_map`; `None` if it has neither.
 fn hosts(resource: &Element) -> Option<BTreeSet<String>> {
-    let value = |name: &str| {
-        let mut pairs = resource.children_named("instance_attributes").flat_map(Element::children);
-        pairs.find(|pair| pair.get("name") == Some(name)).and_then(|pair| pair.get("value"))
-    };
-    let (list, map) = (value("pcmk_host_list"), value("pcmk_host_map"));
-    if list.is_none() && map.is_none() {
-        return None;
-    }
-    let listed = targets(list.unwrap_or_default()).into_iter();
-    Some(listed.chain(host_map(map.unwrap_or_default()).into_keys()).collect())
+    let pairs = resource.children_named("instance_attributes").flat_map(Element::children);
+    let pairs: Vec<_> = pairs.filter_map(|it| Some((it.get("name")?, it.get("value")?))).collect();
+    // In reverse, because the first set that has a parameter wins.
+    let parameters = Parameters::parse(pairs.into_iter().rev());
+    parameters.hosts().map(|hosts| hosts.map(str::to_owned).collect())
 }
 
 /// The effective watchdog settings.

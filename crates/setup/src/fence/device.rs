@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use agents::fence::{Capabilities, FenceCall, host_map};
+use agents::fence::{Capabilities, FenceCall};
 use agents::meta::Metadata;
 use base::value::parse_bool;
+use cib::fencing::host_map;
 use xml::Element;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

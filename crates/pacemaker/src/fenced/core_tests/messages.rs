@@ -124,3 +124,35 @@ fn a_required_device_unfences_once_if_its_level_fails() {
     assert_eq!(fence(&mut net, 5, "on"), "0/0");
     assert_eq!(net.agent_runs(), ["n2: on n2 by disk", "n1: on n2 by bad", "n1: on n2 by good"]);
 }
+
+#[test]
+fn invalid_parameters_are_logged_once() {
+    let mut net = Net::new(2);
+    let invalid = [
+        "pcmk_action_limit='many'",
+        "pcmk_delay_base='n2:soon'",
+        "pcmk_delay_max='-1'",
+        "pcmk_host_check='static'",
+        "pcmk_host_map='n2'",
+        "pcmk_off_retries='twice'",
+        "pcmk_off_timeout='long'",
+    ];
+    for _ in 0..2 {
+        net.device(&["n1"], "d", "fence_x", &invalid.join(" "));
+    }
+    assert_eq!(net.log.len(), invalid.len(), "{:#?}", net.log);
+    for (line, parameter) in net.log.iter().zip(invalid) {
+        let (name, value) = parameter.split_once('=').unwrap();
+        assert!(line.contains(&format!("invalid value {value} for {name}")), "{line}");
+    }
+}
+
+#[test]
+fn a_delay_may_be_an_iso_8601_duration() {
+    for delay in ["PT4S", "n1:0;n2:PT4S"] {
+        let mut net = Net::new(2);
+        net.device(&["n1"], "d", "fence_x", &format!("{N2} pcmk_delay_base='{delay}'"));
+        fence(&mut net, 5, "off");
+        assert_eq!(net.answer(CLIENT, 5), Some((1 + 4, "0/0".into())));
+    }
+}

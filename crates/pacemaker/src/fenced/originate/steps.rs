@@ -58,9 +58,7 @@ impl Core {
             let Some(plan) = op.plan() else { return };
             let Some(step) = plan.step().cloned() else { return };
             let device = step.device.as_ref().and_then(|id| self.devices.get(id));
-            let only_off = device
-                .and_then(|device| device.params.get("pcmk_reboot_action"))
-                .is_some_and(|action| action == "off");
+            let only_off = device.is_some_and(|it| it.settings.command("reboot") == Some("off"));
             let skipped = if step.phase == Phase::On && only_off {
                 Some("the device is configured to stay off (pcmk_reboot_action='off')")
             } else {
