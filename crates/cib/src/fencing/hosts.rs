@@ -50,12 +50,38 @@ pub(super) fn misread_name(list: &str) -> Option<String> {
 
 /// Parses `pcmk_host_map`, which maps node names to the device's names for them.
 pub fn host_map(text: &str) -> BTreeMap<String, String> {
-    map_entries(text).into_iter().flatten().collect()
+    host_entries(text).into_iter().collect()
 }
 
-/// Each entry of a map in order: its name and value, or its text if it lacks one of them.
-pub(super) fn map_entries(text: &str) -> Vec<Result<(String, String), String>> {
-    let mut entries = Vec::new();
+/// The usable entries of a host map in order. `node2:shop two` is left out, because `shop` may be
+/// another machine.
+pub(super) fn host_entries(text: &str) -> Vec<(String, String)> {
+    let mut usable = Vec::new();
+    for group in groups(text) {
+        let mut entries = group.into_iter().peekable();
+        while let Some(entry) = entries.next() {
+            if entries
+                .peek()
+                .is_none_or(|next| next.as_ref().err().is_none_or(|it| it.contains(':')))
+            {
+                usable.extend(entry);
+            }
+        }
+    }
+    usable
+}
+
+/// The name and value of an entry, or its text if it lacks one of them.
+type Entry = Result<(String, String), String>;
+
+/// Each entry of a map in order.
+pub(super) fn map_entries(text: &str) -> Vec<Entry> {
+    groups(text).concat()
+}
+
+/// The entries between one semicolon and the next.
+fn groups(text: &str) -> Vec<Vec<Entry>> {
+    let (mut groups, mut entries) = (Vec::new(), Vec::new());
     let (mut name, mut value) = (String::new(), None::<String>);
     let mut chars = text.chars();
     loop {
@@ -73,8 +99,11 @@ pub(super) fn map_entries(text: &str) -> Vec<Result<(String, String), String>> {
                 (name, Some(value)) => entries.push(Ok((name, value))),
             },
         }
+        if matches!(next, Some(';') | None) {
+            groups.push(std::mem::take(&mut entries));
+        }
         if next.is_none() {
-            return entries;
+            return groups;
         }
     }
 }
@@ -86,12 +115,24 @@ mod tests {
     #[test]
     fn lists_and_maps_are_parsed() {
         assert_eq!(targets("a,b on\nc;off\\nd invalid\ne@x f."), ["a", "b", "c", "e", "f."]);
-        let map = host_map("n1:1;n2=2 n\\:3:a\\;b\tbroken");
+        let map = host_map("n1:1;n2=2 n\\:3:a\\;b;\tbroken");
         let map: Vec<_> = map.iter().map(|(name, value)| (&**name, &**value)).collect();
         assert_eq!(map, [("n1", "1"), ("n2", "2"), ("n:3", "a;b")]);
         for text in ["", "\\", ";;;", "a:\\", ":1"] {
             assert!(host_map(text).is_empty(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_name_with_a_space_is_not_cut_to_its_first_word() {
+        for entry in ["b:shop two", "b:\"shop two\"", "b='shop two'", "b:Shop Server 2"] {
+            for separator in [";", " "] {
+                let map = host_map(&["a:1", entry, "c:3"].join(separator));
+                assert_eq!(map.into_keys().collect::<Vec<_>>(), ["a", "c"], "{entry}");
+            }
+        }
+        assert_eq!(host_map("a:1; b c:3 d:").into_keys().collect::<Vec<_>>(), ["a", "c"]);
+        assert_eq!(host_map("b:shop\\ two")["b"], "shop two");
     }
 
     #[test]

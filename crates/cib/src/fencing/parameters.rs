@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base::value::{parse_interval, scan_int};
 
-use super::hosts::{map_entries, misread_name, targets};
+use super::hosts::{host_entries, map_entries, misread_name, targets};
 
 /// The actions that have the parameters `pcmk_ACTION_action`, `_timeout` and `_retries`.
 const ACTIONS: [&str; 6] = ["reboot", "off", "on", "list", "monitor", "status"];
@@ -106,7 +106,7 @@ impl Parameters {
                 })
             }
             "host_map" => {
-                self.host_map = Some(map_entries(value).into_iter().flatten().collect());
+                self.host_map = Some(host_entries(value));
                 check_map(value, "NODE:PORT;NODE:PORT, without spaces in a name")
             }
             "host_check" => {
