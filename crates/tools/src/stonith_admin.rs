@@ -241,14 +241,16 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let params = register::parameters(parsed)?;
-    // `code` is a legacy return code: -95 is -EOPNOTSUPP, -19 is -ENODEV, and -201 is
-    // `pcmk_err_generic`.
-    let (code, stderr) = match AgentDirs::system().fence_program(agent) {
-        Some(FenceProgram::Plugin { .. }) => {
+    // `code` is a legacy return code: -95 is -EOPNOTSUPP, -22 is -EINVAL, -19 is -ENODEV, and
+    // -201 is `pcmk_err_generic`.
+    let program = AgentDirs::system().fence_program(agent);
+    let (code, stderr) = match (register::invalid_values(&params), program) {
+        (Some(errors), _) => (-22, errors),
+        (None, Some(FenceProgram::Plugin { .. })) => {
             out.err("Cannot validate Linux-HA fence agents: Operation not supported (95)");
             (-95, String::new())
         }
-        Some(program @ FenceProgram::Agent(_)) => {
+        (None, Some(program @ FenceProgram::Agent(_))) => {
             let timeout = u64::try_from(seconds(parsed, "timeout", 120)?).unwrap_or(120);
             let timeout = std::time::Duration::from_secs(timeout);
             let meta = agents::run::command(&program.metadata_command(), timeout);
@@ -265,7 +267,7 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             let failed = ran.ended != Ended::Exited(0);
             (if failed { -201 } else { 0 }, ran.stderr)
         }
-        None => (-19, format!("Agent {agent} not found")),
+        (None, None) => (-19, format!("Agent {agent} not found")),
     };
     let valid = code == 0;
     out.line(&format!("Validation of {agent} {}", if valid { "succeeded" } else { "failed" }));
@@ -285,6 +287,7 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     Ok(match code {
         0 => CrmExit::Ok,
         -19 => CrmExit::Nosuch,
+        -22 => CrmExit::InvalidParam,
         -95 => CrmExit::UnimplementFeature,
         _ => CrmExit::Error,
     })

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use base::CrmExit;
+use cib::fencing::Parameters;
 use pacemaker_client::fenced::{Fenced, Outcome};
 use xml::Element;
 
@@ -16,6 +17,12 @@ pub(super) fn register(parsed: &Parsed, fencer: &mut Fenced, id: &str) -> Result
         return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let params = parameters(parsed)?;
+    if let Some(errors) = invalid_values(&params) {
+        return Err(Fail::new(
+            CrmExit::InvalidParam,
+            format!("Can't register device {id}: {errors}"),
+        ));
+    }
     let outcome =
         fencer.register_device(id, None, agent, &params).map_err(|error| client_failure(&error))?;
     check_outcome(&outcome)
@@ -57,6 +64,13 @@ pub(super) fn parameters(parsed: &Parsed) -> Result<BTreeMap<String, String>, Fa
         };
     }
     Ok(params)
+}
+
+/// One line for each `pcmk_*` value that the fencer cannot parse, if there are any.
+pub(super) fn invalid_values(params: &BTreeMap<String, String>) -> Option<String> {
+    let lines: Vec<String> =
+        Parameters::parse(params).errors().iter().map(ToString::to_string).collect();
+    (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
 /// Adds or removes a fencing level. `name` is `register-level` or `deregister-level`.
