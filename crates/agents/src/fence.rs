@@ -197,12 +197,19 @@ pub fn patched_metadata(text: &str) -> Result<String, MetadataError> {
 
 /// The line of an agent's error output that names the error.
 fn error_line(stderr: &str) -> Option<&str> {
-    // fence-agents print this hint after the error.
-    let is_hint = |line: &str| line.ends_with("Please use '-h' for usage");
-    let lines = || stderr.lines().rev().map(str::trim).filter(|l| !l.is_empty() && !is_hint(l));
-    // Their lines begin with a time and a level, and debug lines may follow the error.
-    let logged = lines().find_map(|line| Some(line.split_once(" ERROR: ")?.1));
-    logged.or_else(|| lines().next())
+    let mut lines = Vec::new();
+    let mut all = stderr.lines().peekable();
+    while let Some(line) = all.next() {
+        if line.contains(": DeprecationWarning: ") || line.contains(": SyntaxWarning: ") {
+            // Python adds the source line.
+            all.next_if(|source| source.starts_with(' '));
+        } else if !line.trim().is_empty() && !line.contains("Please use '-h' for usage") {
+            lines.push(line.trim());
+        }
+    }
+    // Lines of fence-agents begin with a time and a level, and debug lines may follow the error.
+    let logged = lines.iter().rev().find_map(|line| Some(line.split_once(" ERROR: ")?.1));
+    logged.or(lines.last().copied())
 }
 
 /// Derives the outcome of a fence agent's run.
@@ -298,7 +305,10 @@ mod tests {
             ("Failed: No key\r\nPlease use '-h' for usage\r\n", "Failed: No key"),
             ("03:04:05 ERROR: Connection timed out\n03:04:05 DEBUG: bye", "Connection timed out"),
             ("first\ninvalid login_timeout\n", "invalid login_timeout"),
-            (" \n", "Fence agent did not complete successfully"),
+            (
+                "x:5: DeprecationWarning: old\n  import pipes\n \n",
+                "Fence agent did not complete successfully",
+            ),
         ] {
             let want = Outcome::new(1, ExecStatus::Error).with_reason(want);
             assert_eq!(outcome_of(&Ended::Exited(1), stderr), want);
