@@ -20,6 +20,7 @@ mod doctor;
 mod engine;
 mod events;
 mod faults;
+mod fence_agents;
 mod fence_devices;
 mod fencing;
 mod files;
@@ -94,6 +95,7 @@ const SCENARIOS: &[Scenario] = &[
     ("progress", "repeated failures, slow agents and delayed monitors block nothing", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
     ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with Debian's", fence_devices::run),
+    ("fence-agents", "Debian's fence_scsi, fence_ipmilan and dlm_stonith", fence_agents::run),
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("pages", "the documentation's examples match the real output", pages::run),
@@ -137,6 +139,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
     ("fence-devices", "Debian's fencer at its fixed paths"),
+    ("fence-agents", "Debian's agents and libraries at their fixed paths"),
     ("versions", "other releases at their fixed paths"),
 ];
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use fs_err as fs;
 
 use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
+use crate::acceptance::fence_agents::dlm_stonith;
 use crate::lab::Lab;
 
 /// Commands whose output does not depend on the host.
@@ -97,7 +98,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .check();
     cluster.same_document(&[1, 2, 3]);
     sbd::watch(cluster, 3)?;
-    fence_for_dlm(cluster);
+    fence_for_dlm(cluster)?;
     let line = "grep 'terminated with signal' /var/log/pacemaker/pacemaker.log";
     cluster.runner.step("no daemon of the other release crashed", 1, line).fails().check();
     cluster.nothing_fenced();
@@ -106,18 +107,27 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
 
 /// Tests fencing on behalf of DLM. `dlm_controld` needs the kernel's lock manager, so it cannot run
 /// here. But it reaches Pacemaker only through `dlm_stonith`, which can.
-fn fence_for_dlm(cluster: &mut Cluster<'_>) {
-    // Debian 13's program loads the library under the name that it had in Pacemaker 2.
-    let line = "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
-                LD_LIBRARY_PATH=/tmp dlm_stonith -n 2 -t $(date +%s); echo status $?";
+fn fence_for_dlm(cluster: &mut Cluster<'_>) -> io::Result<()> {
+    cluster.runner.lab.power_off(2)?;
+    let result = fence_by(cluster, 2, 3, "true");
+    cluster.runner.verdict("a lost node is fenced", result);
+    cluster
+        .runner
+        .step("  it is offline", 3, "crm_mon -1")
+        .has(&["OFFLINE: [ pacemaker02 ]"])
+        .within(TIMEOUT)
+        .check();
+    // The failure must be later than that fencing, which would otherwise satisfy the request.
+    let line = &format!("sleep 1; {}; echo status $?", dlm_stonith(2, "$(date +%s)"));
     let result = fence_by(cluster, 2, 3, line);
-    cluster.runner.verdict("dlm_stonith requests fencing from our fencer", result);
+    cluster.runner.verdict("dlm_stonith has our fencer fence the lost node", result);
     cluster
         .runner
         .step("  dlm_stonith receives the result", 3, "cat /var/log/fence.out")
         .has(&["status 0"])
         .within(TIMEOUT)
         .check();
+    Ok(())
 }
 
 /// Compares the commands' output on host 1 (the other release's daemons) and host 3 (ours).
