@@ -18,6 +18,7 @@ use scheduler::{ClusterState, Input};
 use xml::Element;
 
 pub mod clock;
+pub mod coverage;
 pub mod document;
 pub mod facts;
 mod fencing;

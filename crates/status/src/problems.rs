@@ -12,6 +12,7 @@ use scheduler::{Plan, PlanOptions};
 use crate::View;
 
 mod cluster;
+mod fencing;
 mod kind;
 mod nodes;
 mod observed;
@@ -81,6 +82,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     };
     found.extend(resources::others(view, &services));
     found.extend(cluster::others(view, observed, &services));
+    found.extend(fencing::problems(view, observed, &services));
     found.extend(nodes::others(view, observed));
     // Problems with an exit reason come first: they usually cause the others.
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));

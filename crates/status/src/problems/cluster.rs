@@ -67,8 +67,8 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
     let mut errors = sched.messages.iter().filter(|message| {
         message.severity == Severity::ConfigError && message.kind != MessageKind::NoFencing
     });
-    if let Some(error) = errors.next() {
-        let reason = Some(error.text.clone());
+    let invalid = || cib::invalid::stored(&view.cib).first().map(ToString::to_string);
+    if let reason @ Some(_) = errors.next().map(|error| error.text.clone()).or_else(invalid) {
         found.push(Problem { reason, ..Finding::ConfigurationError.problem() });
     }
     if sched.options.maintenance {

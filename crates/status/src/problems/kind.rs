@@ -71,6 +71,12 @@ kinds! {
     NotPromoted = "not_promoted",
     /// The DC is delaying an action that keeps repeating.
     ActionRepeats = "action_repeats",
+    /// Fencing is enabled, but nothing would fence a node now.
+    NodeNotFenceable = "node_not_fenceable",
+    /// The configured fencing fails in a split, or makes Pacemaker exit.
+    FencingUnsafe = "fencing_unsafe",
+    /// A node cannot write the CIB to its disk.
+    CibNotSaved = "cib_not_saved",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
     FenceDeviceDown = "fence_device_down",

@@ -71,7 +71,7 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
 }
 
 /// The problems other than lost nodes: nodes that are offline, in standby or in maintenance mode,
-/// links that are down, and node failures that would leave a resource stopped.
+/// or cannot save the CIB, links that are down, and node failures that would leave a resource stopped.
 pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
@@ -107,5 +107,9 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         }
     }
     found.extend(observed.not_survived.iter().map(Finding::NotSurvived));
-    found.iter().map(Finding::problem).collect()
+    let unsaved = sched.nodes.iter().filter(|n| n.online).filter_map(|n| {
+        let reason = Some(n.attrs.get(cib::store::UNSAVED_ATTRIBUTE)?.to_string());
+        Some(Problem { reason, ..Finding::CibNotSaved { node: &n.name }.problem() })
+    });
+    found.iter().map(Finding::problem).chain(unsaved).collect()
 }

@@ -5,6 +5,7 @@ use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
 use super::{Kind, Level, Link, NotSurvived, Problem, Subject, Votes};
+use crate::coverage::Risk;
 use crate::facts::Failure;
 
 /// The state of the fencing of an unclean node.
@@ -33,6 +34,9 @@ pub(super) enum Finding<'a> {
     DaemonDown { daemon: &'a str, node: Option<&'a str> },
     NoFenceDevice { has_resources: bool },
     FencingDisabled,
+    NotFenceable { node: &'a str, has_resources: bool },
+    FencingUnsafe(&'a Risk),
+    CibNotSaved { node: &'a str },
     ConfigurationError,
     Maintenance,
     AllStopped,
@@ -71,8 +75,17 @@ impl Finding<'_> {
                 row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
                     format!("The cluster does not run on {}.", node.unwrap_or("this node")))
                     .help("Check on another node whether the services run there. Then start the \
-                           cluster on this node.")
+                           cluster on this node. If it stops again, quorate doctor looks for the cause.")
                     .command("crm cluster start", None)
+            }
+            // Only `wait_for_all`, which `two_node` implies, withholds quorum despite enough votes.
+            Finding::NoQuorum { node, votes: Some(votes) } if votes.needed > 0 && votes.total >= votes.needed => {
+                row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
+                    format!("{} has no quorum: after a start, it waits for all nodes (wait_for_all), \
+                             and has {} of {} votes.", node.unwrap_or("The partition"), votes.total, votes.expected))
+                    .now("This partition starts no resource and fences no node.")
+                    .help("Start the missing nodes. Only if they are certainly powered off, end the wait.")
+                    .command("corosync-cmapctl -s quorum.cancel_wait_for_all u8 1", None)
             }
             Finding::NoQuorum { node, votes } => {
                 let count = votes.map(|votes| format!(": {}", votes_text(votes))).unwrap_or_default();
@@ -119,6 +132,28 @@ impl Finding<'_> {
                 row(Watch, Kind::FencingDisabled, cluster(),
                     "Fencing is disabled, so two nodes may run the same resource.")
                     .help("Configure a fence device for each node, then set stonith-enabled=true.")
+            }
+            Finding::NotFenceable { node, has_resources } => {
+                row(if has_resources { Act } else { Watch }, Kind::NodeNotFenceable, on(node),
+                    format!("Nothing can fence {node}."))
+                    .now("If the node is lost, the cluster cannot recover its resources safely.")
+                    .help("Repair its fence device, or add one.")
+                    .command("quorate cluster add-fence", None)
+            }
+            Finding::FencingUnsafe(risk) => {
+                let (level, subject) = match risk {
+                    Risk::DaemonsStop { node, .. } => (Act, on(node)),
+                    Risk::WatchdogWithTwoVotes { votes_known: true } | Risk::WatchdogIgnoresQuorum => (Act, cluster()),
+                    Risk::WatchdogWithTwoVotes { .. } | Risk::Race { .. } => (Watch, cluster()),
+                };
+                row(level, Kind::FencingUnsafe, subject, format!("Fencing is unsafe: {risk}."))
+                    .help(format!("{}.", risk.advice()))
+            }
+            Finding::CibNotSaved { node } => {
+                row(Act, Kind::CibNotSaved, on(node), format!("{node} cannot save the configuration."))
+                    .now("It has the latest changes in memory only.")
+                    .help("Keep a copy from cibadmin --query. Then read the log of pacemaker-based \
+                           on that node, and check the free space and the owner of the CIB's folder.")
             }
             Finding::ConfigurationError => {
                 row(Watch, Kind::ConfigurationError, cluster(), "The configuration has errors.")

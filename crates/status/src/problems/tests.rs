@@ -367,14 +367,46 @@ fn links_daemons_fence_devices_and_simulated_failures() {
         cluster.lines(),
         [
             "wait daemon_down:pacemaker-attrd pacemaker-attrd does not respond on this node.",
+            "watch node_not_fenceable:n1 Nothing can fence n1.",
+            "watch node_not_fenceable:n2 Nothing can fence n2.",
+            "watch node_not_fenceable:n3 Nothing can fence n3.",
             "watch fence_device_down:fence The fence device fence does not run.",
             "watch link_down:n2/1 Link 1 to n2 is down. Only one link is left.",
             "watch node_loss_not_survived:n'1 If n'1 fails, the cluster cannot recover a, b, c \
              and 2 more."
         ]
     );
-    let command = cluster.problems()[3].command.clone();
+    let command = cluster.problems()[6].command.clone();
     assert_eq!(command.as_deref(), Some(r"quorate whatif --node-fail 'n'\''1'"));
+}
+
+#[test]
+fn sbd_without_a_timeout_fences_nothing() {
+    let cluster = Cluster { resources: primitive("web", ""), ..Cluster::default() };
+    let cluster = cluster.option("have-watchdog", "true").runs(1, "web").attribute(1, "#sbd", "5");
+    let found = cluster.problems();
+    assert_eq!(cluster.lines()[0], "act node_not_fenceable:n1 Nothing can fence n1.");
+    assert!(found[0].reason.as_ref().unwrap().ends_with("stonith-watchdog-timeout is not set"));
+    let missing = cluster.option("stonith-watchdog-timeout", "-1").attribute(2, "#sbd", "absent");
+    let ids: Vec<String> = missing.problems().into_iter().map(|problem| problem.id).collect();
+    assert_eq!(ids, ["node_not_fenceable:n2", "fencing_unsafe:n2"]);
+}
+
+#[test]
+fn an_unsaved_cib_and_an_invalid_value_are_problems() {
+    let full = web().runs(1, "web").attribute(2, "#cib-unsaved", "No space left on device");
+    assert_eq!(full.lines(), ["act cib_not_saved:n2 n2 cannot save the configuration."]);
+    assert_eq!(full.problems()[0].reason.as_deref(), Some("No space left on device"));
+    let invalid = web().runs(1, "web").option("stonith-watchdog-timeout", "soon");
+    assert!(invalid.problems()[0].reason.as_ref().unwrap().contains("invalid value 'soon'"));
+}
+
+#[test]
+fn waiting_for_all_nodes_is_named() {
+    let mut alone = web();
+    let votes = Votes { quorate: false, total: 1, expected: 2, highest_expected: 2, needed: 1 };
+    alone.observed.votes = Some(votes);
+    assert!(alone.lines()[0].ends_with("(wait_for_all), and has 1 of 2 votes."));
 }
 
 #[test]

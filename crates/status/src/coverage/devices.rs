@@ -1,0 +1,117 @@
+//! What each fence device would do for a node.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use cib::fencing::watchdog::{self, Sbd};
+use cib::fencing::{Delays, HostCheck, Parameters};
+use scheduler::Input;
+use scheduler::fence_devices::{DeviceUsers, device_users, unfences};
+use scheduler::ids::NodeIx;
+
+use super::{Effect, Means, Obstacle, Users};
+use crate::View;
+use crate::problems::{Service, is_serving, services};
+
+/// Agents that remove a node's key from a disk. They report success if the key is not there, so
+/// they cut nothing off unless unfencing has registered it.
+const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
+/// Agents that leave a request on a disk, which only the target's sbd carries out.
+const SBD_AGENTS: [&str; 2] = ["fence_sbd", "external/sbd"];
+
+/// A device with the parameters that some nodes use for it.
+struct Device {
+    id: String,
+    agent: String,
+    parameters: Parameters,
+    /// The agent's own parameter `delay`.
+    agent_delay: Duration,
+    unfences: bool,
+    is_disabled: bool,
+    allowed_on: BTreeSet<NodeIx>,
+    /// The nodes on which it has failed and does not run again.
+    failed_on: BTreeSet<NodeIx>,
+}
+
+pub(super) struct Devices<'a> {
+    view: &'a View,
+    /// Entries with the same id are adjacent.
+    all: Vec<Device>,
+}
+
+impl<'a> Devices<'a> {
+    pub(super) fn of(view: &'a View, input: Input) -> Devices<'a> {
+        let sched = &view.sched;
+        let mut found = device_users(&view.cib, input);
+        // The fencer ignores these; the watchdog is its own device.
+        found.retain(|it| it.device.id != watchdog::DEVICE && it.device.agent != watchdog::AGENT);
+        let has_failures = !found.is_empty() && !sched.failed_ops.is_empty();
+        let services = if has_failures { services(view) } else { Vec::new() };
+        let cluster_unfences = !found.is_empty() && unfences(&view.cib);
+        let read = |DeviceUsers { device, is_disabled, nodes }| {
+            let service = services.iter().find(|service| device.id == service.id.as_str());
+            let delay = device.params.get("delay").and_then(|text| text.trim().parse().ok());
+            Device {
+                parameters: Parameters::parse(device.params.iter()),
+                agent_delay: Duration::from_secs(u32::into(delay.unwrap_or(0))),
+                unfences: device.meta.get("provides").is_some_and(|what| what == "unfencing")
+                    || cluster_unfences && RESERVATION_AGENTS.contains(&device.agent.as_str()),
+                is_disabled,
+                allowed_on: nodes.iter().filter_map(|name| sched.node_by_name(name)).collect(),
+                failed_on: service.map(|service| failed_on(view, service)).unwrap_or_default(),
+                id: device.id.into(),
+                agent: device.agent.into(),
+            }
+        };
+        Devices { view, all: found.into_iter().map(read).collect() }
+    }
+
+    pub(super) fn usable(&self) -> BTreeSet<String> {
+        let usable = self.all.iter().filter(|it| !it.is_disabled && !it.allowed_on.is_empty());
+        usable.map(|device| device.id.clone()).collect()
+    }
+
+    /// One entry for each device. `sbd` is the state of the target's sbd, if that is known.
+    pub(super) fn means(&self, target: NodeIx, users: &Users, sbd: Option<&Sbd>) -> Vec<Means> {
+        let name = &self.view.sched.nodes[target].name;
+        let best = |variants: &[Device]| {
+            let all = variants.iter().map(|device| Means {
+                id: device.id.clone(),
+                effect: device.effect(name, users, sbd),
+            });
+            all.max_by_key(|means| (means.verdict(), means.effect.err()))
+        };
+        self.all.chunk_by(|a, b| a.id == b.id).filter_map(best).collect()
+    }
+}
+
+fn failed_on(view: &View, service: &Service) -> BTreeSet<NodeIx> {
+    let sched = &view.sched;
+    let failed = service.failures.iter().filter_map(|failure| sched.node_by_name(&failure.node));
+    failed.filter(|at| !service.instances.iter().any(|rsc| is_serving(sched, *rsc, *at))).collect()
+}
+
+impl Device {
+    fn effect(&self, target: &str, users: &Users, sbd: Option<&Sbd>) -> Result<Effect, Obstacle> {
+        let require = |condition: bool, obstacle| if condition { Ok(()) } else { Err(obstacle) };
+        let (check, is_listed) =
+            (self.parameters.configured_host_check(), self.parameters.lists(target));
+        require(check != Some(HostCheck::Static) || is_listed, Obstacle::NotListed)?;
+        require(check != Some(HostCheck::Unknown), Obstacle::InvalidHostCheck)?;
+        require(!self.is_disabled, Obstacle::Stopped)?;
+        let is_allowed = |node: &&NodeIx| self.allowed_on.contains(node);
+        require(users.all.iter().any(|node| is_allowed(&node)), Obstacle::Banned)?;
+        let agent = self.agent.as_str();
+        require(self.unfences || !RESERVATION_AGENTS.contains(&agent), Obstacle::NoUnfencing)?;
+        require(sbd != Some(&Sbd::Absent) || !SBD_AGENTS.contains(&agent), Obstacle::NoSbd)?;
+        let mut present = users.present.iter().filter(is_allowed).peekable();
+        require(present.peek().is_some(), Obstacle::UsersOffline)?;
+        require(present.any(|node| !self.failed_on.contains(node)), Obstacle::Failed)?;
+        let Delays { base, max } = self.parameters.delays(Some(target));
+        Ok(Effect::Device {
+            lists_node: matches!(check, Some(HostCheck::Static | HostCheck::Always)),
+            delays: Delays { base: base + self.agent_delay, max: max + self.agent_delay },
+            unfences: self.unfences,
+        })
+    }
+}
