@@ -7,6 +7,7 @@ use cib::ResultCode;
 use cib::merge::{self, Conflict};
 use xml::Element;
 
+use crate::review::{Force, Refusal, Review};
 use crate::source::{Call, Source, call};
 
 /// The limit is high because every concurrent CIB update forces a retry, and a busy cluster records
@@ -44,6 +45,8 @@ pub enum CommitError {
          Repeat the change when `crm_resource --wait` has returned"
     )]
     TooManyRetries(u32),
+    #[error(transparent)]
+    NeedsForce(#[from] Refusal),
 }
 
 impl CibStore for Source {
@@ -79,13 +82,41 @@ pub fn commit(
     read: &Element,
     wanted: &Element,
 ) -> Result<(), CommitError> {
+    commit_if(store, read, wanted, |_, _| Ok(()))
+}
+
+/// Like [`commit`], but reviews the change as merged with those of other clients: two changes may
+/// each remove one of a node's two fence devices.
+pub fn commit_reviewed(
+    store: &mut dyn CibStore,
+    read: &Element,
+    wanted: &Element,
+    force: Force,
+) -> Result<Review, CommitError> {
+    commit_if(store, read, wanted, |now, merged| Review::of(now, merged, None).permit(force))
+}
+
+fn commit_if<T: Default>(
+    store: &mut dyn CibStore,
+    read: &Element,
+    wanted: &Element,
+    check: impl Fn(&Element, &Element) -> Result<T, Refusal>,
+) -> Result<T, CommitError> {
+    // The configuration that was checked, and the result. On a busy cluster, most retries follow a
+    // change of the status, and checking again would only lose the next race too.
+    let mut checked: Option<(Option<Element>, T)> = None;
     for _ in 0..TRIES_MAX {
         let now = store.read().map_err(CommitError::Refused)?;
         let merged = merge::merge(read, wanted, &now).map_err(CommitError::Conflicts)?;
-        let Some(patch) = merge::patch(&now, &merged) else { return Ok(()) };
+        let Some(patch) = merge::patch(&now, &merged) else { return Ok(T::default()) };
+        let configuration = now.child("configuration");
+        let result = match checked.take() {
+            Some((known, result)) if known.as_ref() == configuration => result,
+            _ => check(&now, &merged)?,
+        };
         match store.patch(&patch) {
-            Ok(()) => return Ok(()),
-            Err(PatchError::Outdated) => {}
+            Ok(()) => return Ok(result),
+            Err(PatchError::Outdated) => checked = Some((configuration.cloned(), result)),
             Err(PatchError::Other(why)) => return Err(CommitError::Refused(why)),
         }
     }

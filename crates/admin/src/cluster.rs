@@ -12,6 +12,7 @@ use xml::Element;
 
 use crate::error::AdminError;
 use crate::log;
+use crate::review::{Force, Rehearsal};
 use crate::source::{Call, CibLocation, OpenMode, Source};
 
 pub struct Cluster {
@@ -20,6 +21,8 @@ pub struct Cluster {
     pub view: View,
     /// The client name used in requests to daemons.
     pub(crate) tool: &'static str,
+    /// Set by [`Cluster::guard`].
+    rehearsal: Option<Rehearsal>,
 }
 
 impl Cluster {
@@ -28,13 +31,13 @@ impl Cluster {
         let mut source = location.open(tool, OpenMode::ReadWrite).map_err(AdminError::NoCib)?;
         let view = read(&mut source)?;
         log::scheduler_messages(&view);
-        Ok(Cluster { source, view, tool })
+        Ok(Cluster { source, view, tool, rehearsal: None })
     }
 
     /// Reads the state from a CIB that is already open.
     pub fn of_source(mut source: Source, tool: &'static str) -> Result<Cluster, AdminError> {
         let view = read(&mut source)?;
-        Ok(Cluster { source, view, tool })
+        Ok(Cluster { source, view, tool, rehearsal: None })
     }
 
     /// An in-memory copy of the CIB as last read, for trying out changes.
@@ -163,8 +166,22 @@ impl Cluster {
         nodes
     }
 
+    /// Makes [`Cluster::change`] refuse what [`crate::review`] refuses. Only a `resource` that
+    /// contains a fence device is worth that cost.
+    pub fn guard(&mut self, resource: &str, force: Force) {
+        let sched = &self.view.sched;
+        let has_device = self.configured_as(resource).is_ok_and(|rsc| {
+            sched.leaves(sched.top_of(rsc, true)).iter().any(|it| sched.rscs[*it].fence_device)
+        });
+        self.rehearsal =
+            (has_device && force == Force::No).then(|| Rehearsal::new(self.view.cib.clone()));
+    }
+
     /// Performs a CIB operation. Any result other than OK is an error.
     pub fn change(&mut self, call: &Call<'_>) -> Result<(), AdminError> {
+        if let Some(rehearsal) = &mut self.rehearsal {
+            rehearsal.try_call(call)?;
+        }
         let answer = self.source.call(call).map_err(AdminError::Refused)?;
         if answer.rc == ResultCode::OK { Ok(()) } else { Err(AdminError::Refused(answer.rc)) }
     }

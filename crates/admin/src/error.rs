@@ -3,6 +3,8 @@
 use base::CrmExit;
 use cib::ResultCode;
 
+use crate::review::Refusal;
+
 /// Why an operation failed. Steps completed before the failure were reported as progress.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
@@ -13,6 +15,10 @@ pub enum AdminError {
     /// A request failed and changed nothing.
     #[error("{0}")]
     Refused(ResultCode),
+    #[error(
+        "{0}\nThe change was refused. To make it anyway, use `crm --force` or the tool's --force"
+    )]
+    NeedsForce(#[from] Refusal),
     #[error("Resource '{0}' not found")]
     NoResource(String),
     #[error("Node '{0}' not found")]
@@ -95,6 +101,7 @@ impl AdminError {
             | AdminError::ControllerRequestFailed(rc)
             | AdminError::CleanupFailed(rc) => rc.exit(),
             AdminError::NoResource(_) | AdminError::NoNode(_) => CrmExit::Nosuch,
+            AdminError::NeedsForce(_) => CrmExit::Unsafe,
             AdminError::CloneInstance(_) => CrmExit::InvalidParam,
             AdminError::InvalidLifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
             AdminError::MultipleActive(_) => CrmExit::Multiple,
@@ -118,6 +125,7 @@ impl AdminError {
         match self {
             AdminError::Ambiguous { .. }
             | AdminError::NotRunning { .. }
+            | AdminError::NeedsForce(_)
             | AdminError::Unstoppable(_) => self.to_string(),
             AdminError::ReadFailed(_)
             | AdminError::Refused(_)

@@ -25,6 +25,7 @@ pub mod progress;
 pub mod query;
 pub mod remote_key;
 pub mod restart;
+pub mod review;
 pub mod shadow;
 pub mod source;
 pub mod stale;

@@ -6,6 +6,7 @@ use cib::patch;
 use xml::Element;
 
 use crate::change::{self, CibStore, CommitError};
+use crate::review::Force;
 use crate::source;
 
 /// Why an undo failed. The configuration is unchanged.
@@ -67,6 +68,7 @@ pub fn undo(
     store: &mut dyn CibStore,
     journal: &Journal,
     version: CibVersion,
+    force: Force,
 ) -> Result<Vec<String>, UndoError> {
     let now = store.read().map_err(CommitError::Refused)?;
     let (mut before, after) =
@@ -77,7 +79,7 @@ pub fn undo(
         })?;
     let mut not_restored = Vec::new();
     keep_passwords(&mut before, &after, &mut not_restored);
-    change::commit(store, &after, &before)?;
+    change::commit_reviewed(store, &after, &before, force)?;
     Ok(not_restored)
 }
 
@@ -310,11 +312,11 @@ mod tests {
         let second = cluster.change(&(dummy("a", "1") + &dummy("b", "1")));
         let third = cluster.change(&(dummy("a", "2") + &dummy("b", "1")));
         let journal = cluster.journal.clone();
-        assert_eq!(undo(&mut cluster, &journal, second), Ok(Vec::new()));
+        assert_eq!(undo(&mut cluster, &journal, second, Force::No), Ok(Vec::new()));
         let all = cluster.resources();
         assert!(!all.contains("id=\"b\"") && all.contains("value=\"2\""), "{all}");
         let journal = cluster.journal.clone();
-        let not_restored = undo(&mut cluster, &journal, third).unwrap();
+        let not_restored = undo(&mut cluster, &journal, third, Force::No).unwrap();
         let expected = "`password` was not reverted: old passwords are not stored. Set the old \
                         value yourself if you need it";
         assert_eq!(not_restored, [expected]);
@@ -322,7 +324,7 @@ mod tests {
         assert!(all.contains("value=\"1\"") && all.contains("secret2"), "{all}");
         let unknown = CibVersion { epoch: 77, ..CibVersion::default() };
         let journal = cluster.journal.clone();
-        let error = undo(&mut cluster, &journal, unknown).unwrap_err();
+        let error = undo(&mut cluster, &journal, unknown, Force::No).unwrap_err();
         assert_eq!(error, UndoError::Unknown(unknown));
         assert!(error.to_string().starts_with("there is no change 77:"), "{error}");
     }
@@ -333,7 +335,7 @@ mod tests {
         let second = cluster.change(&dummy("a", "2"));
         cluster.change(&dummy("a", "3"));
         let (journal, before) = (cluster.journal.clone(), cluster.cib.clone());
-        let error = undo(&mut cluster, &journal, second).unwrap_err();
+        let error = undo(&mut cluster, &journal, second, Force::No).unwrap_err();
         assert!(matches!(error, UndoError::Commit(CommitError::Conflicts(_))), "{error:?}");
         assert_eq!(cluster.cib, before);
     }

@@ -8,6 +8,9 @@ use scheduler::{Input, PlanOptions};
 use status::{Wording, clock, messages};
 use xml::Element;
 
+/// The [`Message::source`] of a value that does not parse.
+pub const INVALID_VALUE: &str = "check_values";
+
 #[derive(Clone, Debug)]
 pub struct Findings {
     /// Schema violations. If there are any, the scheduler is not run.
@@ -54,15 +57,17 @@ pub fn verify(
     // the DC. Otherwise the scheduler uses the newest behaviour.
     let input = if wording == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
-    let acl_errors = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
+    let error = |source, text| Message {
         kind: MessageKind::Other,
         severity: Severity::ConfigError,
-        source: "acl",
-        text: permission.to_string(),
-    });
-    let acl_errors: Vec<Message> = acl_errors.collect();
+        source,
+        text,
+    };
+    let acls = cib::acl::invalid_permissions(&cib).into_iter();
+    let mut errors: Vec<Message> = acls.map(|it| error("acl", it.to_string())).collect();
+    errors.extend(cib::invalid::stored(&cib).iter().map(|it| error(INVALID_VALUE, it.to_string())));
     let mut found = scheduler::schedule(&Arc::new(cib), options).messages;
-    found.extend(acl_errors);
+    found.extend(errors);
     let messages = match wording {
         Wording::Pacemaker2 => found,
         Wording::Newest => messages::in_newest_wording(&found, feature_set),

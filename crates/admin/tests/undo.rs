@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use admin::change::{CibStore, PatchError};
+use admin::review::Force;
 use admin::undo::undo;
 use cib::journal::Journal;
 use cib::operation::call;
@@ -146,7 +147,12 @@ fn undo_restores_the_configuration_and_preserves_later_changes() {
             assert_eq!(expected.change(&other), ResultCode::OK);
         }
         let journal = cluster.journal.clone();
-        assert_eq!(undo(&mut cluster, &journal, version), Ok(Vec::new()), "{}", change.section);
+        assert_eq!(
+            undo(&mut cluster, &journal, version, Force::No),
+            Ok(Vec::new()),
+            "{}",
+            change.section
+        );
         let (now, wanted) = (configuration(&cluster.cib), configuration(&expected.cib));
         assert!(
             diff::same(&now, &wanted),

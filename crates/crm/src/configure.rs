@@ -416,7 +416,7 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
         session.mark_rejected();
         return Outcome::Failed;
     }
-    let outcome = match live::commit(location, session) {
+    let outcome = match live::commit(location, session, force.into()) {
         Ok(()) => {
             if force && !valid {
                 console::info("commit forced");

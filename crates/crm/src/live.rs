@@ -1,6 +1,7 @@
 //! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
 use admin::change::{self, CibStore, CommitError};
+use admin::review::Force;
 use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
 use scheduler::model::{MessageKind, Severity};
@@ -59,6 +60,8 @@ pub fn verify_for_commit(cib: &Element) -> bool {
         return false;
     }
     let (mut found, wording) = findings(cib);
+    // The commit refuses a new invalid value. An old one must not block other changes.
+    found.messages.retain(|message| message.source != admin::verify::INVALID_VALUE);
     let resources = cib.at(&["configuration", "resources"]);
     if resources.is_none_or(|all| all.children().next().is_none()) {
         found.messages.retain(|message| {
@@ -139,20 +142,13 @@ pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
 
 /// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
 /// written and the session is unchanged.
-pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), String> {
+pub fn commit(location: &CibLocation, session: &mut Session, force: Force) -> Result<(), String> {
     let mut store = open(location, OpenMode::ReadWrite)?;
-    if let Err(error) = change::commit(&mut store, session.original(), session.cib()) {
-        if let CommitError::Conflicts(conflicts) = &error {
-            for conflict in conflicts {
-                console::error(&conflict.to_string());
-            }
-            return Err(
-                "conflicting change by another administrator; nothing was written. Run `refresh` \
-                 and repeat your changes"
-                    .into(),
-            );
-        }
-        return Err(error.to_string());
+    let review = change::commit_reviewed(&mut store, session.original(), session.cib(), force)
+        .map_err(report)?;
+    // A plan lists these itself.
+    if !admin::plan::is_dry_run(location) {
+        review.refusals.iter().chain(&review.warnings).for_each(|text| console::warning(text));
     }
     match store.read() {
         Ok(cib) => session.set_baseline(cib),
@@ -160,4 +156,22 @@ pub fn commit(location: &CibLocation, session: &mut Session) -> Result<(), Strin
         Err(_) => session.set_baseline(session.cib().clone()),
     }
     Ok(())
+}
+
+/// Prints the details of a failed commit, and returns its last line.
+fn report(error: CommitError) -> String {
+    match error {
+        CommitError::Conflicts(conflicts) => {
+            conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));
+            "conflicting change by another administrator; nothing was written. Run `refresh` and \
+             repeat your changes"
+                .into()
+        }
+        CommitError::NeedsForce(refusal) => {
+            refusal.0.iter().for_each(|reason| console::error(reason));
+            "nothing was committed; to make this change anyway, use `crm --force` or `commit force`"
+                .into()
+        }
+        other => other.to_string(),
+    }
 }

@@ -9,6 +9,7 @@ use admin::moves::{self, Clear, Move};
 use admin::params::{self, Kind, Parameter};
 use admin::progress::{OnProgress, Progress};
 use admin::restart::Restarted;
+use admin::review::Force;
 use admin::source::CibLocation;
 use admin::{log, wait_idle};
 use base::dates::Duration;
@@ -148,11 +149,14 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 _ => Kind::Instance,
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
+            let force = Force::from(shell.options.force);
             match (*what, value) {
                 ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
+                    c.guard(id, force);
                     params::set(c, &wanted, value, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
+                    c.guard(id, force);
                     params::delete(c, &wanted, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("show", []) => {
@@ -233,6 +237,7 @@ fn first_failure(a: Outcome, b: Outcome) -> Outcome {
 /// such edits, it becomes pending too.
 fn commit_change<T>(
     shell: &mut Shell,
+    force: Force,
     change: impl Fn(&mut Session) -> Result<T, String>,
 ) -> Result<T, String> {
     let location = shell.location.clone();
@@ -240,12 +245,12 @@ fn commit_change<T>(
     let Some(session) = shell.pending_session() else {
         shell.discard_session();
         let value = change(&mut current)?;
-        return live::commit(&location, &mut current).map(|()| value);
+        return live::commit(&location, &mut current, force).map(|()| value);
     };
     let mut edited = session.clone();
     let value = change(&mut edited)?;
     if change(&mut current).is_ok() {
-        live::commit(&location, &mut current)?;
+        live::commit(&location, &mut current, force)?;
         // On conflict the pending edits are kept, and the user's next `commit` reports it.
         let _ = edited.rebase(current.cib().clone());
     } else {
@@ -257,7 +262,9 @@ fn commit_change<T>(
 
 /// Sets a meta-attribute of resources in one commit.
 fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
-    let result = commit_change(shell, |session| {
+    // A restart stops a fence device only until it starts it again.
+    let force = Force::from(shell.options.force || command == "restart");
+    let result = commit_change(shell, force, |session| {
         for id in ids {
             if session.resource(id).is_none() {
                 return Err(format!("resource {id} does not exist"));
@@ -286,7 +293,7 @@ fn is_promotable(session: &Session, id: &str) -> bool {
 /// Enables or disables agent tracing.
 fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
     let change = if name == "trace" { trace::trace } else { trace::untrace };
-    match commit_change(shell, |session| change(session, id, words)) {
+    match commit_change(shell, Force::No, |session| change(session, id, words)) {
         Ok(None) => crate::usage("resource", name),
         Ok(Some(messages)) => {
             messages.iter().for_each(|line| console::info(line));
@@ -370,11 +377,13 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], is_move: bool) -> Outcom
         return Outcome::Failed;
     }
     let request = Move { resource: id, node, lifetime, force, promoted: false };
-    let outcome =
-        with_cluster(&shell.location, &mut print_progress, |cluster, progress| match is_move {
+    let outcome = with_cluster(&shell.location, &mut print_progress, |cluster, progress| {
+        cluster.guard(id, shell.options.force.into());
+        match is_move {
             true => moves::relocate(cluster, &request, progress),
             false => moves::ban(cluster, &request, progress),
-        });
+        }
+    });
     if outcome == Outcome::Done {
         let (what, to) = if is_move { ("Move", "to") } else { ("Ban", "on") };
         let target = node.map_or(String::new(), |node| format!(" {to} {node}"));

@@ -1,6 +1,8 @@
 //! End-to-end tests of the crm shell on a CIB file, with commands from arguments, pipes and files.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
+#[path = "crm/fencing.rs"]
+mod fencing;
 #[path = "crm/geo.rs"]
 mod geo;
 #[path = "crm/guides.rs"]

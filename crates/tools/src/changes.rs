@@ -4,6 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use admin::change::CommitError;
+use admin::error::AdminError;
 use admin::plan;
 use admin::source::{CibLocation, OpenMode, Source};
 use admin::undo::{UndoError, describe, last_manual_change, number, summarize, undo, version_of};
@@ -36,14 +37,12 @@ const CHANGES: Table = Table {
 const UNDO: Table = Table {
     tool: "quorate undo",
     summary: "undo a configuration change, keeping later changes",
-    usage: "[--plan] [CHANGE]",
+    usage: "[--plan] [--force] [CHANGE]",
     groups: &[],
-    options: &[flag(
-        "plan",
-        ' ',
-        "",
-        "Show what would change, but change nothing (must come first)",
-    )],
+    options: &[
+        flag("plan", ' ', "", "Show what would change, but change nothing (must come first)"),
+        flag("force", ' ', "", "Undo even if that restores an invalid value or breaks fencing"),
+    ],
     formats: &[],
     notes: "CHANGE is a number from `quorate changes`. The default is the last change made by\n\
             an administrator. To redo a change, undo its undo.\n",
@@ -198,25 +197,29 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
         }
     };
     let step = steps(&journal, &now)?.find(|step| step.change.version == version);
-    let left = undo(&mut source, &journal, version).map_err(|error| {
-        let exit = match &error {
-            UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
-            UndoError::JournalBehind => CrmExit::Tempfail,
-            UndoError::Commit(_) => CrmExit::Error,
-        };
-        let mut message = error.to_string();
-        if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
-            message = format!(
-                "Change {} conflicts with later changes; nothing was undone. Undo the later \
+    let left =
+        undo(&mut source, &journal, version, parsed.has("force").into()).map_err(|error| {
+            let exit = match &error {
+                UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
+                UndoError::JournalBehind => CrmExit::Tempfail,
+                UndoError::Commit(CommitError::NeedsForce(refusal)) => {
+                    return AdminError::from(refusal.clone()).into();
+                }
+                UndoError::Commit(_) => CrmExit::Error,
+            };
+            let mut message = error.to_string();
+            if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
+                message = format!(
+                    "Change {} conflicts with later changes; nothing was undone. Undo the later \
                  changes first (see `quorate changes`). The conflicts:",
-                number(version)
-            );
-            for conflict in all {
-                message.push_str(&format!("\n  {conflict}"));
+                    number(version)
+                );
+                for conflict in all {
+                    message.push_str(&format!("\n  {conflict}"));
+                }
             }
-        }
-        Fail::new(exit, message)
-    })?;
+            Fail::new(exit, message)
+        })?;
     out.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
     let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
@@ -229,7 +232,7 @@ mod tests {
 
     #[test]
     fn undo_lists_plan_in_its_help_and_rejects_it_after_the_change_number() {
-        assert!(UNDO.help(false, None).contains("quorate undo [--plan] [CHANGE]"));
+        assert!(UNDO.help(false, None).contains("quorate undo [--plan] [--force] [CHANGE]"));
         let location = CibLocation { file: Some("missing.xml".into()), ..CibLocation::default() };
         let args = ["undo", "7", "--plan"].map(str::to_owned);
         assert_eq!(undo_one(&location, &args), CrmExit::Usage.code());

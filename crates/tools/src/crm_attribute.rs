@@ -4,7 +4,9 @@
 mod list_options;
 
 use admin::attributes::{self, Lifetime};
+use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Section, Selector};
+use admin::review::Rehearsal;
 use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
@@ -51,6 +53,7 @@ pub(crate) const TABLE: Table = Table {
         value("wait", 'W', "UNTIL", "additional", "Wait for an attribute's change: no (default), local, cluster"),
         flag("utilization", 'z', "additional", "Operate on a utilization attribute of the node"),
         flag("score", ' ', "additional", "Treat NAME++ and NAME+=N in the value as arithmetic on the old value"),
+        flag("force", ' ', "additional", "Change a cluster option even if its value is invalid or breaks fencing"),
         flag("quiet", 'q', "", "Print only the value"),
         hidden_alias("attr-id", ' ', "id", Arg::Required("")),
         hidden_alias("attr-name", ' ', "name", Arg::Required("")),
@@ -140,21 +143,51 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             } else {
                 0
             };
+            review(parsed, &mut source, &section, &selector, |copy| {
+                drop(nvpairs::set(copy, &section, &selector, value, options));
+            })?;
             match attributes::set(&mut source, TOOL, &section, &selector, value, options) {
                 Ok(()) => Ok(CrmExit::Ok),
                 Err(error) => Err(report_error(out, &section, &selector, error, Some(value))),
             }
         }
-        _ => match attributes::delete(&mut source, TOOL, &section, &selector) {
-            Ok(found) => {
-                for pair in &found {
-                    out.info(&section.deleted_line(pair, &selector));
-                }
-                Ok(CrmExit::Ok)
+        _ => {
+            review(parsed, &mut source, &section, &selector, |copy| {
+                drop(nvpairs::delete(copy, &section, &selector));
+            })?;
+            let found = attributes::delete(&mut source, TOOL, &section, &selector)
+                .map_err(|error| report_error(out, &section, &selector, error, None))?;
+            for pair in &found {
+                out.info(&section.deleted_line(pair, &selector));
             }
-            Err(error) => Err(report_error(out, &section, &selector, error, None)),
-        },
+            Ok(CrmExit::Ok)
+        }
     }
+}
+
+/// Tries the change of a setting that the cluster interprets on a copy. Agents change their own
+/// attributes often, so those are not reviewed. Other errors are left to the real request.
+fn review(
+    parsed: &Parsed,
+    source: &mut Source,
+    section: &Section,
+    selector: &Selector,
+    change: impl FnOnce(&mut Source),
+) -> Result<(), AdminError> {
+    let is_setting = selector.name.as_deref().is_some_and(|name| match section {
+        Section::CrmConfig => cib::invalid::cluster_option(name).is_some(),
+        Section::RscDefaults => name == "target-role",
+        _ => false,
+    });
+    if is_setting
+        && !parsed.has("force")
+        && let Ok(before) = source.document()
+    {
+        let mut rehearsal = Rehearsal::new(before.into());
+        change(&mut rehearsal.copy);
+        rehearsal.permit()?;
+    }
+    Ok(())
 }
 
 /// The CIB section that the options select.

@@ -369,6 +369,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let in_file = crate::xml_input::location(location, parsed);
     let location = if QUERIES.contains(&name) { &in_file } else { location };
     let mut job = Job::open(location, parsed, out)?;
+    // A restart stops a fence device only until it starts it again.
+    if let Some(resource) = job.name().filter(|_| name != "restart") {
+        job.cluster.guard(resource, parsed.has("force").into());
+    }
     match name {
         "list" => list::all(&mut job),
         "list-raw" => list::raw(&mut job),

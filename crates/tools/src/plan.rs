@@ -1,6 +1,7 @@
 //! `--plan`: what a command would change, and what the cluster would do about it.
 
 use admin::plan::{DryRun, Outcome};
+use admin::review::Review;
 use admin::source::{CibCommand, CibLocation};
 use admin::undo::describe;
 use base::CrmExit;
@@ -123,6 +124,12 @@ fn report(outcome: Outcome) -> String {
     let mut text = "This would change (nothing was changed now):\n".to_owned();
     lines.iter().for_each(|line| text.push_str(&format!("  {line}\n")));
     text.push('\n');
+    let Review { refusals, warnings, fencing } = Review::of(&outcome.before, &outcome.after, None);
+    for (title, lines) in [("Dangers", refusals), ("Warnings", warnings), ("Fencing", fencing)] {
+        if !lines.is_empty() {
+            text += &format!("{title}:\n  {}\n\n", lines.join("\n  "));
+        }
+    }
     text + &whatif::of_configuration(outcome)
 }
 

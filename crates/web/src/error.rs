@@ -118,6 +118,10 @@ pub struct Details {
     /// For `plan-outdated`: the new plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<Plan>,
+    /// For `refused`: the same request would be accepted with `force`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub needs_force: bool,
     /// For `slower`: the value of `Retry-After`.
     #[serde(skip)]
     pub retry_after_s: Option<u64>,

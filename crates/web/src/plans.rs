@@ -16,6 +16,8 @@ use std::time::Duration;
 
 pub use access::role_for;
 
+use admin::review::Force;
+
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{Commit, Op, Plan};
@@ -27,13 +29,18 @@ pub const WAIT_MAX: Duration = Duration::from_secs(600);
 
 /// Makes a plan for the operations. Errors locate their cause in the API's request body, with the
 /// JSON pointer `/do/INDEX/FIELD`.
-pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>) -> Result<Plan> {
+pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>, force: Force) -> Result<Plan> {
     access::require_roles(caller, &ops)?;
+    if force == Force::Yes {
+        caller.require(crate::auth::Role::Administer)?;
+    }
     if !(1..=OPS_MAX).contains(&ops.len()) {
         return Err(Error::invalid("/do", format!("Expected 1 to {OPS_MAX} operations.")));
     }
     let caller = caller.clone();
-    state.compute(move |state, cancelled| propose::propose(state, &caller, ops, cancelled)).await
+    state
+        .compute(move |state, cancelled| propose::propose(state, &caller, ops, force, cancelled))
+        .await
 }
 
 /// A plan that this caller made on this node in the last ten minutes.

@@ -155,11 +155,12 @@ fn queries_of(page: &str) -> Vec<String> {
         .collect()
 }
 
-/// Uses a copy of the CIB: the examples' devices do not exist, which would stop a live cluster.
+/// Uses a copy of the CIB: the examples' devices do not exist, which would stop a live cluster. In
+/// the copy, every node runs sbd.
 fn recipes(runner: &mut Runner) {
     let copy = "export CIB_file=/tmp/copy.xml";
     let line = format!(
-        "cibadmin --query >/tmp/copy.xml && {copy} && \
+        "cibadmin --query | sed '/name=\"#sbd\"/s/absent/5s/' >/tmp/copy.xml && {copy} && \
          crm configure primitive rack stonith:fence_watchdog"
     );
     runner.step("a copy of the CIB gets a second fence device", 1, &line).check();

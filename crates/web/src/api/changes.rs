@@ -57,6 +57,9 @@ struct PlanRequest {
     #[serde(rename = "do")]
     #[schema(value_type = Vec<Op>, min_items = 1, max_items = 100)]
     ops: Vec<Value>,
+    /// Accepts an invalid value, or the loss of fencing. It needs the role `administer`.
+    #[serde(default)]
+    force: bool,
 }
 
 /// Works out what operations would do. Changes nothing.
@@ -84,7 +87,7 @@ pub(super) async fn make_plan(
         return Err(Error::new(ErrorKind::Size, detail));
     }
     drop(body);
-    let plan = plans::plan(&state, &caller, ops).await?;
+    let plan = plans::plan(&state, &caller, ops, request.force.into()).await?;
     let location = [(header::LOCATION, format!("{BASE}/plans/{}", plan.id))];
     Ok((StatusCode::CREATED, location, Json(plan)).into_response())
 }

@@ -6,6 +6,7 @@ use cib::CibVersion;
 use scheduler::ids::NodeIx;
 use scheduler::text::scan_int;
 use scheduler::{Input, Plan};
+use status::coverage::{Coverage, Known, NodeCoverage, coverage};
 use status::problems::{self, Observed, Subject};
 use status::{FenceEvent, FenceState, View, clock};
 use xml::Element;
@@ -52,10 +53,11 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
     if !context.has_status {
         resources.iter_mut().for_each(|resource| resource.state = ResourceState::Unknown);
     }
+    let coverage = cluster.map(|(view, _)| coverage(view, &Known::default())).unwrap_or_default();
     let nodes: Vec<Node> = cluster
         .into_iter()
         .flat_map(|(view, _)| view.sched.node_order.iter().map(move |node| (view, *node)))
-        .map(|(view, ix)| node(view, ix, &resources, context))
+        .map(|(view, ix)| node(view, ix, &resources, &coverage, context))
         .collect();
     let problems: Vec<Problem> =
         context.problems.iter().map(|it| problem(it, context.secrets)).collect();
@@ -135,7 +137,13 @@ pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
     }
 }
 
-fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) -> Node {
+fn node(
+    view: &View,
+    ix: NodeIx,
+    resources: &[Resource],
+    coverage: &Coverage,
+    context: &Context<'_>,
+) -> Node {
     let sched = &view.sched;
     let n = &sched.nodes[ix];
     let name = n.name.to_string();
@@ -153,8 +161,9 @@ fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) 
     let subject = Subject::Node(name.clone());
     let absent = context.problems.iter().find(|it| it.subject == subject).and_then(|it| it.since);
     let primitives = resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
-    let devices = primitives.clone().filter(|it| it.fence_device && can_fence(it, &name));
-    let fence_devices: Vec<String> = devices.map(|it| it.id.clone()).collect();
+    let devices = coverage.node(&name).map(NodeCoverage::devices).unwrap_or_default();
+    let fence_devices: Vec<String> =
+        primitives.clone().map(|it| it.id.clone()).filter(|id| devices.contains(&**id)).collect();
     let ran = primitives.filter(|it| it.instances.iter().any(|instance| instance.node == name));
     let links = context.observed.links.iter().filter(|link| link.peer == name).map(|link| Link {
         number: link.number,
@@ -185,13 +194,6 @@ fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) 
         attributes: view.attributes(ix).into_iter().map(shown).collect(),
         name,
     }
-}
-
-/// Whether the device's host list or host map names the node, or the device has neither.
-fn can_fence(device: &Resource, node: &str) -> bool {
-    let lists = ["pcmk_host_list", "pcmk_host_map"].map(|name| device.parameters.get(name));
-    let entries = lists.iter().flatten().flat_map(|list| list.split([' ', ',', ';', '\t']));
-    lists == [None, None] || { entries }.any(|entry| entry.split([':', '=']).next() == Some(node))
 }
 
 /// The node's pending fencing operation, or else its latest one.

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::action::Fields;
 use super::layout::{Tab, View};
+use super::plan::force_button;
 use super::url;
 use super::widgets::{Context, error_box, sentence, working};
 use crate::error::{Error, ErrorKind, Result};
@@ -108,7 +109,11 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                                 (parameters(primitive, agent.as_ref().ok(), of_parameters.map(|it| it.fields)))
                                 @if let Some(rejected) = of_parameters { (error_box(rejected.error)) }
                             }
-                            div.buttons.commit { button.first { "Preview the parameters…" } (working()) }
+                            div.buttons.commit {
+                                button.first { "Preview the parameters…" }
+                                @if let Some(rejected) = of_parameters { (force_button(rejected.error)) }
+                                (working())
+                            }
                         }
                     }
                 }
@@ -129,7 +134,11 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                                 @if rejected.error.kind == ErrorKind::Conflict { pre.commands { (subject.text) } }
                             }
                         }
-                        div.buttons.commit { button.first[subject.primitive.is_none()] { "Preview the text…" } (working()) }
+                        div.buttons.commit {
+                            button.first[subject.primitive.is_none()] { "Preview the text…" }
+                            @if let Some(rejected) = of_text { (force_button(rejected.error)) }
+                            (working())
+                        }
                     }
                 }
             }

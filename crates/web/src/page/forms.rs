@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use admin::review::Force;
 use axum::Form;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
@@ -95,22 +96,30 @@ impl Request {
     }
 
     async fn plan(&self) -> Result<Response> {
-        if let Some(action) = Action::parse(&self.fields)? {
-            let plan = plans::plan(&self.state, &self.caller, action.operations()?).await?;
-            return self.show(&plan, Some(&action), None).await;
-        }
-        match self.plan_edit().await {
-            Ok(plan) => self.show(&plan, None, None).await,
-            Err(error) => self.form(Some(&error)).await,
+        let action = Action::parse(&self.fields)?;
+        match self.make_plan(action.as_ref()).await {
+            Ok(plan) => self.show(&plan, action.as_ref(), None).await,
+            Err(error) if action.is_none() => self.form(Some(&error)).await,
+            Err(error) if error.more.needs_force => {
+                let model = self.state.visible(&self.caller).await?.model;
+                let context = Context { model: &model, role: self.caller.role, now: Time::now() };
+                let view = plan::refused(context, &self.fields, &error);
+                Ok(respond::fixed(status(Some(&error)), &view, &self.caller, self.port))
+            }
+            Err(error) => Err(error),
         }
     }
 
-    async fn plan_edit(&self) -> Result<Plan> {
-        let operations = match edit::is_text(&self.fields) {
-            true => vec![edit::text_operation(&self.fields, &self.text().await?)?],
-            false => edit::parameter_operations(&self.fields)?,
+    async fn make_plan(&self, action: Option<&Action>) -> Result<Plan> {
+        let operations = match action {
+            Some(action) => action.operations()?,
+            None if edit::is_text(&self.fields) => {
+                vec![edit::text_operation(&self.fields, &self.text().await?)?]
+            }
+            None => edit::parameter_operations(&self.fields)?,
         };
-        plans::plan(&self.state, &self.caller, operations).await
+        let force = Force::from(self.fields.get(plan::FORCE).is_some());
+        plans::plan(&self.state, &self.caller, operations, force).await
     }
 
     async fn show(
@@ -144,7 +153,9 @@ impl Request {
         let known = plans::get(state, caller, id).ok();
         let plan = match (error.more.plan.clone().or(known), &action) {
             (Some(plan), _) => plan,
-            (None, Some(action)) => plans::plan(state, caller, action.operations()?).await?,
+            (None, Some(action)) => {
+                plans::plan(state, caller, action.operations()?, Force::No).await?
+            }
             (None, None) => return Err(error),
         };
         self.show(&plan, action.as_ref(), Some(&error)).await

@@ -136,11 +136,13 @@ fn fencing(context: Context<'_>) -> Option<(Icon, Markup)> {
         .filter(|node| node.fencing.as_ref().is_some_and(has_failed))
         .map(|node| node.name.as_str())
         .collect();
-    let lacks_device = model.problems.iter().any(|it| it.typed.0 == Kind::NoFenceDevice);
+    let has = |kind| model.problems.iter().any(|it| it.typed.0 == kind);
     Some(match (fencing.enabled?, fencing.devices, fencing.answering) {
         (false, ..) => (Icon::Warn, html! { "disabled" }),
         _ if !failed.is_empty() => (Icon::Failed, html! { "failed for " (some_of(failed)) }),
-        _ if lacks_device => (Icon::Failed, html! { "no device" }),
+        _ if has(Kind::NoFenceDevice) => (Icon::Failed, html! { "no device" }),
+        _ if has(Kind::NodeNotFenceable) => (Icon::Failed, html! { "not for every node" }),
+        _ if has(Kind::FencingUnsafe) => (Icon::Warn, html! { "unsafe" }),
         (_, 0, _) => (Icon::Fine, html! { "enabled" }),
         (_, all, running) => (
             if running < all { Icon::Warn } else { Icon::Fine },

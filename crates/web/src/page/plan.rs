@@ -2,17 +2,45 @@
 
 use maud::{Markup, html};
 
-use super::action::Action;
+use super::action::{Action, Fields};
 use super::layout::{Tab, View};
 use super::time;
 use super::widgets::{
     Context, Weight, count, error_box, hidden_fields, link_button, numbered, resource_link,
     sentence, some_of, working,
 };
+use crate::auth::Role;
 use crate::error::Error;
 use crate::model::{Location, NotRunning, Outcome, Plan, ResourceRole};
 
 const LINES_MAX: usize = 200;
+/// The form field that requests a plan despite a refusal.
+pub const FORCE: &str = "force";
+
+/// The button that submits a refused form again, with force.
+pub fn force_button(error: &Error) -> Markup {
+    html! { @if error.more.needs_force { button name=(FORCE) value="1" { "Preview it anyway…" } } }
+}
+
+/// An action that is refused unless an administrator forces it.
+pub fn refused(context: Context<'_>, fields: &Fields, error: &Error) -> View {
+    let may_force = context.role >= Role::Administer;
+    View::new(context, Tab::Changes, error.kind.title(), |_| {
+        html! {
+            div.head { h1 { (sentence(error.kind.title())) } }
+            section.sheet {
+                form method="post" action="/plan" {
+                    @for (name, value) in &fields.0 { input type="hidden" name=(name) value=(value); }
+                    div.fields { (error_box(error)) }
+                    div.buttons.commit {
+                        (link_button("/", "Cancel", Weight::Normal))
+                        @if may_force { (force_button(error)) }
+                    }
+                }
+            }
+        }
+    })
+}
 
 /// `action` is `None` for an edit of the configuration. `error` is that of a failed commit.
 pub fn view(

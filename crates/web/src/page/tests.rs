@@ -213,6 +213,19 @@ async fn the_stream_sends_only_the_fragments_that_changed() {
 }
 
 #[tokio::test]
+async fn stopping_the_last_fence_device_needs_force() {
+    let site = Site::new(shop().readings());
+    let mut fields = vec![("verb", "stop"), ("subject", "power")];
+    let (status, html) = site.post("/plan", &fields).await;
+    assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY);
+    assert_shows(&html, &["power is stopped", "Preview it anyway"]);
+    fields.push(("force", "1"));
+    let (status, html) = site.post("/plan", &fields).await;
+    assert_eq!(status, StatusCode::OK);
+    assert_shows(&html, &["power is stopped", "Commit"]);
+}
+
+#[tokio::test]
 async fn an_edit_plans_only_the_edited_fields_and_keeps_rejected_input() {
     let site = Site::new(shop().readings());
     let fields = [

@@ -127,12 +127,15 @@ fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Optio
                       differently. Nothing was committed.";
         let mut error = Error::new(ErrorKind::PlanOutdated, detail);
         let ops = proposal.ops.clone();
-        error.more.plan = Some(propose::propose(state, caller, ops, &Cancelled::default())?);
+        error.more.plan =
+            Some(propose::propose(state, caller, ops, proposal.force, &Cancelled::default())?);
         return Err(error);
     }
     if is_empty {
         return Ok(None);
     }
+    // Another change may have removed the node's other fence device since the plan was made.
+    propose::review(state, caller, (&real, &merged), proposal.force, &secrets)?;
     let (reader, writer) = (access::open_complete(state)?, access::open_as(state, caller)?);
     let mut store =
         Store { reader, writer, first: Some(real), read: CibVersion::default(), written: None };
@@ -141,7 +144,9 @@ fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Optio
             configure::conflict(ErrorKind::Conflict, &all, &secrets)
         }
         CommitError::Conflicts(_) => Error::new(ErrorKind::Conflict, error.to_string()),
-        CommitError::Refused(_) => Error::new(ErrorKind::Refused, error.to_string()),
+        CommitError::Refused(_) | CommitError::NeedsForce(_) => {
+            Error::new(ErrorKind::Refused, error.to_string())
+        }
         CommitError::TooManyRetries(_) => Error::new(ErrorKind::Busy, error.to_string()),
     })?;
     Ok(store.written.map(ChangeNumber))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use admin::change::CommitError;
+use admin::review::Force;
 use admin::source::Source;
 use admin::undo::{self, UndoError};
 use agents::class::{AgentName, Class};
@@ -147,14 +148,16 @@ pub(super) fn undo(
         changes::journal(state, || access::current(state).map(Some))?.ok_or_else(unknown)?;
     let now = Arc::new(without_status(&now).with_child(Element::new("status")));
     let mut copy = Source::in_memory(now.clone());
-    let warnings = undo::undo(&mut copy, &journal, change.0).map_err(|error| match error {
-        UndoError::Unknown(_) => unknown(),
-        UndoError::JournalBehind => Error::new(ErrorKind::Busy, error.to_string()),
-        UndoError::Commit(CommitError::Conflicts(all)) => {
-            conflict(ErrorKind::InTheWay, &all, secrets)
-        }
-        other => Error::new(ErrorKind::Refused, other.to_string()),
-    })?;
+    // The plan is reviewed as a whole, later.
+    let warnings =
+        undo::undo(&mut copy, &journal, change.0, Force::Yes).map_err(|error| match error {
+            UndoError::Unknown(_) => unknown(),
+            UndoError::JournalBehind => Error::new(ErrorKind::Busy, error.to_string()),
+            UndoError::Commit(CommitError::Conflicts(all)) => {
+                conflict(ErrorKind::InTheWay, &all, secrets)
+            }
+            other => Error::new(ErrorKind::Refused, other.to_string()),
+        })?;
     let undone = copy.document().map_err(access::unreachable)?;
     let merged = merge::merge(&now, &undone, cib);
     Ok((merged.map_err(|all| conflict(ErrorKind::InTheWay, &all, secrets))?, warnings))
@@ -254,6 +257,8 @@ pub(super) fn verify(
             findings(before).messages.into_iter().map(|message| message.text).collect();
         let added = |severity: Severity| -> Vec<String> {
             let all = found.messages.iter().filter(|message| message.severity == severity);
+            // The review reports a new invalid value.
+            let all = all.filter(|message| message.source != admin::verify::INVALID_VALUE);
             all.map(|message| message.text.clone()).filter(|text| !known.contains(text)).collect()
         };
         let errors = added(Severity::ConfigError);

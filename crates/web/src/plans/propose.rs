@@ -1,5 +1,6 @@
 //! Makes a plan from operations.
 
+use admin::review::{Force, Refusal, Review};
 use cib::merge;
 use ring::rand::SystemRandom;
 use xml::Element;
@@ -55,11 +56,38 @@ pub(super) fn merge_into(
     if access::may_change(caller, real, &merged) { Ok(merged) } else { Err(access::denied()) }
 }
 
+/// Refuses an invalid value or the loss of fencing, unless it is forced. Returns the warnings.
+pub(super) fn review(
+    state: &AppState,
+    caller: &Caller,
+    (real, merged): (&Element, &Element),
+    force: Force,
+    secrets: &Secrets,
+) -> Result<Vec<String>> {
+    let votes = state.snapshot().readings.observed.votes;
+    let review = Review::of(real, merged, votes).permit(force).map_err(|Refusal(reasons)| {
+        // The reasons may name objects that ACLs hide.
+        let reads_all = caller
+            .readable(real)
+            .is_some_and(|read| read.child("configuration") == real.child("configuration"));
+        let reasons = match reads_all {
+            true => reasons.iter().map(|reason| secrets.redact(reason)).collect(),
+            false => vec!["The change has an invalid value, or breaks fencing.".to_owned()],
+        };
+        let mut error = configure::refused("/do", reasons)
+            .with_help("Correct the change. An administrator can also force it.");
+        error.more.needs_force = true;
+        error
+    })?;
+    Ok([review.refusals, review.warnings].concat())
+}
+
 /// Makes a plan and stores it.
 pub(super) fn propose(
     state: &AppState,
     caller: &Caller,
     ops: Vec<Op>,
+    force: Force,
     cancelled: &Cancelled,
 ) -> Result<Plan> {
     access::require_live(state)?;
@@ -90,7 +118,8 @@ pub(super) fn propose(
         wanted = read.clone();
     } else {
         let merged = merge_into(&real, (&read, &wanted), caller, &secrets)?;
-        let added = configure::verify(&real, &merged, &ops, &secrets)?;
+        let mut added = review(state, caller, (&real, &merged), force, &secrets)?;
+        added.extend(configure::verify(&real, &merged, &ops, &secrets)?);
         // The checks cover the whole configuration, so their warnings may name objects that ACLs
         // hide. Only a caller who can read everything gets them.
         if read.child("configuration") == real.child("configuration") {
@@ -122,7 +151,7 @@ pub(super) fn propose(
         commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
     };
     let (read, wanted) = (without_status(&read), without_status(&wanted));
-    let proposal = Proposal { plan: plan.clone(), ops, read, wanted, effects, placement };
+    let proposal = Proposal { plan: plan.clone(), ops, force, read, wanted, effects, placement };
     state.plans().add(caller, proposal);
     Ok(plan)
 }

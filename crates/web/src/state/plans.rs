@@ -32,6 +32,7 @@ pub enum Effect {
 pub struct Proposal {
     pub plan: Plan,
     pub ops: Vec<Op>,
+    pub force: admin::review::Force,
     /// The configuration before and after the plan, without the status.
     pub read: Element,
     pub wanted: Element,

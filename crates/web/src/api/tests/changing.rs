@@ -14,6 +14,23 @@ fn configure(text: &str) -> Value {
 }
 
 #[tokio::test]
+async fn an_invalid_value_or_a_fatal_timeout_needs_force() {
+    let cluster = Cluster::new();
+    for (value, reason) in [("soon", "invalid value 'soon'"), ("10s", "would stop Pacemaker on n1")]
+    {
+        let ops = option("stonith-watchdog-timeout", value);
+        let refused = cluster.plan(ops.clone()).await;
+        assert_eq!((refused.status, &refused.json["needs_force"]), (422, &json!(true)));
+        assert!(refused.text.contains(reason), "{}", refused.text);
+        let body = json!({"do": ops, "force": true}).to_string();
+        let (caller, headers) = (token(Role::Administer), [("content-type", "application/json")]);
+        let forced = cluster.send(&caller, "POST /plans", &headers, &body).await;
+        assert!(forced.json["warnings"].to_string().contains(reason), "{}", forced.text);
+        assert!(matches!(cluster.commit(&forced).await.status, 200 | 202));
+    }
+}
+
+#[tokio::test]
 async fn each_operation_predicts_its_steps_and_names_its_command() {
     let cluster = Cluster::new();
     let before = cluster.cib();

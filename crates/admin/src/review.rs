@@ -1,0 +1,210 @@
+//! Reviews a change before it is written: invalid values, and its effect on fencing.
+
+use std::sync::Arc;
+
+use status::coverage::{Coverage, Effect, Known, NodeCoverage, Risk, Verdict, coverage};
+use status::problems::Votes;
+use status::{View, clock};
+use xml::Element;
+
+use crate::source::{Call, Source};
+
+/// The findings for a change. They are clauses without a full stop.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Review {
+    /// Why the change is written only if it is forced.
+    pub refusals: Vec<String>,
+    /// What becomes unsafe, but may be a step towards a complete configuration.
+    pub warnings: Vec<String>,
+    /// What would fence the nodes for which that changes, besides those named above.
+    pub fencing: Vec<String>,
+}
+
+/// A change that is not written without force.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", .0.join("\n"))]
+pub struct Refusal(pub Vec<String>);
+
+/// Whether a change is written despite a [`Refusal`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Force {
+    No,
+    Yes,
+}
+
+impl From<bool> for Force {
+    fn from(is_forced: bool) -> Force {
+        if is_forced { Force::Yes } else { Force::No }
+    }
+}
+
+impl Review {
+    /// Compares two CIBs. `after` is judged with the status of `before`. What was wrong before is
+    /// not reported, so it does not stand in the way of other changes.
+    pub fn of(before: &Element, after: &Element, votes: Option<Votes>) -> Review {
+        let invalid = cib::invalid::entered(before, after);
+        let mut review = Review::default();
+        review.refusals.extend(invalid.iter().map(ToString::to_string));
+        let mut changed = before.clone();
+        if let Some(configuration) = after.child("configuration") {
+            changed.child_or_new("configuration").clone_from(configuration);
+        }
+        let (now, known) = (clock::now(), Known { votes, sbd: None });
+        let of = |cib| coverage(&View::new(cib, now, None), &known);
+        review.compare(&of(before.clone()), &of(changed));
+        review
+    }
+
+    fn compare(&mut self, before: &Coverage, after: &Coverage) {
+        for risk in after.risks.iter().filter(|it| !before.risks.iter().any(|old| same(old, it))) {
+            match risk {
+                Risk::DaemonsStop { node, error } => self.refusals.push(format!(
+                    "this change would stop Pacemaker on {node}, and keep it from starting: {error}"
+                )),
+                _ => self.warnings.push(format!("{risk}. {}", risk.advice())),
+            }
+        }
+        for node in after.nodes.iter().filter(|_| after.is_enabled) {
+            let old = before.node(&node.node);
+            let was = old.filter(|_| before.is_enabled).map(NodeCoverage::verdict);
+            if old.is_some_and(|old| loses_last_means(old, node, after)) {
+                self.refusals.push(format!("after this change, {node}"));
+            } else if node.verdict().is_possible() {
+                if was.is_none() || old != Some(node) {
+                    self.fencing.push(node.to_string());
+                }
+            } else if was.is_none_or(Verdict::is_possible) {
+                self.warnings.push(node.to_string());
+            }
+        }
+    }
+
+    pub fn permit(self, force: Force) -> Result<Review, Refusal> {
+        match force {
+            Force::No if !self.refusals.is_empty() => Err(Refusal(self.refusals)),
+            Force::No | Force::Yes => Ok(self),
+        }
+    }
+}
+
+fn same(one: &Risk, other: &Risk) -> bool {
+    match (one, other) {
+        (Risk::DaemonsStop { node, .. }, Risk::DaemonsStop { node: other, .. }) => node == other,
+        _ => std::mem::discriminant(one) == std::mem::discriminant(other),
+    }
+}
+
+fn loses_last_means(old: &NodeCoverage, new: &NodeCoverage, after: &Coverage) -> bool {
+    // A device without a host list may never have fenced this node. Giving it a list, or banning it
+    // from its own target, is a usual step. So it is lost only if no node can use it any more.
+    let is_narrowed = || {
+        old.possible().flat_map(|attempt| &attempt.means).any(|means| {
+            matches!(means.effect, Ok(Effect::Device { lists_node: false, .. }))
+                && after.usable_devices.contains(&means.id)
+        })
+    };
+    let (was, is) = (old.verdict(), new.verdict());
+    !is.is_possible() && is < was && !(was == Verdict::Unknown && is_narrowed())
+}
+
+/// Tries requests on a copy of a CIB, to review them before they are sent.
+pub struct Rehearsal {
+    before: Arc<Element>,
+    /// The copy, for the requests to work on.
+    pub copy: Source,
+}
+
+impl Rehearsal {
+    pub fn new(before: Arc<Element>) -> Rehearsal {
+        Rehearsal { copy: Source::in_memory(before.clone()), before }
+    }
+
+    /// Reviews all that was done to the copy.
+    pub fn permit(&mut self) -> Result<(), Refusal> {
+        let Ok(after) = self.copy.document() else { return Ok(()) };
+        Review::of(&self.before, &after, None).permit(Force::No).map(drop)
+    }
+
+    /// Performs a request on the copy and reviews the result. If the request fails there, the real
+    /// one reports the error.
+    pub fn try_call(&mut self, call: &Call<'_>) -> Result<(), Refusal> {
+        drop(self.copy.call(call));
+        self.permit()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pairs(id: &str, words: &str) -> String {
+        let pairs = words.split_whitespace().filter_map(|word| word.split_once('='));
+        pairs.map(|(n, v)| format!("<nvpair id='{id}-{n}' name='{n}' value='{v}'/>")).collect()
+    }
+
+    /// Three nodes without sbd. Each device is an id and its parameters.
+    fn cib(options: &str, devices: &[(&str, &str)]) -> Element {
+        let device = |(id, params): &(&str, &str)| {
+            format!(
+                "<primitive id='{id}' class='stonith' type='fence_x'><instance_attributes \
+                 id='{id}-i'>{}</instance_attributes></primitive>",
+                pairs(id, params)
+            )
+        };
+        let text = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='o'>{}\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='a'/>\
+             <node id='2' uname='b'/><node id='3' uname='c'/></nodes><resources>{}</resources>\
+             </configuration></cib>",
+            pairs("o", options),
+            devices.iter().map(device).collect::<String>()
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    const ALL: (&str, &str) = ("f", "pcmk_host_list=a,b,c");
+    const ONLY_A: (&str, &str) = ("f", "pcmk_host_list=a");
+    const OFF: &str = "stonith-enabled=false";
+
+    fn counts(before: &Element, after: &Element) -> (usize, usize) {
+        let review = Review::of(before, after, None);
+        (review.refusals.len(), review.warnings.len())
+    }
+
+    #[test]
+    fn removing_the_last_means_is_refused_while_fencing_is_enabled() {
+        let whole = cib("", &[ALL]);
+        let review = Review::of(&whole, &cib("", &[("f", "pcmk_host_list=a,b")]), None);
+        let text = "after this change, nothing can fence c: no device lists the node";
+        assert_eq!(review.clone().permit(Force::No), Err(Refusal(vec![text.into()])));
+        assert!(review.permit(Force::Yes).is_ok());
+        assert_eq!(counts(&cib("", &[("f", "")]), &cib("", &[])), (3, 0));
+        assert_eq!(counts(&whole, &cib(OFF, &[])), (0, 0));
+        assert_eq!(counts(&whole, &cib("", &[("g", ALL.1)])), (0, 0));
+    }
+
+    #[test]
+    fn a_cluster_can_be_built_step_by_step() {
+        let first = Review::of(&cib("", &[]), &cib("", &[ONLY_A]), None);
+        assert_eq!(first.fencing, ["a would be fenced by f"]);
+        assert_eq!((first.refusals.len(), first.warnings.len()), (0, 0));
+        assert_eq!(counts(&cib("", &[("f", "")]), &cib("", &[ONLY_A])), (0, 2));
+        assert_eq!(counts(&cib(OFF, &[ONLY_A]), &cib("", &[ONLY_A])), (0, 2));
+    }
+
+    #[test]
+    fn a_watchdog_timeout_without_sbd_is_refused_but_can_be_removed() {
+        for value in ["10s", "-1"] {
+            let fatal = cib(&format!("{OFF} stonith-watchdog-timeout={value}"), &[]);
+            assert_eq!(counts(&cib(OFF, &[]), &fatal), (3, 0));
+            assert_eq!(counts(&fatal, &cib(OFF, &[])), (0, 0));
+        }
+    }
+
+    #[test]
+    fn only_a_new_invalid_value_is_refused() {
+        let invalid = ("f", "pcmk_host_list=a,b,c pcmk_delay_max=soon");
+        assert_eq!(counts(&cib("", &[ALL]), &cib("", &[invalid])), (1, 0));
+        assert_eq!(counts(&cib("", &[invalid]), &cib("batch-limit=3", &[invalid])), (0, 0));
+    }
+}
