@@ -3,12 +3,14 @@
 use crate::session::PeerResult;
 use base::NodeId;
 use cib::connections::Connection;
+use cib::invalid::InvalidValue;
 use cib::settings::{
     FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
 };
 use corosync::measurements::Measurements;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
+use status::coverage::Coverage;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -117,7 +119,10 @@ pub struct Cluster {
     /// Whether the CIB came from the running cluster rather than from disk.
     pub is_live: bool,
     pub options: Options,
-    pub fencing_devices: Vec<String>,
+    /// What would fence each node.
+    pub coverage: Coverage,
+    /// The options and fence device parameters whose values do not parse.
+    pub invalid_values: Vec<InvalidValue>,
     pub nodes: Vec<String>,
     /// The Pacemaker Remote connections that the resources require.
     pub connections: Vec<Connection>,

@@ -8,6 +8,7 @@ use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, StartBlocker}
 use crate::sys;
 use admin::source::{CibLocation, OpenMode};
 use base::{NodeId, paths};
+use cib::fencing::watchdog::Sbd;
 use cib::settings::Values;
 use corosync::daemon::Machine;
 use corosync::measurements::{self, Measurements};
@@ -15,14 +16,15 @@ use corosync_client::CsError;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::Host as _;
 use corosync_conf::totem;
+use pacemaker_client::sbd;
+use status::View;
+use status::coverage::{Known, coverage};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 use xml::Element;
 
 const MAX_RULES_SHOWN: usize = 5;
-/// The default of `SBD_WATCHDOG_TIMEOUT`.
-const SBD_WATCHDOG_S: u64 = 5;
 
 /// Collects everything except the results of probing peers.
 pub(crate) fn facts(config: &Path) -> Facts {
@@ -63,20 +65,19 @@ pub(crate) fn facts(config: &Path) -> Facts {
     }
     facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.options.watchdog) {
-        let read = |file: &paths::HostPath| std::fs::read_to_string(file.path()).ok();
-        let settings = read(&paths::SBD_DEFAULT).or_else(|| read(&paths::SBD_SYSCONFIG));
-        facts.sbd_watchdog_s = Some(sbd_watchdog_s(&settings.unwrap_or_default()));
+        facts.sbd_watchdog_s =
+            Some(sbd::configured_timeout().ms_or_default().unsigned_abs() / 1000);
     }
     facts
 }
 
-/// Reads `SBD_WATCHDOG_TIMEOUT` from sbd's settings. The last assignment wins.
-fn sbd_watchdog_s(settings: &str) -> u64 {
-    let value = |line: &str| {
-        let text = line.trim().strip_prefix("SBD_WATCHDOG_TIMEOUT=")?.split_whitespace().next()?;
-        text.trim_matches(['"', '\'']).parse().ok()
-    };
-    settings.lines().rev().find_map(value).unwrap_or(SBD_WATCHDOG_S)
+/// sbd starts and stops with corosync. While that is down, an enabled sbd counts as running.
+fn local_sbd(corosync_runs: bool) -> Sbd {
+    let would_start = || !corosync_runs && output("systemctl", &["is-enabled", "sbd"]).is_some();
+    match sbd::pid().is_some() || would_start() {
+        true => Sbd::Runs(sbd::configured_timeout()),
+        false => Sbd::Absent,
+    }
 }
 
 fn selinux() -> Option<crate::facts::SelinuxLabel> {
@@ -172,8 +173,9 @@ fn key_path(facts: &Facts) -> String {
 }
 
 /// The folders that the cluster writes to, and what it stores there.
-const DISKS: [(&paths::HostPath, &str); 3] = [
+const DISKS: [(&paths::HostPath, &str); 4] = [
     (&paths::PACEMAKER_STATE, "the CIB"),
+    (&paths::CIB, "the CIB"),
     (&paths::COROSYNC_STATE, "the ring id"),
     (&paths::LOGS, "the logs"),
 ];
@@ -184,7 +186,11 @@ fn disks() -> Vec<Disk> {
         let stat = rustix::fs::statvfs(path).ok()?;
         Some(Disk { path, purpose, free: stat.f_bavail.saturating_mul(stat.f_frsize) })
     };
-    DISKS.into_iter().filter_map(disk).collect()
+    // The CIB's folder is listed only if it is a file system of its own.
+    let device = |path: &str| rustix::fs::stat(path).ok().map(|stat| stat.st_dev);
+    let mut disks: Vec<Disk> = DISKS.into_iter().filter_map(disk).collect();
+    disks.dedup_by_key(|disk| (disk.purpose, device(disk.path)));
+    disks
 }
 
 fn key_file(facts: &Facts) -> KeyFile {
@@ -292,11 +298,12 @@ fn cluster(running: bool) -> Option<Cluster> {
         Some((xml::parse(&text).ok()?, file.display().to_string()))
     };
     let (document, source) = if running { live().or_else(stored) } else { stored() }?;
-    Some(summarize_cib(&document, source))
+    let votes = running.then(crate::problems::votes).flatten();
+    let known = Known { votes, sbd: Some((Machine.nodename(), local_sbd(running))) };
+    Some(summarize_cib(&document, source, &known))
 }
 
-fn summarize_cib(document: &Element, source: String) -> Cluster {
-    let resources = document.at(&["configuration", "resources"]);
+pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -> Cluster {
     let connections = cib::connections::required(document);
     let key = (!connections.is_empty()).then(admin::remote_key::check);
     let nodes = document.at(&["configuration", "nodes"]);
@@ -305,14 +312,8 @@ fn summarize_cib(document: &Element, source: String) -> Cluster {
         source,
         feature_set: document.get("crm_feature_set").unwrap_or_default().to_owned(),
         options: Options::read(&Values::without_rules(document)),
-        fencing_devices: resources
-            .into_iter()
-            .flat_map(Element::descendants)
-            .filter(|element| {
-                element.name() == "primitive" && element.get("class") == Some("stonith")
-            })
-            .filter_map(|element| element.id().map(str::to_owned))
-            .collect(),
+        coverage: coverage(&View::new(document.clone(), status::clock::now(), None), known),
+        invalid_values: cib::invalid::stored(document),
         nodes: nodes
             .into_iter()
             .flat_map(|section| section.children_named("node"))
@@ -338,12 +339,6 @@ mod tests {
     }
 
     #[test]
-    fn the_watchdog_timeout_of_sbd() {
-        assert_eq!(sbd_watchdog_s("#SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\n"), 5);
-        assert_eq!(sbd_watchdog_s("SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\"15\" # s"), 15);
-    }
-
-    #[test]
     fn the_doctor_reads_the_options_declared_for_it() {
         let differences = Reader::Doctor.check(|values| {
             Options::read(values);
@@ -358,9 +353,11 @@ mod tests {
             <nvpair id="c" name="no-quorum-policy" value="freeze"/>
             </cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
             <resources><primitive id="f" class="stonith" type="x"/></resources></configuration></cib>"#;
-        let cluster = summarize_cib(&xml::parse(text).expect("xml"), String::new());
+        let cluster =
+            summarize_cib(&xml::parse(text).expect("xml"), String::new(), &Known::default());
         assert!(!cluster.options.fencing);
         assert_eq!(cluster.options.no_quorum, NoQuorum::Freeze);
-        assert_eq!((cluster.fencing_devices, cluster.nodes), (vec!["f".into()], vec!["n1".into()]));
+        assert!(cluster.coverage.usable_devices.contains("f"));
+        assert_eq!(cluster.nodes, ["n1"]);
     }
 }

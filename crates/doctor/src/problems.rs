@@ -51,7 +51,8 @@ pub fn of(view: &View) -> Vec<Problem> {
     problems(Some(view), &observed)
 }
 
-fn votes() -> Option<Votes> {
+/// The state of the local votequorum, if it responds.
+pub fn votes() -> Option<Votes> {
     // Node id 0 selects the local node.
     let info = Votequorum::connect().ok()?.info(NodeId(0)).ok()?;
     Some(Votes {
