@@ -398,21 +398,7 @@ fn add_fence(args: &Args) -> Result<(), String> {
     };
     let progress = |what: &str| println!("{what}");
     let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), &progress)?;
-    println!("the cluster has the device {}", added.id);
-    if added.without.is_empty() {
-        println!(
-            "every node has a fence device. Test each with `stonith_admin --reboot NODE` (this \
-             really reboots the node)"
-        );
-    } else {
-        println!("still without one: {} (add a fence device for each)", added.without.join(", "));
-    }
-    if let Some(line) = added.delay {
-        println!(
-            "if the two nodes lose contact, each fences the other; add a delay so that one \
-             survives:\n    {line}"
-        );
-    }
+    print!("{added}");
     Ok(())
 }
 

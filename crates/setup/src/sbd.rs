@@ -16,8 +16,8 @@ pub(crate) const UNIT: &str = "sbd.service";
 static SETTINGS: [&HostPath; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
 /// sbd's limit.
 const DEVICES_MAX: usize = 3;
-/// In seconds.
-const WATCHDOG_TIMEOUT: u32 = 15;
+/// The `SBD_WATCHDOG_TIMEOUT` that [`prepare`] sets, in seconds.
+pub const WATCHDOG_TIMEOUT: u32 = 15;
 
 #[derive(Clone, Debug, Default)]
 pub struct SbdOptions {

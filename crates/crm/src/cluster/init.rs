@@ -176,6 +176,10 @@ fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
     let devices = args.sbd_devices.join(",");
     let device =
         format!("configure primitive stonith-sbd stonith:fence_sbd params devices={devices}");
+    let watchdog = format!(
+        "configure property stonith-enabled=true stonith-watchdog-timeout={}",
+        2 * sbd::WATCHDOG_TIMEOUT
+    );
     // Configure fencing first. While it is enabled without a device, a configuration that has
     // resources cannot be committed.
     let mut lines = Vec::new();
@@ -183,9 +187,7 @@ fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
         lines.extend([&device[..], "configure property stonith-enabled=true"]);
     } else if args.sbd_diskless {
         console::warning("Without a disk, sbd requires at least three nodes or a quorum device");
-        // -1 selects twice the value of SBD_WATCHDOG_TIMEOUT.
-        let line = "configure property stonith-enabled=true stonith-watchdog-timeout=-1";
-        lines.extend([line, "configure property stonith-timeout=60"]);
+        lines.extend([&watchdog[..], "configure property stonith-timeout=60"]);
     } else {
         console::warning(
             "Fencing is off (stonith-enabled=false), so a split network can destroy data: set up \

@@ -1,6 +1,16 @@
 //! Suggests fence devices for the hardware that was detected on a host. No I/O.
 
+use cib::fencing::watchdog::SbdTimeout;
+
 use super::host::{Bmc, Disk, Host, Kind};
+
+/// sbd's configuration on this host.
+#[derive(Clone, Debug)]
+pub struct SbdSettings {
+    /// The path of the file, which depends on the distribution.
+    pub file: &'static str,
+    pub timeout: SbdTimeout,
+}
 
 /// A fencing method and how to set it up.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -11,12 +21,12 @@ pub struct Proposal {
 }
 
 /// Returns the suitable methods, best first. `node` is the local node, `count` the number of nodes.
-pub fn proposals(host: &Host, node: &str, count: usize) -> Vec<Proposal> {
+pub fn proposals(host: &Host, node: &str, count: usize, sbd: &SbdSettings) -> Vec<Proposal> {
     let mut found = Vec::new();
     found.extend(host.bmc.map(|bmc| by_bmc(bmc, node)));
     found.extend(by_hypervisor(host, node));
-    found.extend(by_disk(&host.disks, host));
-    found.extend(by_watchdog(host, count));
+    found.extend(by_disk(&host.disks, host, sbd));
+    found.extend(by_watchdog(host, count, sbd));
     found
 }
 
@@ -71,7 +81,7 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
     })
 }
 
-fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
+fn by_disk(disks: &[Disk], host: &Host, sbd: &SbdSettings) -> Option<Proposal> {
     let mut disks: Vec<&Disk> = disks.iter().collect();
     // Prefer a disk that is initialized for sbd, then the smallest: sbd needs only a megabyte.
     disks.sort_by_key(|disk| (!disk.is_sbd, disk.size));
@@ -81,8 +91,8 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     let watchdog = watchdog.map_or("/dev/watchdog", |watchdog| watchdog.device.as_str());
     let mut lines = vec![
         format!(
-            "on every node, set SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in /etc/default/sbd",
-            disk.device
+            "on every node, set SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in {}",
+            disk.device, sbd.file
         ),
         "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
         add_fence_command("fence_sbd", &format!("--node NODE … devices={}", disk.device)),
@@ -109,7 +119,7 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
     })
 }
 
-fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
+fn by_watchdog(host: &Host, count: usize, sbd: &SbdSettings) -> Option<Proposal> {
     let watchdog =
         host.watchdogs.iter().find(|watchdog| !watchdog.is_software).or(host.watchdogs.first())?;
     let weak = if watchdog.is_software {
@@ -118,6 +128,7 @@ fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
         ""
     };
     let votes = if count < 3 { " It needs three nodes or a quorum device." } else { "" };
+    let wait_s = sbd.timeout.recommended_s();
     Some(Proposal {
         description: format!(
             "A watchdog alone ({}, {}{weak}) can reset a node that has lost quorum, without any \
@@ -125,9 +136,16 @@ fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
             watchdog.device, watchdog.identity
         ),
         lines: vec![
-            format!("on every node, set SBD_WATCHDOG_DEV={} in /etc/default/sbd", watchdog.device),
+            format!(
+                "on every node, set SBD_WATCHDOG_DEV={} and SBD_WATCHDOG_TIMEOUT={} in {}",
+                watchdog.device,
+                wait_s / 2,
+                sbd.file
+            ),
             "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
-            "crm configure property stonith-enabled=true stonith-watchdog-timeout=-1".to_owned(),
+            format!(
+                "crm configure property stonith-enabled=true stonith-watchdog-timeout={wait_s}"
+            ),
         ],
     })
 }
@@ -156,13 +174,16 @@ mod tests {
         Host { kind, instance: None, bmc: None, watchdogs: vec![], disks: vec![] }
     }
 
+    const SBD: SbdSettings =
+        SbdSettings { file: "/etc/sysconfig/sbd", timeout: SbdTimeout::Ms(15_000) };
+
     /// The agent in each proposal's last line, `quorate cluster add-fence AGENT …`.
     fn agents(host: &Host) -> Vec<String> {
         let last = |proposal: Proposal| {
             let words = proposal.lines.last()?.split(' ').map(str::to_owned).collect::<Vec<_>>();
             words.get(3).cloned()
         };
-        proposals(host, "m1", 3).into_iter().filter_map(last).collect()
+        proposals(host, "m1", 3, &SBD).into_iter().filter_map(last).collect()
     }
 
     #[test]
@@ -179,7 +200,7 @@ mod tests {
         let shared = Host { disks, ..host(Kind::HyperV) };
         assert_eq!(agents(&shared), ["fence_sbd"]);
         assert!(
-            proposals(&shared, "m1", 2)[0]
+            proposals(&shared, "m1", 2, &SBD)[0]
                 .description
                 .starts_with("The disk /dev/b (SAS, 1024 MB) has")
         );
@@ -196,8 +217,10 @@ mod tests {
         };
         let host =
             Host { instance: Some("i-5".into()), watchdogs: vec![watchdog], ..host(Kind::Ec2) };
-        let found = proposals(&host, "m1", 2);
+        let found = proposals(&host, "m1", 2, &SBD);
         assert!(found[0].lines[0].contains("--node m1=i-5"), "{found:?}");
+        assert!(found[1].lines[0].ends_with("SBD_WATCHDOG_TIMEOUT=15 in /etc/sysconfig/sbd"));
+        assert!(found[1].lines[2].ends_with("stonith-watchdog-timeout=30"), "{found:?}");
         assert!(
             found[1].description.contains("if the kernel hangs")
                 && found[1].description.contains("three nodes")

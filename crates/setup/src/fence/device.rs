@@ -1,13 +1,16 @@
-//! A fence device given on the command line: its validation, the agent calls that test it, and its
-//! XML in the CIB. No I/O.
+//! A fence device given on the command line: its validation, the resources that it becomes, and the
+//! agent calls that test them. No I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use agents::fence::{Capabilities, FenceCall};
 use agents::meta::Metadata;
-use base::value::parse_bool;
-use cib::fencing::host_map;
+use cib::fencing::{InvalidParameter, Parameters, is_map_value};
+use cib::settings::{FENCING_TIMEOUT, Values};
 use xml::Element;
+
+/// The time that an agent needs besides waiting for the power, for example to log in. In seconds.
+const MARGIN_S: u64 = 15;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DeviceError {
@@ -29,18 +32,33 @@ pub enum DeviceError {
     UnknownNode(String, String),
     #[error("the id `{0}` is already in use; choose another one with --name")]
     DuplicateId(String),
+    #[error("invalid name for {0} on the device: it is empty or contains a control character")]
+    InvalidAlias(String),
+    #[error(transparent)]
+    InvalidValue(#[from] InvalidParameter),
 }
 
+/// What the user asks for.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Device {
-    pub id: String,
-    pub agent: String,
+pub struct Request {
+    id: String,
+    agent: String,
     /// The nodes that it fences, each with its name on the device if that differs.
-    pub nodes: Vec<(String, Option<String>)>,
+    nodes: Vec<(String, Option<String>)>,
     pub params: BTreeMap<String, String>,
 }
 
-impl Device {
+/// A resource, as it is stored.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Device {
+    pub id: String,
+    agent: String,
+    nodes: Vec<String>,
+    params: BTreeMap<String, String>,
+    capabilities: Capabilities,
+}
+
+impl Request {
     /// Parses the `NAME=VALUE` parameters in `words` and the `NODE[=ALIAS]` targets in `nodes`.
     /// `name` overrides the default resource id.
     pub fn read(
@@ -48,13 +66,13 @@ impl Device {
         words: &[String],
         nodes: &[String],
         name: Option<&str>,
-    ) -> Result<Device, DeviceError> {
+    ) -> Result<Request, DeviceError> {
         let pair = |word: &String| {
             let (name, value) =
                 word.split_once('=').ok_or(DeviceError::InvalidParameter(word.clone()))?;
             Ok((name.to_owned(), value.to_owned()))
         };
-        let mut params = words.iter().map(pair).collect::<Result<BTreeMap<_, _>, _>>()?;
+        let params = words.iter().map(pair).collect::<Result<BTreeMap<_, _>, DeviceError>>()?;
         let nodes: Vec<(String, Option<String>)> = nodes
             .iter()
             .map(|word| match word.split_once('=') {
@@ -65,14 +83,11 @@ impl Device {
         if nodes.is_empty() {
             return Err(DeviceError::NoTargets);
         }
-        if nodes.iter().any(|(_, alias)| alias.is_some()) {
-            let map = nodes
-                .iter()
-                .map(|(node, alias)| format!("{node}:{}", alias.as_deref().unwrap_or(node)));
-            params.insert("pcmk_host_map".into(), map.collect::<Vec<_>>().join(";"));
-        } else {
-            let list: Vec<&str> = nodes.iter().map(|(node, _)| node.as_str()).collect();
-            params.insert("pcmk_host_list".into(), list.join(" "));
+        let is_invalid = |alias: &String| alias.is_empty() || alias.contains(char::is_control);
+        if let Some((node, _)) =
+            nodes.iter().find(|(_, alias)| alias.as_ref().is_some_and(is_invalid))
+        {
+            return Err(DeviceError::InvalidAlias(node.clone()));
         }
         let short = agent.strip_prefix("fence_").unwrap_or(agent);
         let id = match (name, &nodes[..]) {
@@ -80,11 +95,11 @@ impl Device {
             (None, [(node, None)]) => format!("fence-{node}"),
             _ => format!("fence-{short}"),
         };
-        Ok(Device { id, agent: agent.to_owned(), nodes, params })
+        Ok(Request { id, agent: agent.to_owned(), nodes, params })
     }
 
-    /// Checks that the parameters and nodes exist and that the id is unused.
-    pub fn check(&self, meta: &Metadata, cib: &Element) -> Result<(), DeviceError> {
+    /// Checks that the parameters and nodes exist.
+    fn check(&self, meta: &Metadata, cib: &Element) -> Result<(), DeviceError> {
         let known = |name: &str| name.starts_with("pcmk_") || meta.parameter(name).is_some();
         if let Some(name) = self.params.keys().find(|name| !known(name)) {
             let near = meta.parameters.iter().map(|parameter| &parameter.name);
@@ -101,74 +116,127 @@ impl Device {
         if let Some((unknown, _)) = self.nodes.iter().find(|(node, _)| !all.contains(node)) {
             return Err(DeviceError::UnknownNode(unknown.clone(), all.join(", ")));
         }
-        let is_taken = cib.descendants().any(|element| element.id() == Some(&self.id));
-        if is_taken { Err(DeviceError::DuplicateId(self.id.clone())) } else { Ok(()) }
+        Ok(())
+    }
+
+    /// The resources to add: one, or one for each node if a host map cannot hold a node's name on
+    /// the device.
+    pub fn devices(&self, meta: &Metadata, cib: &Element) -> Result<Vec<Device>, DeviceError> {
+        self.check(meta, cib)?;
+        let mut common = Device {
+            id: self.id.clone(),
+            agent: self.agent.clone(),
+            nodes: self.nodes.iter().map(|(node, _)| node.clone()).collect(),
+            params: self.params.clone(),
+            capabilities: Capabilities::of(meta),
+        };
+        common.add_timeouts(meta, Values::without_rules(cib).get(&FENCING_TIMEOUT).as_secs());
+        let names =
+            || self.nodes.iter().map(|(node, alias)| (node, alias.as_ref().unwrap_or(node)));
+        let devices = if !names().all(|(_, name)| is_map_value(name)) {
+            names().map(|(node, name)| common.only_for(node, name)).collect()
+        } else if self.nodes.iter().any(|(_, alias)| alias.is_some()) {
+            let map: Vec<String> = names().map(|(node, name)| format!("{node}:{name}")).collect();
+            common.params.insert("pcmk_host_map".into(), map.join(";"));
+            vec![common]
+        } else {
+            common.params.insert("pcmk_host_list".into(), common.nodes.join(" "));
+            vec![common]
+        };
+        for device in &devices {
+            if let Some(error) = device.parameters().errors().first() {
+                return Err(error.clone().into());
+            }
+            if cib.descendants().any(|element| element.id() == Some(&device.id)) {
+                return Err(DeviceError::DuplicateId(device.id.clone()));
+            }
+        }
+        Ok(devices)
+    }
+}
+
+impl Device {
+    pub fn parameters(&self) -> Parameters {
+        Parameters::parse(&self.params)
+    }
+
+    /// A copy that always acts on the machine `name`.
+    fn only_for(&self, node: &str, name: &str) -> Device {
+        let mut params = self.params.clone();
+        let usual = if self.capabilities.plug { "plug" } else { "port" };
+        // With `none`, the fencer does not pass the node's name in another parameter as well.
+        let chosen = params.insert("pcmk_host_argument".into(), "none".into());
+        params.insert(chosen.filter(|it| it != "none").unwrap_or(usual.into()), name.into());
+        params.insert("pcmk_host_list".into(), node.into());
+        let id =
+            if self.nodes.len() == 1 { self.id.clone() } else { format!("{}-{node}", self.id) };
+        Device { id, nodes: vec![node.into()], params, ..self.clone() }
+    }
+
+    /// Allows the time that the agent itself waits for the power, where that exceeds the cluster's
+    /// timeout, as in clouds. A reboot waits twice.
+    fn add_timeouts(&mut self, meta: &Metadata, cluster_timeout_s: u64) {
+        let default = || meta.parameter("power_timeout")?.default.as_ref();
+        let power = self.params.get("power_timeout").or_else(default);
+        let Some(power_s) = power.and_then(|text| text.trim().parse::<u32>().ok()) else { return };
+        for (action, waits) in [("reboot", 2), ("off", 1), ("on", 1)] {
+            let needed_s = waits * u64::from(power_s) + MARGIN_S;
+            if needed_s > cluster_timeout_s {
+                self.params.entry(format!("pcmk_{action}_timeout")).or_insert(needed_s.to_string());
+            }
+        }
     }
 
     /// The agent calls that test the device without fencing: `monitor`, then `status` for each node
-    /// if the agent supports it.
-    pub fn test_calls(&self, meta: &Metadata) -> Vec<FenceCall> {
-        let abilities = Capabilities::of(meta);
+    /// if the agent supports it. They get their arguments as the fencer's calls do.
+    pub fn test_calls(&self) -> Vec<FenceCall> {
+        let Capabilities { status, automatic, on_target, .. } = self.capabilities;
         let call = |action: &str| FenceCall {
             action: action.into(),
             params: self.params.clone(),
-            capabilities: abilities,
+            capabilities: self.capabilities,
             ..FenceCall::default()
         };
-        let mut test_calls = vec![call("monitor")];
-        if abilities.status {
-            test_calls.extend(self.nodes.iter().map(|(node, alias)| FenceCall {
-                target: Some(node.clone()),
-                alias: alias.clone(),
-                ..call("status")
-            }));
-        }
-        test_calls
+        // The `monitor` of a device that each node unfences itself fails until then.
+        let monitor = (!(automatic && on_target && status)).then(|| call("monitor"));
+        let parameters = self.parameters();
+        let statuses = self.nodes.iter().filter(|_| status).map(|node| FenceCall {
+            target: Some(node.clone()),
+            alias: parameters.alias(node).map(str::to_owned),
+            ..call("status")
+        });
+        monitor.into_iter().chain(statuses).collect()
     }
 
-    /// Adds the device to the CIB, and enables fencing once every node has a device.
-    pub fn add(&self, cib: &mut Element) {
-        let set = format!("{}-instance_attributes", self.id);
-        let mut attributes = Element::new("instance_attributes").with("id", &set);
-        for (name, value) in &self.params {
-            let pair = Element::new("nvpair").with("id", format!("{set}-{name}"));
-            attributes.push(pair.with("name", name).with("value", value));
-        }
+    pub fn set(&mut self, name: &str, value: String) {
+        self.params.insert(name.into(), value);
+    }
+
+    pub fn element(&self) -> Element {
+        let set = |tag: &str, pairs: &mut dyn Iterator<Item = (&str, &str)>| {
+            let id = format!("{}-{tag}", self.id);
+            pairs.fold(Element::new(tag).with("id", &id), |set, (name, value)| {
+                let pair = Element::new("nvpair").with("id", format!("{id}-{name}"));
+                set.with_child(pair.with("name", name).with("value", value))
+            })
+        };
         let monitor = Element::new("op")
             .with("id", format!("{}-monitor-60s", self.id))
             .with("name", "monitor")
             .with("interval", "60s")
             .with("timeout", "60s");
-        let primitive = Element::new("primitive")
+        let mut params = self.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let mut primitive = Element::new("primitive")
             .with("id", &self.id)
             .with("class", "stonith")
             .with("type", &self.agent)
-            .with_child(attributes)
-            .with_child(Element::new("operations").with_child(monitor));
-        if let Some(resources) = cib.at_mut(&["configuration", "resources"]) {
-            resources.push(primitive);
+            .with_child(set("instance_attributes", &mut params));
+        // The scheduler does not read metadata, so only this attribute makes it unfence.
+        if self.capabilities.automatic {
+            primitive.push(set("meta_attributes", &mut [("provides", "unfencing")].into_iter()));
         }
-        if !without_device(cib).is_empty() {
-            return;
-        }
-        let options = cib.at_mut(&["configuration", "crm_config"]);
-        for set in options.into_iter().flat_map(Element::children_mut) {
-            for pair in set.children_mut() {
-                let is_fencing_option =
-                    matches!(pair.get("name"), Some("stonith-enabled" | "fencing-enabled"));
-                if is_fencing_option && pair.get("value").and_then(parse_bool) == Some(false) {
-                    pair.set("value", "true");
-                }
-            }
-        }
+        primitive.with_child(Element::new("operations").with_child(monitor))
     }
-}
-
-/// Whether this is a two-node cluster without a fencing delay. Its nodes would fence each other
-/// simultaneously when they lose contact.
-pub fn lacks_delay(cib: &Element) -> bool {
-    let is_delay = |e: &Element| e.get("name").is_some_and(|name| name.starts_with("pcmk_delay_"));
-    node_names(cib).len() == 2 && !cib.descendants().any(is_delay)
 }
 
 fn node_names(cib: &Element) -> Vec<String> {
@@ -176,49 +244,23 @@ fn node_names(cib: &Element) -> Vec<String> {
     nodes.filter_map(|node| node.get("uname").map(str::to_owned)).collect()
 }
 
-/// The nodes that no device covers. A device without a host list gets its targets from the agent,
-/// and is assumed to cover all nodes.
-pub fn without_device(cib: &Element) -> Vec<String> {
-    let resources = cib.at(&["configuration", "resources"]);
-    let devices = resources
-        .into_iter()
-        .flat_map(Element::descendants)
-        .filter(|element| element.name() == "primitive" && element.get("class") == Some("stonith"));
-    let mut covered = BTreeSet::new();
-    for device in devices {
-        let value = |name: &str| {
-            let mut pairs = device.descendants().filter(|element| element.name() == "nvpair");
-            pairs.find(|pair| pair.get("name") == Some(name))?.get("value")
-        };
-        match (value("pcmk_host_map"), value("pcmk_host_list")) {
-            (None, None) => return Vec::new(),
-            (map, list) => {
-                covered.extend(map.map(host_map).unwrap_or_default().into_keys());
-                let list = list.unwrap_or("").split([' ', ',', ';', '\t']);
-                covered.extend(list.filter(|name| !name.is_empty()).map(str::to_owned));
-            }
-        }
-    }
-    node_names(cib).into_iter().filter(|name| !covered.contains(name)).collect()
-}
-
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn words(line: &str) -> Vec<String> {
-        line.split_whitespace().map(str::to_owned).collect()
+    /// `on` holds the attributes of that action.
+    fn meta(on: &str, power_timeout: u32) -> Metadata {
+        let text = format!(
+            "<resource-agent name='fence_x'><parameters><parameter name='ip'/>\
+             <parameter name='username'/><parameter name='plug'/><parameter name='port'/>\
+             <parameter name='power_timeout'><content type='second' default='{power_timeout}'/>\
+             </parameter></parameters><actions><action name='on' {on}/><action name='off'/>\
+             <action name='status'/><action name='monitor'/></actions></resource-agent>"
+        );
+        Metadata::parse(&text).unwrap()
     }
 
-    fn meta() -> Metadata {
-        let text = "<resource-agent name='fence_x'><parameters><parameter name='ip'/>\
-                    <parameter name='username'/><parameter name='plug'/></parameters><actions>\
-                    <action name='off'/><action name='status'/><action name='monitor'/></actions>\
-                    </resource-agent>";
-        Metadata::parse(text).unwrap()
-    }
-
-    fn cib() -> Element {
+    pub(in crate::fence) fn cib() -> Element {
         xml::parse(
             "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='o-s' \
              name='stonith-enabled' value='false'/></cluster_property_set></crm_config><nodes>\
@@ -228,60 +270,89 @@ mod tests {
         .unwrap()
     }
 
-    fn device(line: &str, nodes: &str) -> Result<Device, DeviceError> {
-        Device::read("fence_x", &words(line), &words(nodes), None)
+    fn request(line: &str, nodes: &[&str]) -> Result<Request, DeviceError> {
+        let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+        let nodes: Vec<String> = nodes.iter().map(|node| (*node).to_owned()).collect();
+        Request::read("fence_x", &words, &nodes, None)
+    }
+
+    pub(in crate::fence) fn devices(line: &str, nodes: &[&str]) -> Vec<Device> {
+        request(line, nodes).unwrap().devices(&meta("", 20), &cib()).unwrap()
+    }
+
+    fn inputs(devices: &[Device]) -> Vec<String> {
+        devices.iter().flat_map(Device::test_calls).map(|call| call.input()).collect()
     }
 
     #[test]
     fn invalid_devices_are_rejected_with_a_reason() {
-        let error_text = |line: &str, nodes: &str| {
-            device(line, nodes).and_then(|d| d.check(&meta(), &cib())).unwrap_err().to_string()
-        };
-        assert!(
-            error_text("ip", "m1").starts_with("expected a parameter as NAME=VALUE, found `ip`")
-        );
-        let text = "fence_x has no parameter `usernam`; did you mean `username`?";
-        assert_eq!(error_text("usernam=x", "m1"), text);
-        assert_eq!(error_text("color=x", "m1"), "fence_x has no parameter `color`");
-        assert_eq!(error_text("ip=x", "m3"), "`m3` is not a node of this cluster (nodes: m1, m2)");
-        assert!(error_text("ip=x", "").starts_with("no nodes to fence"));
         let mut taken = cib();
-        device("ip=x", "m1").unwrap().add(&mut taken);
-        let again = device("ip=y", "m1").unwrap().check(&meta(), &taken);
-        assert_eq!(again, Err(DeviceError::DuplicateId("fence-m1".into())));
+        let resources = taken.at_mut(&["configuration", "resources"]).unwrap();
+        resources.push(devices("", &["m2"])[0].element());
+        for (line, nodes, start) in [
+            ("ip", &["m1"][..], "expected a parameter as NAME=VALUE, found `ip`"),
+            ("usernam=x", &["m1"], "fence_x has no parameter `usernam`; did you mean `username`?"),
+            ("ip=x", &["m3"], "`m3` is not a node of this cluster (nodes: m1, m2)"),
+            ("ip=x", &[], "no nodes to fence"),
+            ("ip=x", &["m1=a\nb"], "invalid name for m1"),
+            ("ip=x", &["m1=a", "m1=b"], "invalid value 'm1:a;m1:b' for pcmk_host_map"),
+            ("pcmk_delay_base=soon", &["m1"], "invalid value 'soon' for pcmk_delay_base"),
+            ("ip=x", &["m2"], "the id `fence-m2` is already in use"),
+        ] {
+            let error = request(line, nodes).and_then(|it| it.devices(&meta("", 20), &taken));
+            let text = error.unwrap_err().to_string();
+            assert!(text.starts_with(start), "{text}");
+        }
     }
 
     #[test]
     fn a_device_is_tested_with_monitor_and_status() {
-        let device = device("ip=x", "m1=vm-1 m2").unwrap();
-        assert_eq!(device.id, "fence-x");
-        let test_calls = device.test_calls(&meta());
-        let inputs: Vec<String> = test_calls.iter().map(FenceCall::input).collect();
+        let devices = devices("ip=x", &["m1=vm-1", "m2"]);
+        assert_eq!(devices[0].id, "fence-x");
         assert_eq!(
-            inputs,
+            inputs(&devices),
             [
                 "action=monitor\nip=x\n",
-                "action=status\nnodename=m1\nplug=vm-1\nip=x\n",
-                "action=status\nnodename=m2\nplug=m2\nip=x\n",
+                "action=status\nnodename=m1\nport=vm-1\nip=x\n",
+                "action=status\nnodename=m2\nport=m2\nip=x\n",
             ]
         );
     }
 
     #[test]
-    fn fencing_is_enabled_once_every_node_has_a_device() {
-        let mut cib = cib();
-        let enabled = |cib: &Element| {
-            cib.descendants().find(|e| e.id() == Some("o-s")).unwrap().get("value").unwrap()
-                == "true"
-        };
-        device("ip=x", "m1").unwrap().add(&mut cib);
-        assert_eq!((without_device(&cib), enabled(&cib)), (vec!["m2".to_owned()], false));
-        device("ip=x", "m2=vm-2").unwrap().add(&mut cib);
-        assert_eq!((without_device(&cib), enabled(&cib)), (vec![], true));
-        assert!(lacks_delay(&cib));
-        device("ip=x pcmk_delay_base=m1:5s", "m1=a m2=b").unwrap().add(&mut cib);
-        assert!(!lacks_delay(&cib));
-        let list = cib.descendants().filter(|e| e.get("name") == Some("pcmk_host_list"));
-        assert_eq!(list.count(), 1);
+    fn a_name_that_no_map_can_hold_gets_its_own_device() {
+        for name in ["shop two", "a;b", "a\\b"] {
+            let devices = devices("", &["m1=one", &format!("m2={name}")]);
+            assert_eq!([&*devices[0].id, &*devices[1].id], ["fence-x-m1", "fence-x-m2"]);
+            assert!(devices[1].parameters().lists("m2") && !devices[1].parameters().lists("m1"));
+            assert_eq!(inputs(&devices)[3], format!("action=status\nnodename=m2\nplug={name}\n"));
+        }
+    }
+
+    #[test]
+    fn automatic_unfencing_is_configured() {
+        let scsi = meta("automatic='1' on_target='1'", 20);
+        let found = request("", &["m1"]).unwrap().devices(&scsi, &cib()).unwrap();
+        assert!(found[0].element().to_text().contains(r#"name="provides" value="unfencing""#));
+        assert_eq!(inputs(&found), ["action=status\nnodename=m1\nport=m1\n"]);
+        assert!(!devices("", &["m1"])[0].element().to_text().contains("unfencing"));
+    }
+
+    #[test]
+    fn a_slow_device_gets_the_time_that_its_agent_allows() {
+        for (line, default, want) in [
+            ("", 20, [None, None]),
+            ("", 150, [Some(315), Some(165)]),
+            ("power_timeout=30", 150, [Some(75), None]),
+            ("pcmk_reboot_timeout=900", 150, [Some(900), Some(165)]),
+        ] {
+            let found = request(line, &["m1"]).unwrap().devices(&meta("", default), &cib());
+            let parameters = found.unwrap()[0].parameters();
+            assert_eq!(
+                ["reboot", "off"].map(|action| parameters.timeout_s(action)),
+                want,
+                "{line}"
+            );
+        }
     }
 }

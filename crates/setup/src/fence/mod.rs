@@ -1,5 +1,5 @@
 //! `quorate cluster add-fence`: suggests fence devices for this host ([`host`], [`advice`]), and
-//! tests a device before adding it to the cluster ([`device`]).
+//! tests a device before adding it to the cluster ([`device`], [`added`]).
 
 use std::io::{BufRead as _, IsTerminal as _};
 use std::path::Path;
@@ -12,16 +12,20 @@ use agents::exit_status::Ended;
 use agents::fence::outcome_of;
 use agents::find::AgentDirs;
 use agents::run;
+use status::coverage::Known;
 use xml::Element;
 
+pub mod added;
 pub mod advice;
 pub mod device;
 pub mod host;
 
 use crate::machine::{self, TOOL};
-use device::Device;
+use added::Added;
+use device::{Device, Request};
 
-const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The limit for a test, unless the device's `pcmk_ACTION_timeout` sets another.
+const AGENT_TIMEOUT_S: u32 = 60;
 /// A parameter with this value is prompted for, which keeps passwords out of the shell history.
 const PROMPT_MARKER: &str = "-";
 /// The exit status of an agent's `status` action if the node is powered off.
@@ -49,8 +53,10 @@ pub fn propose() -> String {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
     });
     let host = host::Host::detect(Path::new("/"));
-    let mut text = advice::text(&advice::proposals(&host, &machine::name(), count));
-    let without = cib.as_ref().map(device::without_device).unwrap_or_default();
+    let timeout = pacemaker_client::sbd::configured_timeout();
+    let sbd = advice::SbdSettings { file: crate::sbd::settings(), timeout };
+    let mut text = advice::text(&advice::proposals(&host, &machine::name(), count, &sbd));
+    let without = cib.as_ref().map(added::without_device).unwrap_or_default();
     if !without.is_empty() {
         text.push_str(&format!("Nodes without a fence device: {}\n", without.join(", ")));
     }
@@ -72,18 +78,8 @@ fn prompt_secret(name: &str) -> Result<String, String> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// A newly added device and the remaining set-up steps.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Added {
-    pub id: String,
-    /// Nodes that still have no device.
-    pub without: Vec<String>,
-    /// The command that adds a fencing delay, if a two-node cluster needs one.
-    pub delay: Option<String>,
-}
-
 /// Tests a device and adds it to the cluster. The first four arguments are those of
-/// [`Device::read`]. `progress` is called for each test that passes. On failure, the configuration
+/// [`Request::read`]. `progress` is called for each test that passes. On failure, the configuration
 /// is unchanged.
 pub fn add(
     agent: &str,
@@ -92,7 +88,8 @@ pub fn add(
     name: Option<&str>,
     progress: &dyn Fn(&str),
 ) -> Result<Added, String> {
-    let mut device = Device::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
+    let mut request =
+        Request::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
     let places = AgentDirs::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
         format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
@@ -101,12 +98,28 @@ pub fn add(
         .map_err(|error| error.to_string())?;
     let mut source = source()?;
     let before = read(&mut source)?;
-    device.check(&meta, &before).map_err(|error| error.to_string())?;
-    for (name, value) in device.params.iter_mut().filter(|(_, value)| *value == PROMPT_MARKER) {
+    // Report mistakes before asking for a password.
+    request.devices(&meta, &before).map_err(|error| error.to_string())?;
+    for (name, value) in request.params.iter_mut().filter(|(_, value)| *value == PROMPT_MARKER) {
         *value = prompt_secret(name)?;
     }
-    for call in device.test_calls(&meta) {
-        let ran = run::command(&call.command(&program), AGENT_TIMEOUT);
+    let devices = request.devices(&meta, &before).map_err(|error| error.to_string())?;
+    devices.iter().try_for_each(|device| test(device, agent, &program, progress))?;
+    let known = Known { votes: doctor::problems::votes(), sbd: None };
+    let (after, added) = added::add(&before, devices, &known);
+    change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
+    Ok(added)
+}
+
+fn test(
+    device: &Device,
+    agent: &str,
+    program: &Path,
+    progress: &dyn Fn(&str),
+) -> Result<(), String> {
+    for call in device.test_calls() {
+        let limit_s = device.parameters().timeout_s(&call.action).unwrap_or(AGENT_TIMEOUT_S);
+        let ran = run::command(&call.command(program), Duration::from_secs(limit_s.into()));
         let passed = match ran.ended {
             Ended::Exited(status) => status == 0 || (call.action == "status" && status == OFF),
             _ => false,
@@ -121,6 +134,13 @@ pub fn add(
                 format!("the device cannot report the status of {node}"),
             ),
         };
+        if matches!(ran.ended, Ended::TimedOut) {
+            return Err(format!(
+                "{failure}: the agent did not finish within {limit_s} s; nothing was changed. Check \
+                 the device's address, or allow more time with pcmk_{}_timeout=SECONDS",
+                call.action
+            ));
+        }
         if !passed {
             let reason = outcome_of(&ran.ended, &ran.stderr).reason.unwrap_or_default();
             return Err(format!(
@@ -130,13 +150,5 @@ pub fn add(
         }
         progress(&success);
     }
-    let mut after = before.clone();
-    device.add(&mut after);
-    change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
-    let without = device::without_device(&after);
-    // The node whose fencing is delayed wins a fence race.
-    let winner = device.nodes.first().filter(|_| without.is_empty() && device::lacks_delay(&after));
-    let delay = winner
-        .map(|(node, _)| format!("crm resource param {} set pcmk_delay_base {node}:5s", device.id));
-    Ok(Added { id: device.id, without, delay })
+    Ok(())
 }
