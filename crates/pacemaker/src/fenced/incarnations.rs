@@ -3,9 +3,12 @@
 //! Each fencer process has a unique id, its incarnation, and broadcasts it in a *hello* message
 //! when peers join or leave. A peer that rejoins with the same id has not been powered off.
 //! Upstream's fencers send no id, so any of them that rejoins may have been powered off.
+//!
+//! The hello also says whether sbd runs on the node. Peers keep that after the node is lost.
 
 use std::collections::BTreeMap;
 
+use cib::fencing::watchdog::Sbd;
 use xml::Element;
 
 /// The incarnation ids of this fencer and its peers.
@@ -13,24 +16,43 @@ use xml::Element;
 pub struct PeerIncarnations {
     own: String,
     peers: BTreeMap<String, String>,
+    own_sbd: Option<Sbd>,
+    /// By node name in lower case.
+    sbd: BTreeMap<String, Sbd>,
 }
 
 impl PeerIncarnations {
     /// `own` must be unique to this process.
     pub fn new(own: String) -> PeerIncarnations {
-        PeerIncarnations { own, peers: BTreeMap::new() }
+        PeerIncarnations { own, ..PeerIncarnations::default() }
+    }
+
+    pub fn set_own_sbd(&mut self, sbd: Sbd) {
+        self.own_sbd = Some(sbd);
+    }
+
+    /// The state of sbd in a peer's latest hello.
+    pub fn sbd_of(&self, peer: &str) -> Option<&Sbd> {
+        self.sbd.get(&peer.to_ascii_lowercase())
     }
 
     /// Upstream's `poke` message, which announces the node name, extended with our id.
     pub fn hello(&self) -> Element {
-        let hello = Element::new("stonith_command")
+        let mut hello = Element::new("stonith_command")
             .with("__name__", "stonith_command")
             .with("t", "stonith-ng")
             .with("st_op", "poke");
+        if let Some(sbd) = &self.own_sbd {
+            hello.set("st_sbd", sbd.to_string());
+        }
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
     }
 
     pub fn record(&mut self, peer: &str, hello: &Element) {
+        match hello.get("st_sbd") {
+            Some(sbd) => self.sbd.insert(peer.to_ascii_lowercase(), Sbd::parse(sbd)),
+            None => self.sbd.remove(&peer.to_ascii_lowercase()),
+        };
         match hello.get("st_life") {
             Some(incarnation) => self.peers.insert(peer.to_owned(), incarnation.to_owned()),
             None => self.peers.remove(peer),

@@ -142,7 +142,10 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         lp,
         service,
         cluster,
-        core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
+        core: Core::new(&own, seed)
+            .with_pid(std::process::id())
+            .with_incarnation(uuid())
+            .with_sbd(sbd::local_sbd()),
         own,
         agent_dirs: AgentDirs::system(),
         runs: BTreeMap::new(),
@@ -506,13 +509,13 @@ impl Shell {
         let watchdog = match sbd::effective_timeout_ms(configured, &sbd, runs) {
             Ok(ms) => Watchdog::new(timeout(ms), nodes),
             Err(error) => {
-                let watchdog = Watchdog::new(timeout(configured), nodes);
-                if watchdog.guards(own) {
+                // A negative timeout applies even if it gives this node no time to wait.
+                if Watchdog::new(Duration::MAX, nodes.clone()).guards(own) {
                     base::log!(Priority::Emerg, "Shutting down: {error}");
                     self.exit = Some(CrmExit::Fatal);
                     return;
                 }
-                watchdog
+                Watchdog::new(timeout(sbd.wait_ms(configured)), nodes)
             }
         };
         self.input(Input::Watchdog(watchdog));

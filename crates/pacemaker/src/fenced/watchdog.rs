@@ -16,6 +16,7 @@ use base::Now;
 use base::log::Priority;
 use cib::document::primitives;
 use cib::fencing::Parameters;
+use cib::fencing::watchdog::Sbd;
 pub use cib::fencing::watchdog::{AGENT, DEVICE};
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
 use xml::Element;
@@ -167,11 +168,23 @@ impl Core {
         wire::done()
     }
 
-    /// Whether a watchdog reset of the target would satisfy the operation.
+    /// Sets the state of sbd that this fencer announces.
+    #[must_use]
+    pub fn with_sbd(mut self, sbd: Sbd) -> Core {
+        self.incarnations.set_own_sbd(sbd);
+        self
+    }
+
+    /// Whether a watchdog reset of the target would satisfy the operation. A node whose sbd cannot
+    /// meet the timeout exits with its resources running, so it must not count as fenced.
     pub(super) fn watchdog_resets(&self, id: &str) -> bool {
-        self.operations
-            .get(id)
-            .is_some_and(|op| op.action != "on" && self.watchdog.guards(&op.target))
+        let wait_ms = i64::try_from(self.watchdog.timeout.as_millis()).unwrap_or(i64::MAX);
+        self.operations.get(id).is_some_and(|op| {
+            let sbd = self.incarnations.sbd_of(&op.target);
+            op.action != "on"
+                && self.watchdog.guards(&op.target)
+                && sbd.is_none_or(|sbd| sbd.effective_timeout_ms(wait_ms).is_ok())
+        })
     }
 
     /// Waits for the watchdog timeout. `peer` is set if the target was asked to self-fence.

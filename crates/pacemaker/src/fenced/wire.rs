@@ -2,6 +2,7 @@
 //!
 //! In addition to upstream's attributes, the fencer uses these of its own:
 //!
+//! - `st_sbd`: whether sbd runs on the sender's node, and its timeout.
 //! - `st_life`: the sender's incarnation, a unique id of its process.
 //! - `st_heard`: the operation id of the last result that the requesting controller has read.
 //! - `st_struck_last`: the target lost power after it last rejoined.

@@ -318,6 +318,22 @@ fn enable_watchdog(net: &mut Net, seconds: u64, nodes: Option<&[&str]>) {
 }
 
 #[test]
+fn a_node_without_a_fitting_sbd_never_counts_as_fenced() {
+    for (sbd, result) in [("absent", "10/1"), ("30s", "10/1"), ("5s", "0/0")] {
+        let mut net = Net::new(3);
+        let sbd = cib::fencing::watchdog::Sbd::parse(sbd);
+        let hello = super::super::core::Core::new("n1", 1).with_sbd(sbd).hello();
+        net.input("n2", Input::Peer { from: "n1", message: &hello, fresh_id: "id".into() });
+        enable_watchdog(&mut net, 10, None);
+        net.kill("n1");
+        net.wait(2);
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        net.wait(60);
+        assert_eq!(net.answer(("n2", 1), 5).unwrap().1, result);
+    }
+}
+
+#[test]
 fn a_lost_node_counts_as_fenced_after_the_watchdog_timeout() {
     for nodes in [None, Some(&["n1"][..])] {
         let mut net = Net::new(3);
