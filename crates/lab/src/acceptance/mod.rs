@@ -41,6 +41,7 @@ mod remote;
 mod remote_admin;
 mod report;
 mod resources;
+mod safeguards;
 mod score;
 mod services;
 mod shell;
@@ -95,6 +96,7 @@ const SCENARIOS: &[Scenario] = &[
     ("progress", "repeated failures, slow agents and delayed monitors block nothing", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
     ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with Debian's", fence_devices::run),
+    ("safeguards", "changes that would stop all daemons; a CIB that cannot be saved", safeguards::run),
     ("fence-agents", "Debian's fence_scsi, fence_ipmilan and dlm_stonith", fence_agents::run),
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
