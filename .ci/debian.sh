@@ -18,6 +18,7 @@ install_packages() {
     install_all corosync || skip 'no Debian corosync for mixed rings'
     install_all pacemaker pacemaker-cli-utils cluster-glue pcs || skip 'no Debian pacemaker for mixed clusters'
     install_all openipmi ipmitool dlm-controld || skip 'no IPMI simulator and DLM for the real fence agents'
+    install_all keepalived || skip 'no keepalived to compare the import with'
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
     install_all prometheus || skip 'no Prometheus for the metrics'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'

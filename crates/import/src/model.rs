@@ -1,7 +1,5 @@
 //! A model of the new cluster, independent of the input format.
 
-#![allow(dead_code, reason = "the importers do not use every part yet")]
-
 use std::collections::BTreeSet;
 
 /// Names with their values, in order.

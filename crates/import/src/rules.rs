@@ -104,21 +104,32 @@ pub fn check_script(ledger: &mut Ledger, name: &str) {
     );
 }
 
-/// Monitors an interface on every node. Returns the attribute that is 0 while its link is down.
-pub fn watch_link(cluster: &mut Cluster, interface: &str) -> String {
-    let name = format!("link-{interface}");
-    let is_there = |one: &Primitive| one.agent == "ethmonitor" && one.get("name") == Some(&name);
-    if !cluster.resources.primitives.iter().any(is_there) {
-        let agent = Primitive::new("ethmonitor")
-            .param("interface", interface)
-            .param("name", &name)
-            .param("link_status_only", "true")
-            .op("monitor", &[("interval", "5s"), ("timeout", "60s")])
-            .op("start", &[("timeout", "60s"), ("interval", "0")]);
-        let id = cluster.add(agent, &name, "link");
-        cluster.add_clone(&id, Vec::new());
+/// The agent that stores the result of a test in a node attribute.
+pub const CHECK: &str = "ocf:quorate:Check";
+
+/// Adds a clone of a [`CHECK`], unless the same one exists. Returns the resource's ID, which is also
+/// its attribute.
+pub fn add_check(cluster: &mut Cluster, check: Primitive, name: &str) -> String {
+    let is_same = |one: &&Primitive| {
+        let params = one.params.iter().filter(|(name, _)| name != "name");
+        one.agent == check.agent && one.ops == check.ops && params.eq(&check.params)
+    };
+    if let Some(known) = cluster.resources.primitives.iter().find(is_same) {
+        return known.id.clone();
     }
-    name
+    let id = cluster.add(check, name, "check");
+    if let Some(added) = cluster.primitive(&id) {
+        added.params.push(pair("name", &id));
+    }
+    cluster.add_clone(&id, Vec::new());
+    id
+}
+
+/// Tests an interface every second on every node. Returns the attribute that is 0 while its link is
+/// down.
+pub fn watch_link(cluster: &mut Cluster, interface: &str) -> String {
+    let check = Primitive::new(CHECK).param("link", interface).monitor("1s");
+    add_check(cluster, check, &format!("link-{interface}"))
 }
 
 /// Adds a promotable clone for a DRBD device and returns its ID.

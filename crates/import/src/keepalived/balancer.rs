@@ -77,8 +77,19 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
             matches!(one.name(), "virtual_server" | "virtual_server_group" | "real_server_group")
         });
         for one in stays {
+            for line in one
+                .all()
+                .into_iter()
+                .filter(|it| matches!(it.name(), "notify_down" | "quorum_down"))
+            {
+                let why = "if this script stops keepalived to move the addresses, that no longer \
+                           works, and the cluster has no check for this server. Add a vrrp_script \
+                           that tests the server, track it, and repeat the import";
+                draft.ledger.dropped_placement(line.directive, why);
+            }
             record_subtree(&mut draft.ledger, one, |ledger, one| {
-                ledger.carried(one.directive, "it stays in keepalived.conf")
+                let why = "the cluster does not balance load; it stays in keepalived.conf";
+                ledger.dropped(one.directive, Risk::Low, why);
             });
         }
     }

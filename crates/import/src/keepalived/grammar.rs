@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::draft::Draft;
 use crate::input::{ImportError, Input, placeholder};
-use crate::ledger::{Directive, mask_secret};
+use crate::ledger::{Directive, Ledger, Risk, mask_secret};
 
 /// A statement, with its block if it has one.
 #[derive(Clone, Debug)]
@@ -50,6 +50,25 @@ impl Statement {
         ImportError { file: self.path.clone(), line: Some(self.line), why: why.into() }
     }
 
+    /// Lists the statement as carried over. Only the code that translates it calls this, with the
+    /// number of words after the keyword that it has `used`. Further words are reported as lost.
+    pub(super) fn carry(&self, ledger: &mut Ledger, used: usize, what: impl Into<String>) {
+        match self.words.get(used + 1..).unwrap_or_default() {
+            [] => ledger.carried(self.directive, what),
+            rest => {
+                let what = format!("{}, without `{}`", what.into(), rest.join(" "));
+                ledger.different(self.directive, Risk::Service, what);
+            }
+        }
+    }
+
+    /// The first argument, a number of seconds, in milliseconds.
+    pub(super) fn milliseconds(&self) -> Result<u64, ImportError> {
+        let text = self.arg(0);
+        crate::rules::milliseconds(text)
+            .ok_or_else(|| self.error_at(format!("{} needs a number, not `{text}`", self.name())))
+    }
+
     pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, ImportError> {
         let text = self.arg(0);
         text.parse()
@@ -62,6 +81,12 @@ pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, ImportError>
 
 /// Limits recursive includes.
 const DEPTH_MAX: usize = 10;
+/// The most blocks within each other, and the most `~SEQ` and `~LST` on one line.
+const NESTING_MAX: usize = 16;
+/// The most lines that `~SEQ`, `~LST` and variables with several lines add to a node's configuration.
+const ADDED_LINES_MAX: usize = 10_000;
+/// The most bytes that they and all other variables add.
+const ADDED_BYTES_MAX: usize = 4 << 20;
 
 /// Statements with user-chosen names, which are exempt from placeholder detection.
 const NAMES: &[&str] = &[
@@ -89,6 +114,8 @@ struct Reader<'a> {
     values: BTreeMap<String, String>,
     /// Lines for other nodes, each with its condition: `NODE` for `@NODE`, `^NODE` for `@^NODE`.
     excluded: Vec<(Directive, String)>,
+    /// The lines and the bytes that expansion has added so far.
+    added: (usize, usize),
 }
 
 /// Parses a node's file. Also returns the lines that apply only to other nodes.
@@ -98,7 +125,8 @@ pub(super) fn read(
     include: Include<'_>,
 ) -> Result<(Vec<Statement>, Vec<(Directive, String)>), ImportError> {
     let id = input.node.as_deref().map(|node| node.split('.').next().unwrap_or(node).to_owned());
-    let mut reader = Reader { include, id, values: BTreeMap::new(), excluded: Vec::new() };
+    let mut reader =
+        Reader { include, id, values: BTreeMap::new(), excluded: Vec::new(), added: (0, 0) };
     let mut open = Vec::new();
     let mut top = Vec::new();
     reader.file(draft, input, 0, &mut open, &mut top)?;
@@ -132,7 +160,7 @@ fn tokens(line: &str) -> Option<Vec<Token>> {
                 loop {
                     match chars.next()? {
                         end if end == c => break,
-                        '\\' => word.extend(chars.next()),
+                        '\\' => word.extend(escaped(&mut chars)),
                         other => word.push(other),
                     }
                 }
@@ -149,7 +177,49 @@ fn tokens(line: &str) -> Option<Vec<Token>> {
     Some(found)
 }
 
+/// The character for what follows a backslash within quotes.
+fn escaped(chars: &mut std::str::Chars<'_>) -> Option<char> {
+    let rest = chars.as_str();
+    let (digits, radix, most) = rest.strip_prefix('x').map_or((rest, 8, 3), |rest| (rest, 16, 2));
+    let length = digits.chars().take(most).take_while(|c| c.is_digit(radix)).count();
+    if let Ok(code) = u8::from_str_radix(&digits[..length], radix) {
+        *chars = digits[length..].chars();
+        return Some(code.into());
+    }
+    Some(match chars.next()? {
+        'a' => '\x07',
+        'b' => '\x08',
+        'E' => '\x1b',
+        'f' => '\x0c',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' => '\x0b',
+        other => other,
+    })
+}
+
 impl Reader<'_> {
+    /// Counts text that expansion adds. A few lines could otherwise fill the memory.
+    fn add(
+        &mut self,
+        input: &Input,
+        line: usize,
+        lines: usize,
+        bytes: usize,
+    ) -> Result<(), ImportError> {
+        self.added = (self.added.0 + lines, self.added.1 + bytes);
+        if self.added.0 <= ADDED_LINES_MAX && self.added.1 <= ADDED_BYTES_MAX {
+            return Ok(());
+        }
+        let why = format!(
+            "~SEQ, ~LST and variables add too much text: the limits are {ADDED_LINES_MAX} lines \
+             and {} MiB. Split the configuration into several clusters",
+            ADDED_BYTES_MAX >> 20
+        );
+        Err(ImportError::at(&input.file(), line, why))
+    }
+
     /// Parses a file. `depth` counts nested includes. `open` is the stack of statements whose block
     /// is not closed yet; `top` receives the complete top-level statements.
     fn file(
@@ -174,6 +244,10 @@ impl Reader<'_> {
                 value.push_str(&text);
                 self.define(draft, input, n + 1, &value)?;
                 continue;
+            }
+            if text.matches("~SEQ(").count() + text.matches("~LST(").count() > NESTING_MAX {
+                let why = format!("too many ~SEQ and ~LST on one line: the limit is {NESTING_MAX}");
+                return Err(ImportError::at(&input.file(), n + 1, why));
             }
             for text in self.expand(draft, input, n + 1, &text)? {
                 for text in text.split('\n') {
@@ -255,6 +329,7 @@ impl Reader<'_> {
             let old = self.values.get(&name).cloned();
             let mut lines = Vec::new();
             for value in values {
+                self.add(input, line, 1, text.len())?;
                 self.values.insert(name.clone(), value);
                 lines.extend(self.expand(
                     draft,
@@ -272,7 +347,12 @@ impl Reader<'_> {
         Ok(vec![self.substitute(input, line, text)?])
     }
 
-    fn substitute(&self, input: &Input, line: usize, text: &str) -> Result<String, ImportError> {
+    fn substitute(
+        &mut self,
+        input: &Input,
+        line: usize,
+        text: &str,
+    ) -> Result<String, ImportError> {
         let mut out = String::new();
         let mut rest = text;
         while let Some(at) = rest.find('$') {
@@ -299,6 +379,7 @@ impl Reader<'_> {
             };
             match value {
                 Some(value) => {
+                    self.add(input, line, value.matches('\n').count(), value.len())?;
                     out.push_str(&value);
                     rest = after;
                 }
@@ -338,6 +419,12 @@ impl Reader<'_> {
         for token in tokens {
             match token {
                 Token::Word(word) => words.push(word),
+                Token::Open if open.len() == NESTING_MAX => {
+                    return Err(at(&format!(
+                        "blocks are nested too deeply: the limit is {NESTING_MAX}. Look for a \
+                         missing `}}`"
+                    )));
+                }
                 Token::Open if words.is_empty() => {
                     // The brace may be on a line of its own.
                     let list = open.last_mut().map_or(&mut *top, |outer| &mut outer.block);
@@ -377,7 +464,7 @@ impl Reader<'_> {
             let files = (self.include)(&input.path, &words[1])?;
             let directive = draft.ledger.read(&input.file(), line, "", &words.join(" "));
             if files.is_empty() {
-                draft.ledger.no_effect(
+                draft.ledger.dropped_placement(
                     directive,
                     "no file on this machine matches. If the old node has one, copy it here and \
                      repeat the import",
@@ -508,8 +595,13 @@ mod tests {
             ("interface <interface>", 1),
             ("x $UNDEFINED", 1),
             ("x ${_RANDOM 1 2}", 1),
+            ("a {\n".repeat(100_000).as_str(), 17),
+            ("a\n{\n".repeat(100_000).as_str(), 34),
+            ("~SEQ(a, 250) ~SEQ(b, 250) ~SEQ(c, 250) x $a.$b.$c", 1),
+            ("~SEQ(a, 1) ".repeat(100_000).as_str(), 1),
+            (format!("$A=12345678\n{}", "$A=$A$A\n".repeat(100)).as_str(), 20),
         ] {
-            assert_eq!(parse(text, None).unwrap_err().line, Some(line), "{text:?}");
+            assert_eq!(parse(text, None).unwrap_err().line, Some(line), "{text:.80}");
         }
     }
 }

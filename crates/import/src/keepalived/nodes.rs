@@ -1,9 +1,12 @@
 //! Derives node names, addresses and the token timeout.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::Host;
-use super::instance::Group;
+use super::grammar::Statement;
+use super::instance::{Group, Instance};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
 use crate::ledger::{List, Risk};
@@ -36,60 +39,103 @@ pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
     inputs.iter().enumerate().map(name).collect()
 }
 
+const PEERS: &[&str] = &["unicast_peer"];
+
+fn is_source(line: &Statement) -> bool {
+    matches!(line.name(), "unicast_src_ip" | "mcast_src_ip")
+}
+
+/// The line with the address that an instance sends from.
+fn source<'a>(one: &Instance<'a>) -> Option<&'a Statement> {
+    one.tree.block.iter().rfind(|line| is_source(line))
+}
+
+/// The address in a source line or in an entry of `unicast_peer`.
+fn address_in(line: &Statement) -> Result<IpAddr, ImportError> {
+    let text = if is_source(line) { line.arg(0) } else { line.name() };
+    let address = text.split('/').next().unwrap_or("");
+    address.parse().map_err(|_| line.error_at(format!("`{text}` is not an IP address")))
+}
+
+/// The addresses that one virtual router gives for the nodes.
+#[derive(Default)]
+struct Addresses {
+    /// By index of the file.
+    own: Vec<Option<IpAddr>>,
+    /// Peers that are none of those.
+    unknown: BTreeSet<IpAddr>,
+}
+
+fn addresses_of(hosts: usize, group: &Group<'_>) -> Result<Addresses, ImportError> {
+    let peers =
+        |one: &Instance<'_>| one.entries(PEERS).map(address_in).collect::<Result<BTreeSet<_>, _>>();
+    let peers: Vec<BTreeSet<IpAddr>> =
+        group.instances.iter().map(peers).collect::<Result<_, _>>()?;
+    let mut unknown: BTreeSet<IpAddr> = peers.iter().flatten().copied().collect();
+    let mut own = vec![None; hosts];
+    for (at, one) in group.instances.iter().enumerate() {
+        // Without a source, it is the address that all other files name as a peer, but not this one.
+        let is_own = |address: &&IpAddr| {
+            peers.iter().enumerate().all(|(of, list)| list.contains(*address) != (of == at))
+        };
+        let mut candidates = unknown.iter().filter(is_own).copied();
+        let only = candidates.next().filter(|_| candidates.next().is_none());
+        own[one.host] = source(one).map(address_in).transpose()?.or(only);
+    }
+    unknown.retain(|address| !own.contains(&Some(*address)));
+    Ok(Addresses { own, unknown })
+}
+
+/// One address for each node. A machine can have several, such as one for IPv4 and one for IPv6.
+/// They are taken from the router that knows most nodes, so that they are in one network.
+fn addresses(hosts: usize, groups: &[Group<'_>]) -> Result<Addresses, ImportError> {
+    let mut all: Vec<Addresses> =
+        groups.iter().map(|group| addresses_of(hosts, group)).collect::<Result<_, _>>()?;
+    let of_files: BTreeSet<IpAddr> =
+        all.iter().flat_map(|one| &one.own).flatten().copied().collect();
+    all.iter_mut().for_each(|one| one.unknown.retain(|address| !of_files.contains(address)));
+    all.sort_by_key(|one| {
+        let known = one.own.iter().flatten();
+        Reverse((
+            known.clone().count() + one.unknown.len(),
+            known.filter(|ip| ip.is_ipv4()).count(),
+        ))
+    });
+    let own: Vec<_> = (0..hosts).map(|host| all.iter().find_map(|one| one.own[host])).collect();
+    let unknown = all.into_iter().next().unwrap_or_default().unknown;
+    Ok(Addresses { own, unknown })
+}
+
 pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
     groups: &[Group<'_>],
 ) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts: known } = draft;
-    // By index of the file: the node's own address, and its unicast peers.
-    let mut own: Vec<Option<String>> = vec![None; hosts.len()];
-    let mut peers: Vec<Vec<String>> = vec![Vec::new(); hosts.len()];
-    for one in groups.iter().flat_map(|group| &group.instances) {
-        for name in ["unicast_src_ip", "mcast_src_ip"] {
-            let Some(source) = one.tree.get(name) else { continue };
-            let text = source.arg(0);
-            let address = text.split('/').next().unwrap_or("");
-            if address.parse::<IpAddr>().is_err() {
-                return Err(source.error_at(format!("`{text}` is not an IP address")));
-            }
-            own[one.host].get_or_insert_with(|| address.to_owned());
-            if text.contains('/') {
-                let what = format!(
-                    "ring0_addr: {address}; the netmask was removed, because ring0_addr takes none"
-                );
-                ledger.different(source.directive, Risk::Low, what);
-            } else {
-                ledger.carried(source.directive, format!("ring0_addr: {address}"));
-            }
+    let Addresses { own, unknown } = addresses(hosts.len(), groups)?;
+    for (line, one) in groups.iter().flat_map(|group| &group.instances).flat_map(|one| {
+        source(one).into_iter().chain(one.entries(PEERS)).map(move |line| (line, one))
+    }) {
+        let address = address_in(line)?;
+        if !own.contains(&Some(address)) && !unknown.contains(&address) {
+            let why = "the ring uses one address of each node. For a second link, give every node \
+                       a ring1_addr in corosync.conf";
+            ledger.dropped(line.directive, Risk::Low, why);
+        } else if line.words.iter().any(|word| word.contains('/')) {
+            let what = format!(
+                "ring0_addr: {address}; the netmask was removed, because ring0_addr takes none"
+            );
+            ledger.different(line.directive, Risk::Low, what);
+        } else {
+            line.carry(ledger, usize::from(is_source(line)), format!("ring0_addr: {address}"));
         }
-        for block in one.tree.block.iter().filter(|statement| statement.name() == "unicast_peer") {
-            for peer in &block.block {
-                let address = peer.name().split('/').next().unwrap_or("").to_owned();
-                if address.parse::<IpAddr>().is_err() {
-                    return Err(peer.error_at(format!("`{}` is not an IP address", peer.name())));
-                }
-                if !peers[one.host].contains(&address) {
-                    peers[one.host].push(address.clone());
-                }
-                ledger.carried(
-                    peer.directive,
-                    format!("ring0_addr: {address}, the address of another node"),
-                );
-            }
-            ledger.carried(block.directive, "the node list");
-        }
-    }
-    // With two nodes, a file's only peer is the other one.
-    if hosts.len() == 2 {
-        for at in [0, 1] {
-            if own[at].is_none() && peers[1 - at].len() == 1 {
-                own[at] = peers[1 - at].first().cloned();
-            }
+        for list in one.tree.block.iter().filter(|list| PEERS.contains(&list.name())) {
+            ledger.not_needed(list.directive, "the node list names all nodes");
         }
     }
     for (at, host) in hosts.iter().enumerate() {
-        let address = own[at].clone().unwrap_or_else(|| known.address_or_name(&host.name));
+        let address =
+            own[at].map_or_else(|| known.address_or_name(&host.name), |ip| ip.to_string());
         cluster.add_node(&host.name, &address);
         if address == host.name {
             let interface =
@@ -118,10 +164,7 @@ pub(super) fn import(
             ),
         );
     }
-    let mut others: Vec<String> = peers.concat();
-    others.sort();
-    others.dedup();
-    for address in others {
+    for address in unknown.iter().map(IpAddr::to_string) {
         if !cluster.nodes.iter().any(|node| node.addresses.contains(&address)) {
             let name = format!("node-{}", address.replace([':', '.'], "-"));
             cluster.add_node(&name, &address);
@@ -145,6 +188,21 @@ pub(super) fn import(
                 hosts[0].path
             ),
         );
+    }
+    for (at, host) in hosts.iter().enumerate() {
+        let own = groups.iter().flat_map(|group| &group.instances).filter(|one| one.host == at);
+        let cards: BTreeSet<&str> = own.map(|one| one.interface).collect();
+        if cards.len() > 1 {
+            let what = format!(
+                "{} has instances on several cards ({}), and each talked to its peers over its own. \
+                 The ring has one link: if that network is cut, both sides set all addresses. Add a \
+                 link for each network to corosync.conf (ring1_addr)",
+                host.name,
+                Vec::from_iter(cards).join(", ")
+            );
+            ledger.headline(Risk::Service, what);
+            break;
+        }
     }
     detection_time(draft, groups);
     Ok(())
@@ -170,8 +228,9 @@ fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
                 );
                 ledger.different(statement.directive, Risk::Low, what);
             } else if one.silence == silence {
-                ledger.carried(
-                    statement.directive,
+                statement.carry(
+                    ledger,
+                    1,
                     format!(
                         "token: {token}; together with consensus, a failed node is detected after \
                          the same {silence} ms"

@@ -93,7 +93,7 @@ const OLD: &[OldCluster] = &[
                  priority 100\n \
                  virtual_ipaddress {\n  192.168.100.93/16\n }\n track_script {\n  healthy\n }\n \
                  notify_master \
-                 \"touch /run/is-master\"\n notify_backup \"rm -f /run/is-master\"\n}\n",
+                 \"touch /run/is-master\"\n notify_fault \"rm -f /run/is-master\"\n}\n",
             ),
         ],
         args: "pacemaker01=both.conf pacemaker02=both.conf hosts",
@@ -236,7 +236,7 @@ fn keepalived_checks(runner: &mut Runner) {
         .has(&[SERVICE_ADDRESS])
         .within(30)
         .check();
-    runner.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
+    runner.step("    notify_fault was called", 1, "test ! -e /run/is-master").check();
     runner.step("  the tracked script succeeds again", 1, "rm /run/ill").check();
     runner
         .step("    the address returns", 1, LIST_ADDRESSES)

@@ -29,6 +29,7 @@ mod history;
 mod import;
 mod input;
 pub(crate) mod jobs;
+mod keepalived;
 mod knet;
 mod merges;
 mod mixed;
@@ -83,6 +84,7 @@ const SCENARIOS: &[Scenario] = &[
     ("history", "crm history, from live nodes and from a report", history::run),
     ("timeline", "the journal of events: failures, a timeout, a power cut, a full disk", timeline::run),
     ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
+    ("keepalived", "an imported cluster and Debian's keepalived under the same faults", keepalived::run),
     ("remote-admin", "remote administration over TLS and in clear text", remote_admin::run),
     ("access-control", "access control of the daemons", access_control::run),
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
@@ -133,6 +135,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),
+    ("keepalived", "network interfaces"),
     ("remote-admin", "several user accounts"),
     ("access-control", "several user accounts"),
     ("web-access", "several user accounts"),
