@@ -418,10 +418,10 @@ mod tests {
             assert_eq!(attempt("status"), Err(ResultCode::EACCES), "{old} to {new}");
             assert_eq!(attempt("constraints"), Ok(()), "{old} to {new}");
         }
-        // A comment beside a writable element does not prevent changes of that element.
-        let beside = |cib: Element| cib.to_text().replace("<nodes", "<!--a--><nodes");
+        // A comment next to a writable element does not prevent changes of that element.
+        let commented = |cib: Element| cib.to_text().replace("<nodes", "<!--a--><nodes");
         let (old, new) = (within("constraints", ""), within("constraints", "<x a='1'/>"));
-        let [old, new] = [old, new].map(|cib| xml::parse(&beside(cib)).unwrap());
+        let [old, new] = [old, new].map(|cib| xml::parse(&commented(cib)).unwrap());
         assert_eq!(check_change(&old, &new, "ann", &[]), Ok(()));
     }
 

@@ -203,6 +203,6 @@ mod tests {
         assert_eq!(parse(&["--odd"]), Err(64));
         assert_eq!(parse(&["-$"]), Err(0));
         assert_eq!(parse(&["-$", "--odd"]), Err(0));
-        assert_eq!(parse(&["-l"]), Ok(Options::default()));
+        assert_eq!(parse(&["-l"]), Err(64));
     }
 }

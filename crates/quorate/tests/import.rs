@@ -56,8 +56,8 @@ impl Folder {
         text
     }
 
-    /// Runs `--check`, and asserts its status and that each line of `lines`, in which `…` stands
-    /// for any text, is in its output.
+    /// Runs `--check`, and asserts its status and that each line of `lines`, in which `…` matches
+    /// any text, is in its output.
     #[track_caller]
     fn check(&self, status: i32, lines: &[&str]) {
         let (got, text) = self.run("quorate", &["import", "--check", "new"]);

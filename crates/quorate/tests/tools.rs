@@ -316,7 +316,7 @@ fn invalid_choices_fail_the_verification() {
 fn the_status_file_says_when_the_cluster_is_gone() {
     for format in ["text", "html", "xml"] {
         let file = cib("gone", "3.16.1", DUMMY, "");
-        let page = file.with_extension(format);
+        let page = file.with_extension("page");
         std::fs::write(&page, "the last status").unwrap();
         let aside = file.with_extension("aside");
         std::fs::rename(&file, &aside).unwrap();

@@ -261,7 +261,7 @@ fn try_once(test: &Test, file: &Path) -> i32 {
         (Value::Off, _) => {
             println!("the test of {subject} is off, as its program is not installed")
         }
-        // Its number is a score, and 0 is no failure.
+        // Its number is a score, and 0 does not count as a failure.
         (_, Test::File { scale: Some(_), .. }) => println!("{subject} gives a score"),
         (PASSED, _) => println!("the test of {subject} passes"),
         _ => return failed(ocf::UNKNOWN_ERROR, &format!("the test of {subject} fails now")),

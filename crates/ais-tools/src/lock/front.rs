@@ -1,4 +1,4 @@
-//! The process that the user has started. It starts the supervisor, and stands in for the command.
+//! The process that the user has started. It starts the supervisor, and ends as the command does.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -4,7 +4,7 @@ use super::World;
 use crate::ids::Process;
 use crate::node::Input;
 
-/// When the next daemon is told to stop.
+/// When the next daemon receives SIGTERM.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pace {
     /// Once the previous one is ready again, as with `systemctl restart`.

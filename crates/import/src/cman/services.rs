@@ -184,7 +184,7 @@ fn record_settings(from: &mut Reader<'_, '_>) {
                    cluster.crm, where the higher number wins";
         from.dropped_placement("priority", why);
     }
-    from.no_effect("priority", "0 is no priority");
+    from.no_effect("priority", "0 means that the service has no priority");
 }
 
 /// Converts a service's `depend` attribute to an order constraint.

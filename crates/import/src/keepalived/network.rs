@@ -174,7 +174,7 @@ fn address<'a>(
     };
     let default = file.global("default_interface").map_or("", |line| line.arg(0));
     let mut nic = if one.interface.is_empty() { default } else { one.interface };
-    // keepalived deprecates an IPv6 address with a host mask, so that it is no source address.
+    // keepalived deprecates an IPv6 address with a host mask, so that packets do not come from it.
     let mut lifetime = if ip.is_ipv6() && mask == 128 { "0" } else { "" };
     let (mut more, mut lost) = (Primitive::default(), Vec::new());
     let mut words = statement.words[1..].iter().map(String::as_str);

@@ -395,7 +395,7 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// Each daemon is told to stop as soon as the previous one has started again, before that one has
+/// Each daemon gets SIGTERM as soon as the previous one has started again, before that one has
 /// the data.
 fn rolling_restart(runner: &mut Runner) -> io::Result<()> {
     let line = "for n in $(seq 8); do head -c 1000000 /dev/zero | quorate kv put ballast/$n; done";

@@ -21,7 +21,7 @@ const CLONE: &str = "<clone id='k'><primitive id='e' class='ocf' provider='heart
     <operations><op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive>\
     </clone>";
 
-/// With a monitor for each role, transitions cancel monitors, also beside a stop.
+/// With a monitor for each role, transitions cancel monitors, also together with a stop.
 const PROMOTABLE: &str = "<clone id='k'><meta_attributes id='k-m'>\
     <nvpair id='k-m1' name='promotable' value='true'/></meta_attributes>\
     <primitive id='e' class='ocf' provider='heartbeat' type='Dummy'><operations>\
@@ -29,7 +29,7 @@ const PROMOTABLE: &str = "<clone id='k'><meta_attributes id='k-m'>\
     <op id='e-p' name='monitor' interval='6s' timeout='20s' role='Promoted'/>\
     </operations></primitive></clone>";
 
-/// Stands in for the promotion scores, which simulated agents do not set.
+/// Replaces the promotion scores, which simulated agents do not set.
 const PROMOTION: &str = "<rsc_location id='l-k' rsc='k'><rule id='l-k-r' role='Promoted' score='10'>\
     <expression id='l-k-e' attribute='#uname' operation='defined'/></rule></rsc_location>";
 
