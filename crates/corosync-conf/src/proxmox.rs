@@ -5,10 +5,9 @@
 
 use std::path::Path;
 
-use base::paths::PROXMOX_CONF;
+use base::paths::{COROSYNC_CONF, PROXMOX_CONF};
 use similar::TextDiff;
 
-use crate::file::PATH;
 use crate::text::Conf;
 
 const VERSION: &str = "totem.config_version";
@@ -31,7 +30,7 @@ fn check_at(path: &Path, new: Option<&[u8]>) -> Result<(), String> {
         None => "Use `pvecm`, or edit that file and raise its config_version".to_owned(),
     };
     Err(format!(
-        "nothing was changed: Proxmox VE overwrites {PATH} with {}. {advice}",
+        "nothing was changed: Proxmox VE overwrites {COROSYNC_CONF} with {}. {advice}",
         path.display()
     ))
 }

@@ -184,6 +184,36 @@ fn folders() -> Option<Vec<std::path::PathBuf>> {
     Some(folders)
 }
 
+/// Applies the intended differences from the expected results of keepalived's cases.
+fn corrected(expected: &str) -> String {
+    const DIFFERENCES: &[(&str, &str)] = &[
+        // ethmonitor needs arping, and takes 48 s to report a lost link.
+        (
+            "link-eth0 ethmonitor \\\n\tparams interface=eth0 name=link-eth0 link_status_only=true \\\n\
+             \top monitor interval=5s timeout=60s \\\n\top start timeout=60s interval=0",
+            "link-eth0 ocf:quorate:Check params link=eth0 name=link-eth0 op monitor interval=1s",
+        ),
+        // keepalived uses no shell, ignores a missing program, and waits for one interval.
+        ("command=\"pidof nginx\"", "command=\"exec pidof nginx\" needs=pidof timeout=2s"),
+        // The master keeps and announces its address when a cut network heals.
+        ("nic=eth0", "nic=eth0 arp_count_refresh=1 meta multiple-active=stop_unexpected"),
+    ];
+    if !expected.contains("VI_1") {
+        return expected.to_owned();
+    }
+    let text =
+        DIFFERENCES.iter().fold(expected.to_owned(), |text, (old, new)| text.replace(old, new));
+    // A node gets no address before its checks have a result.
+    let line = |line: &str| match line.split(' ').collect::<Vec<_>>()[..] {
+        ["location", id, ip, "rule", "-inf:", check, "eq", "0"] => format!(
+            "location {id} {ip} rule -inf: not_defined {check} or {check} eq 0\n\
+             order {id}-order Optional: {check}-clone {ip}\n"
+        ),
+        _ => format!("{line}\n"),
+    };
+    text.lines().map(line).collect()
+}
+
 #[test]
 fn results_are_as_expected() {
     let Some(folders) = folders() else { return };
@@ -191,6 +221,7 @@ fn results_are_as_expected() {
     for folder in folders {
         let Ok(expected) = std::fs::read_to_string(folder.with_extension("crm")) else { continue };
         let conf = std::fs::read_to_string(folder.with_extension("corosync.conf")).unwrap();
+        let expected = corrected(&expected);
         compared += 1;
         let imported = imported(&folder);
         let (ours, theirs) =

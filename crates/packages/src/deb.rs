@@ -10,10 +10,10 @@ use std::path::Path;
 
 use md5::{Digest, Md5};
 
-use crate::release::{self, Release, gzipped};
+use crate::release::{self, Release};
 use crate::scripts;
 use crate::table::{PACKAGES, PROGRAM, Package};
-use crate::tree::{Content, File, required_glibc};
+use crate::tree::{Content, File, gzipped, required_glibc};
 
 /// Writes the packages and their index to `folder`. Returns the packages' file names.
 pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<Vec<String>> {

@@ -1,11 +1,9 @@
 //! What all packages of one build have in common: version, date, architecture and documents.
 
-use std::io::{self, Write};
+use std::io;
 use std::process::Command;
 
 use jiff::Timestamp;
-
-use crate::tree::{Content, File};
 
 /// Makes our versions sort above the distribution's.
 pub const EPOCH: u32 = 1;
@@ -88,14 +86,6 @@ fn source_time() -> io::Result<u32> {
         .map_err(|error| io::Error::other(format!("{path}: {error}; set SOURCE_DATE_EPOCH")))?;
     let time = Timestamp::try_from(modified).map_err(io::Error::other)?;
     u32::try_from(time.as_second()).map_err(io::Error::other)
-}
-
-/// A file at `path` plus `.gz`. Its header has no name and no time.
-pub fn gzipped(path: &str, bytes: &[u8]) -> io::Result<File> {
-    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
-    encoder.write_all(bytes)?;
-    let content = Content::Regular { bytes: encoder.finish()?, is_executable: false };
-    Ok(File { path: format!("{path}.gz"), content })
 }
 
 #[cfg(test)]

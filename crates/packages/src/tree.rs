@@ -1,12 +1,10 @@
 //! Reads an installed tree, with the changes that all distributions require.
 
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
-
-use crate::release::gzipped;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
@@ -36,6 +34,14 @@ impl File {
     pub fn soname(&self) -> Option<&str> {
         self.path.strip_prefix("/usr/lib/")?.strip_suffix(".0.0")
     }
+}
+
+/// A file at `path` plus `.gz`. Its header has no name and no time.
+pub fn gzipped(path: &str, bytes: &[u8]) -> io::Result<File> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+    encoder.write_all(bytes)?;
+    let content = Content::Regular { bytes: encoder.finish()?, is_executable: false };
+    Ok(File { path: format!("{path}.gz"), content })
 }
 
 /// Reads all files of a tree, sorted by path. Compresses manual pages, and strips programs and

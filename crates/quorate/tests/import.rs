@@ -200,8 +200,8 @@ fn check_names_what_this_node_lacks() {
 fn check_follows_the_rules_for_this_node_and_starts_nothing() {
     let folder = result(
         "rules",
-        "primitive own ocf:quorate:Check params rule #uname eq HERE command=DIR/check params \
-         command=/no/check\n\
+        "primitive own ocf:quorate:Check params 2: rule #uname eq HERE command=DIR/check params \
+         1: command=/no/check\n\
          clone own-clone own\n\
          primitive theirs ocf:quorate:Check params command=false\n\
          clone theirs-clone theirs\n\

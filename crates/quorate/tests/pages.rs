@@ -63,10 +63,12 @@ fn documented_commands_and_options_exist() {
                 continue;
             };
             // Rows of a file or process listing also begin with a command's name.
-            if words
-                .get(1)
-                .is_some_and(|word| !word.starts_with(|c: char| c == '-' || c.is_ascii_lowercase()))
-            {
+            // So do error messages, such as `quorate kv: …`.
+            let is_argument = |word: &&str| {
+                word.starts_with(|c: char| c == '-' || c.is_ascii_lowercase())
+                    && !word.ends_with(':')
+            };
+            if !words.get(1).is_none_or(is_argument) {
                 continue;
             }
             let mut of: Vec<&str> = vec![first];
@@ -80,8 +82,9 @@ fn documented_commands_and_options_exist() {
             if !*is_there {
                 wrong.push(format!("{place}: there is no such command"));
             }
-            let of_this =
-                words.iter().take_while(|word| !matches!(**word, "|" | "&&" | ";" | "--"));
+            let of_this = words
+                .iter()
+                .take_while(|word| !matches!(**word, "|" | "&&" | ";" | "--" | "'quorate"));
             for option in of_this.filter(|word| word.starts_with("--")) {
                 let name = option.split('=').next().unwrap_or(option);
                 if !help.contains(name) {

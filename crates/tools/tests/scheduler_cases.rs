@@ -101,7 +101,7 @@ fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static 
     let warnings =
         fs::read_to_string(dir.join("stderr").join(format!("{name}.stderr"))).unwrap_or_default();
     if normalized_lines(&want("summary", "summary"))
-        != normalized_lines(&format!("{warnings}{}", read(&summary)))
+        != normalized_lines(&format!("{warnings}\n{}", read(&summary)))
     {
         failed.push("summary");
     }

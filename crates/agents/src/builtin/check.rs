@@ -10,7 +10,7 @@ use std::{fmt, fs};
 use base::{interval, paths};
 
 use super::probe::{self, Match, Pattern};
-use super::shell::{self, Completion, Shell};
+use super::shell::{Completion, Shell};
 use super::{
     failed, flag, instance, integer, meta, number, param, remove_state, time_for_commands, usage,
     write_state,
@@ -60,7 +60,7 @@ fn test() -> Result<Test, String> {
             });
             let user = param("user");
             if let Some(user) = &user {
-                shell::find_user(user)?;
+                super::guard::find_user(user)?;
             }
             Ok(Test::Command {
                 command,

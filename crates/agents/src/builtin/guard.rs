@@ -14,13 +14,12 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use base::os_error::with_remedy;
+use nix::unistd::User;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{
     Pid, Signal, WaitOptions, getpid, kill_process, kill_process_group, set_child_subreaper, wait,
 };
-
-use super::shell::find_user;
 
 /// The action of the agent `Script` that runs the guard.
 pub(super) const ACTION: &str = "guard";
@@ -133,4 +132,16 @@ fn children() -> Vec<Pid> {
     let is_child = |one: &super::processes::Process| one.parent == own;
     let pid = |one: super::processes::Process| Pid::from_raw(one.pid);
     super::processes::all().filter(is_child).filter_map(pid).collect()
+}
+
+pub(super) fn find_user(name: &str) -> Result<User, String> {
+    match User::from_name(name) {
+        Ok(Some(user)) => Ok(user),
+        Ok(None) => Err(format!(
+            "user `{name}` does not exist on this node; create it, or fix the parameter `user`"
+        )),
+        Err(error) => {
+            Err(format!("cannot look up the user `{name}`: {error}; test it with `getent passwd`"))
+        }
+    }
 }

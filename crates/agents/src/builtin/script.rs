@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{self, Completion, Shell};
+use super::shell::{Completion, Shell};
 use super::{failed, guard, instance, param, usage, write_state};
 use crate::exit_status::ocf;
 
@@ -79,7 +79,7 @@ impl Settings {
 fn settings() -> Result<Settings, String> {
     let user = param("user");
     if let Some(user) = &user {
-        shell::find_user(user)?;
+        guard::find_user(user)?;
     }
     let status_mode = match param("says").as_deref() {
         None | Some("exit") => StatusMode::Exit,

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 
 use base::limits::AGENT_OUTPUT_MAX;
 use base::os_error::with_remedy;
-use nix::unistd::User;
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::guard;
@@ -28,18 +27,6 @@ pub(super) enum Completion {
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How long to wait for killed processes. One that is blocked in the kernel may never exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(1);
-
-pub(super) fn find_user(name: &str) -> Result<User, String> {
-    match User::from_name(name) {
-        Ok(Some(user)) => Ok(user),
-        Ok(None) => Err(format!(
-            "user `{name}` does not exist on this node; create it, or fix the parameter `user`"
-        )),
-        Err(error) => {
-            Err(format!("cannot look up the user `{name}`: {error}; test it with `getent passwd`"))
-        }
-    }
-}
 
 /// How the commands of one resource are run.
 #[derive(Clone, Copy)]

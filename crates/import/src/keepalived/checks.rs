@@ -3,9 +3,9 @@
 //! The rules come from keepalived's manual page and, where noted, from running keepalived 2.2.7.
 
 use super::commands::{self, Command, Purpose};
+use super::context::{Context, Side};
 use super::grammar::Statement;
 use super::instance::Instance;
-use super::service::{Context, Side};
 use crate::input::ImportError;
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::Primitive;

@@ -3,6 +3,7 @@
 mod balancer;
 mod checks;
 mod commands;
+mod context;
 mod grammar;
 mod instance;
 mod leftovers;

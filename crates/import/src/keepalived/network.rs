@@ -4,9 +4,9 @@ use std::net::IpAddr;
 
 use super::Host;
 use super::commands::quote;
+use super::context::Context;
 use super::grammar::Statement;
 use super::instance::{ADDRESS_LISTS, Group, Instance};
-use super::service::Context;
 use crate::input::ImportError;
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::{Primitive, Settings, pair};

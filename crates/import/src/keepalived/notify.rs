@@ -1,9 +1,9 @@
 //! Converts notify scripts to the two resources of the agent `Notify`.
 
 use super::commands::{self, Command, Purpose, quote};
+use super::context::{Context, Side};
 use super::grammar::Statement;
 use super::placement::Candidate;
-use super::service::{Context, Side};
 use crate::input::ImportError;
 use crate::ledger::{List, Risk};
 use crate::model::{Settings, pair};

@@ -1,8 +1,8 @@
 //! Converts priorities, weights and `nopreempt` to location constraints and stickiness.
 
 use super::checks::{Effect, FILE_FAULT, Track};
+use super::context::Context;
 use super::instance::Instance;
-use super::service::Context;
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::{Condition, Failback, Score};
 use crate::rules::RANK;

@@ -384,9 +384,13 @@ vrrp_instance V {
 /// "Carried over" must mean that the result depends on the directive.
 #[test]
 fn without_a_directive_that_is_carried_over_the_result_differs() {
+    // A priority matters only next to that of another node.
+    let other =
+        EVERYTHING.replace("priority 150", "priority 120").replace(" 10.0.0.12", " 10.0.0.X");
+    let other = other.replace("10.0.0.11", "10.0.0.12").replace("10.0.0.X", "10.0.0.11");
     let result = |text: &str| {
-        let imported = import(&[("a=k.conf", text)]).ok()?;
-        Some((imported.definitions, imported.corosync_conf))
+        let inputs = [&[("a=k.conf", text)][..], &[("a=k.conf", text), ("b=other.conf", &other)]];
+        inputs.map(|inputs| import(inputs).ok().map(|it| (it.definitions, it.corosync_conf)))
     };
     let (whole, imported) = (result(EVERYTHING), import(&[("a=k.conf", EVERYTHING)]).unwrap());
     let mut carried = 0;

@@ -265,11 +265,6 @@ pub fn is_good(outcome: &Outcome) -> bool {
     outcome.rc == 0 && outcome.status == ExecStatus::Done
 }
 
-/// The reason of a failure, or else its status.
-pub fn why(outcome: &Outcome) -> &str {
-    outcome.reason.as_deref().unwrap_or(outcome.status.description())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,7 +12,6 @@ use agents::fence::Capabilities;
 use xml::Element;
 
 use super::device::Device;
-use super::operation::why;
 use super::plan::Phase;
 use super::wire;
 
@@ -128,7 +127,7 @@ pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -
 /// Adds to a reply's device list why a device is missing from it. Upstream would read a child
 /// element as a device, so these are attributes.
 pub fn put_obstacle(list: &mut Element, obstacle: &Outcome) {
-    list.set("st_obstacle", why(obstacle));
+    list.set("st_obstacle", wire::why(obstacle));
     list.set("st_obstacle_status", obstacle.status.code().to_string());
 }
 

@@ -14,8 +14,8 @@ use xml::Element;
 use super::config::Config;
 use super::core::{Core, Output, ReplyTo};
 use super::device::Device;
-use super::operation::why;
 use super::wire;
+use super::wire::why;
 
 impl Core {
     pub(super) fn on_register(&mut self, to: &ReplyTo, request: &Element) {

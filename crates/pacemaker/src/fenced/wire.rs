@@ -173,6 +173,11 @@ pub fn notification(kind: &str, outcome: &Outcome, data: Option<Element>) -> Ele
     notify
 }
 
+/// The reason of a failure, or else its status.
+pub fn why(outcome: &Outcome) -> &str {
+    outcome.reason.as_deref().unwrap_or(outcome.status.description())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

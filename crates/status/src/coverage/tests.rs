@@ -74,7 +74,8 @@ impl Cluster {
         );
         let votes =
             self.votes.map(|(expected, needed)| Votes { expected, needed, ..Votes::default() });
-        coverage(&View::new(xml::parse(&text).unwrap(), 0, None), &Known { votes, sbd: None })
+        let view = View::new(xml::parse(&text).unwrap(), 1_780_000_000, None);
+        coverage(&view, &Known { votes, sbd: None })
     }
 
     fn of(&self, node: &str) -> String {

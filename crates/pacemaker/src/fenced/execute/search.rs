@@ -11,8 +11,8 @@ use xml::Element;
 
 use super::super::core::{Core, ReplyTo};
 use super::super::device::Capability;
-use super::super::operation::why;
 use super::super::query::{self, TargetRelation};
+use super::super::wire::why;
 use super::super::wire::{self, options};
 use super::Purpose;
 

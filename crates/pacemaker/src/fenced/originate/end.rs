@@ -6,9 +6,10 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Operation, Requester, Role, State, is_good, why};
+use super::super::operation::{Operation, Requester, Role, State, is_good};
 use super::super::plan::Phase;
 use super::super::wire;
+use super::super::wire::why;
 
 impl Core {
     /// Broadcasts the result. The operation completes on delivery, on this node too.

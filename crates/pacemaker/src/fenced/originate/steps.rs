@@ -7,9 +7,10 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Operation, State, is_good, why};
+use super::super::operation::{Operation, State, is_good};
 use super::super::plan::{Choice, Phase, Plan, Step, StepState, with_margin};
 use super::super::watchdog;
+use super::super::wire::why;
 use super::super::wire::{self, options};
 
 const ALL_FAILED: &str = "All nodes failed, or are unable, to fence target";
