@@ -233,3 +233,11 @@ earlier_versions() {
     [ -x "$check" ] || { skip "no $check"; return; }
     "$check" target/tree
 }
+
+# Routes, fields and metrics of earlier versions, and a node that starts on their files.
+earlier_versions_live() {
+    local check=${QUORATE_SHARED:-../shared}/compat/check-live
+    [ -x "$check" ] || { skip "no $check"; return; }
+    as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
+    as_root "$check" target/tree
+}
