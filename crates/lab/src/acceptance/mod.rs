@@ -144,6 +144,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
     ("fence-devices", "Debian's fencer at its fixed paths"),
+    ("safeguards", "hosts with their own /etc"),
     ("fence-agents", "Debian's agents and libraries at their fixed paths"),
     ("versions", "other releases at their fixed paths"),
 ];

@@ -63,6 +63,8 @@ fn way_out(runner: &mut Runner) -> io::Result<()> {
         .any_status()
         .check();
     for n in 1..=3 {
+        // The hosts inherit this machine's units, and the doctor expects an enabled sbd to start.
+        runner.lab.sh(n, "rm -f /etc/systemd/system/*/sbd.service")?;
         runner.step("  Pacemaker exits", n, "cibadmin --query").fails().within(60).check();
         let line =
             "quorate doctor --json | grep -o 'CIB_file=[^`]*' | head -1 | tr -d '\\\\' | sh -x";
