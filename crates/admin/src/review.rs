@@ -90,6 +90,7 @@ impl Review {
 fn same(one: &Risk, other: &Risk) -> bool {
     match (one, other) {
         (Risk::DaemonsStop { node, .. }, Risk::DaemonsStop { node: other, .. }) => node == other,
+        (Risk::WrongHost { .. } | Risk::NoUnfencing { .. }, _) => one == other,
         _ => std::mem::discriminant(one) == std::mem::discriminant(other),
     }
 }

@@ -155,6 +155,10 @@ pub enum Risk {
     /// Two nodes that lose contact fence each other at the same time. A delay of `device` for
     /// `node` would let that node survive.
     Race { device: String, node: String, votes_known: bool },
+    /// The device controls one host, but accepts several nodes as its target.
+    WrongHost { device: String },
+    /// The fencer may prefer a device that has [`Obstacle::NoUnfencing`] to one that works.
+    NoUnfencing { device: String },
 }
 
 /// What is known besides the CIB.
@@ -201,6 +205,7 @@ pub fn coverage(view: &View, known: &Known) -> Coverage {
         sched.node_order.iter().copied().filter(is_target).map(of_node).collect();
     let mut risks = watchdog.failures();
     if sched.options.fencing {
+        risks.extend(devices.false_successes(&nodes));
         risks.extend(risks::of_partitions(view, &nodes, known.votes));
     }
     Coverage { is_enabled: sched.options.fencing, nodes, usable_devices: devices.usable(), risks }

@@ -9,7 +9,7 @@ use scheduler::Input;
 use scheduler::fence_devices::{DeviceUsers, device_users, unfences};
 use scheduler::ids::NodeIx;
 
-use super::{Effect, Means, Obstacle, Users};
+use super::{Effect, Means, NodeCoverage, Obstacle, Risk, Users};
 use crate::View;
 use crate::problems::{Service, is_serving, services};
 
@@ -18,6 +18,10 @@ use crate::problems::{Service, is_serving, services};
 const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
 /// Agents that leave a request on a disk, which only the target's sbd carries out.
 const SBD_AGENTS: [&str; 2] = ["fence_sbd", "external/sbd"];
+/// The agents, without `fence_`, of management controllers. They switch the host at `ip`, whichever
+/// node the target is.
+const CONTROLLER_AGENTS: &str = "alom amt amt_ws drac idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh \
+                                 ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb";
 
 /// A device with the parameters that some nodes use for it.
 struct Device {
@@ -27,6 +31,7 @@ struct Device {
     /// The agent's own parameter `delay`.
     agent_delay: Duration,
     unfences: bool,
+    controls_one_host: bool,
     is_disabled: bool,
     allowed_on: BTreeSet<NodeIx>,
     /// The nodes on which it has failed and does not run again.
@@ -51,7 +56,11 @@ impl<'a> Devices<'a> {
         let read = |DeviceUsers { device, is_disabled, nodes }| {
             let service = services.iter().find(|service| device.id == service.id.as_str());
             let delay = device.params.get("delay").and_then(|text| text.trim().parse().ok());
+            let name = device.agent.strip_prefix("fence_").unwrap_or_default();
+            let has = |name: &&str| device.params.get(name).is_some_and(|it| !it.is_empty());
             Device {
+                controls_one_host: CONTROLLER_AGENTS.split(' ').any(|known| known == name)
+                    && ["ip", "ipaddr"].iter().any(has),
                 parameters: Parameters::parse(device.params.iter()),
                 agent_delay: Duration::from_secs(u32::into(delay.unwrap_or(0))),
                 unfences: device.meta.get("provides").is_some_and(|what| what == "unfencing")
@@ -83,6 +92,38 @@ impl<'a> Devices<'a> {
         };
         self.all.chunk_by(|a, b| a.id == b.id).filter_map(best).collect()
     }
+
+    /// The devices that the fencer may choose for a node, and that would report success without
+    /// having fenced it.
+    pub(super) fn false_successes(&self, all: &[NodeCoverage]) -> Vec<Risk> {
+        let mut found = Vec::new();
+        for device in &self.all {
+            let is_chosen = |node: &&NodeCoverage, obstacle: Option<Obstacle>| {
+                let mut means = node.attempts.iter().flat_map(|attempt| &attempt.means);
+                means.any(|it| it.id == device.id && it.effect.err() == obstacle)
+            };
+            // The node's own problem names the device if nothing else can fence it.
+            let is_hidden = |node: &NodeCoverage| {
+                node.verdict().is_possible() && is_chosen(&node, Some(Obstacle::NoUnfencing))
+            };
+            if all.iter().any(is_hidden) {
+                found.push(Risk::NoUnfencing { device: device.id.clone() });
+            }
+            // Other nodes may use the device with another address.
+            let has_this_address = |node: &&NodeCoverage| {
+                let target = self.view.sched.node_by_name(&node.node);
+                let users = target.map(|target| Users::of(self.view, target));
+                users.is_some_and(|users| device.effect(&node.node, &users, None).is_ok())
+            };
+            let targets =
+                all.iter().filter(|node| device.controls_one_host && is_chosen(node, None));
+            if targets.filter(has_this_address).count() > 1 {
+                found.push(Risk::WrongHost { device: device.id.clone() });
+            }
+        }
+        found.dedup();
+        found
+    }
 }
 
 fn failed_on(view: &View, service: &Service) -> BTreeSet<NodeIx> {
@@ -108,8 +149,13 @@ impl Device {
         require(present.peek().is_some(), Obstacle::UsersOffline)?;
         require(present.any(|node| !self.failed_on.contains(node)), Obstacle::Failed)?;
         let Delays { base, max } = self.parameters.delays(Some(target));
+        // Of several names, only one can be the controller's host.
+        let mut hosts = self.parameters.hosts().into_iter().flatten();
+        let is_ambiguous = self.controls_one_host
+            && (!is_listed || hosts.any(|host| !host.eq_ignore_ascii_case(target)));
         Ok(Effect::Device {
-            lists_node: matches!(check, Some(HostCheck::Static | HostCheck::Always)),
+            lists_node: matches!(check, Some(HostCheck::Static | HostCheck::Always))
+                && !is_ambiguous,
             delays: Delays { base: base + self.agent_delay, max: max + self.agent_delay },
             unfences: self.unfences,
         })

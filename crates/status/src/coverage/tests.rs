@@ -109,6 +109,30 @@ fn a_device_counts_only_for_the_nodes_that_it_lists() {
 }
 
 #[test]
+fn a_controller_that_accepts_several_nodes_would_reset_the_wrong_host() {
+    let ipmi = |params: &str| device("f", "fence_ipmilan", params, "");
+    let wrong = [Risk::WrongHost { device: "f".into() }];
+    for params in ["ip=a pcmk_host_list=n1,n2", "ipaddr=a pcmk_host_map=n1:1;n2:2", "ip=a"] {
+        let cluster = with(3, ipmi(params));
+        assert_eq!(cluster.coverage().risks, wrong, "{params}");
+        assert_eq!(cluster.verdict("n1"), Verdict::Unknown, "{params}");
+    }
+    for params in ["ip=a pcmk_host_list=n1", "port_as_ip=1 pcmk_host_map=n1:a;n2:b"] {
+        let cluster = with(3, ipmi(params));
+        assert_eq!((cluster.coverage().risks, cluster.verdict("n1")), (vec![], Verdict::Yes));
+    }
+    // Of two nodes, only the other one uses it.
+    assert_eq!(Cluster { rest: banned(&["n1"]), ..with(2, ipmi("ip=a")) }.coverage().risks, []);
+}
+
+#[test]
+fn a_device_without_unfencing_is_a_risk_even_if_another_one_works() {
+    let both = |meta| with(3, device("s", "fence_scsi", ALL, meta) + &power("f", ALL)).coverage();
+    assert_eq!(both("").risks, [Risk::NoUnfencing { device: "s".into() }]);
+    assert_eq!(both("provides=unfencing").risks, []);
+}
+
+#[test]
 fn stopped_banned_and_failed_devices_do_not_count() {
     let stopped = with(3, device("f", "fence_x", ALL, "target-role=Stopped"));
     assert_eq!(stopped.of("n1"), "nothing can fence n1: f is stopped");

@@ -114,6 +114,14 @@ impl Display for Risk {
                 "a watchdog alone cannot fence with no-quorum-policy=ignore: a node that is cut \
                  off does not reset itself",
             ),
+            Risk::WrongHost { device } => write!(
+                f,
+                "{device} controls one host but accepts several nodes, so it would reset the wrong \
+                 host and report success"
+            ),
+            Risk::NoUnfencing { device } => {
+                write!(f, "{device} {}, but reports success", Obstacle::NoUnfencing.words())
+            }
             Risk::Race { votes_known, .. } => write!(
                 f,
                 "if the two nodes lose contact, they fence each other at the same time{}",
@@ -132,6 +140,12 @@ impl Risk {
                                                   device for each node"
                 .into(),
             Risk::WatchdogIgnoresQuorum => "Set no-quorum-policy=stop".into(),
+            Risk::WrongHost { .. } => "Create one device for each node, with the address of that \
+                                       node's controller and only its name in pcmk_host_list"
+                .into(),
+            Risk::NoUnfencing { device } => {
+                format!("Set it: crm resource meta {device} set provides unfencing")
+            }
             Risk::Race { device, node, .. } => format!(
                 "Delay the fencing of the node that should survive: crm resource param {device} \
                  set pcmk_delay_base {node}:5s"

@@ -144,6 +144,7 @@ impl Finding<'_> {
                 let (level, subject) = match risk {
                     Risk::DaemonsStop { node, .. } => (Act, on(node)),
                     Risk::WatchdogWithTwoVotes { votes_known: true } | Risk::WatchdogIgnoresQuorum => (Act, cluster()),
+                    Risk::WrongHost { device } | Risk::NoUnfencing { device } => (Act, Subject::Resource(device.clone())),
                     Risk::WatchdogWithTwoVotes { .. } | Risk::Race { .. } => (Watch, cluster()),
                 };
                 row(level, Kind::FencingUnsafe, subject, format!("Fencing is unsafe: {risk}."))
