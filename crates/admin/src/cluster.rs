@@ -166,15 +166,16 @@ impl Cluster {
         nodes
     }
 
-    /// Makes [`Cluster::change`] refuse what [`crate::review`] refuses. Only a `resource` that
-    /// contains a fence device is worth that cost.
-    pub fn guard(&mut self, resource: &str, force: Force) {
+    /// Makes [`Cluster::change`] refuse what [`crate::review`] refuses. That is worth its cost
+    /// only if `resource` contains a fence device, or if the attribute `name` is a time.
+    pub fn guard(&mut self, resource: &str, name: Option<&str>, force: Force) {
         let sched = &self.view.sched;
         let has_device = self.configured_as(resource).is_ok_and(|rsc| {
             sched.leaves(sched.top_of(rsc, true)).iter().any(|it| sched.rscs[*it].fence_device)
         });
-        self.rehearsal =
-            (has_device && force == Force::No).then(|| Rehearsal::new(self.view.cib.clone()));
+        let is_time = name.is_some_and(|name| cib::invalid::TIMES.contains(&name));
+        self.rehearsal = ((has_device || is_time) && force == Force::No)
+            .then(|| Rehearsal::new(self.view.cib.clone()));
     }
 
     /// Performs a CIB operation. Any result other than OK is an error.

@@ -8,11 +8,15 @@ use crate::document::primitives;
 use crate::fencing::{Parameters, check_time};
 use crate::settings::{CLUSTER, Kind, Reader, Setting};
 
-/// A cluster option, or a parameter of a fence device, whose value does not parse.
+/// The times of operations and resources. An invalid one counts as 0, or is read only in part.
+pub const TIMES: [&str; 5] =
+    ["interval", "timeout", "start-delay", "failure-timeout", "remote-connect-timeout"];
+
+/// A cluster option, a time, or a parameter of a fence device, whose value does not parse.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 #[error("{owner}: invalid value '{value}' for {name}: {why}")]
 pub struct InvalidValue {
-    /// The id of the device or of the option set.
+    /// The id of the device, the operation or the option set.
     pub owner: String,
     pub name: String,
     pub value: String,
@@ -31,7 +35,7 @@ pub fn stored(cib: &Element) -> Vec<InvalidValue> {
 
 /// The invalid values that `after` has and `before` lacks.
 pub fn entered(before: &Element, after: &Element) -> Vec<InvalidValue> {
-    let all = |cib| [in_options(cib, |_, _| true), in_devices(cib)].concat();
+    let all = |cib| [in_options(cib, |_, _| true), in_devices(cib), in_times(cib)].concat();
     let known: BTreeSet<InvalidValue> = all(before).into_iter().collect();
     all(after).into_iter().filter(|found| !known.contains(found)).collect()
 }
@@ -100,6 +104,33 @@ fn in_devices(cib: &Element) -> Vec<InvalidValue> {
     found
 }
 
+fn in_times(cib: &Element) -> Vec<InvalidValue> {
+    let section = |name| cib.at(&["configuration", name]);
+    let sections = ["resources", "rsc_defaults", "op_defaults"].into_iter().filter_map(section);
+    let mut found = Vec::new();
+    for element in sections.flat_map(Element::descendants) {
+        let values: Vec<(&str, &str)> = match element.name() {
+            "op" => element.attrs().collect(),
+            // A reference is checked where it leads.
+            "meta_attributes" => {
+                let pairs = element.children_named("nvpair");
+                pairs.filter_map(|pair| pair.get("name").zip(pair.get("value"))).collect()
+            }
+            _ => continue,
+        };
+        for (name, value) in values {
+            if TIMES.contains(&name)
+                && !value.eq_ignore_ascii_case("#default")
+                && let Err(why) = check_time(value)
+            {
+                let owner = element.id().unwrap_or_default().to_owned();
+                found.push(InvalidValue { owner, name: name.into(), value: value.into(), why });
+            }
+        }
+    }
+    found
+}
+
 /// The names and values of a set, whatever its rule says. References are followed.
 fn pairs<'a>(cib: &'a Element, set: &'a Element) -> impl Iterator<Item = (&'a str, &'a str)> {
     let resolved = |element: &'a Element| {
@@ -150,6 +181,19 @@ mod tests {
         }
         let old = cib(&pair("stonith-watchdog-timeout", "soon"), "");
         assert_eq!((entered(&old, &old).len(), stored(&old).len()), (0, 1));
+    }
+
+    #[test]
+    fn times_of_operations_and_resources_must_parse_when_they_are_entered() {
+        let count = |op: &str, meta: &str| {
+            let resource = format!(
+                "<primitive id='r'><meta_attributes id='m'>{meta}</meta_attributes>\
+                 <operations><op id='o' name='monitor' {op}/></operations></primitive>"
+            );
+            entered(&cib("", ""), &cib("", &resource)).len()
+        };
+        assert_eq!(count("interval='0' timeout='2min'", &pair("failure-timeout", "P1D")), 0);
+        assert_eq!(count("interval='often' timeout='1m30s'", &pair("failure-timeout", "1d")), 3);
     }
 
     #[test]

@@ -152,11 +152,11 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             let force = Force::from(shell.options.force);
             match (*what, value) {
                 ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, force);
+                    c.guard(id, Some(parameter), force);
                     params::set(c, &wanted, value, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, force);
+                    c.guard(id, None, force);
                     params::delete(c, &wanted, progress).map(|()| announce_restarts(c, kind))
                 }),
                 ("show", []) => {
@@ -378,7 +378,7 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], is_move: bool) -> Outcom
     }
     let request = Move { resource: id, node, lifetime, force, promoted: false };
     let outcome = with_cluster(&shell.location, &mut print_progress, |cluster, progress| {
-        cluster.guard(id, shell.options.force.into());
+        cluster.guard(id, None, shell.options.force.into());
         match is_move {
             true => moves::relocate(cluster, &request, progress),
             false => moves::ban(cluster, &request, progress),

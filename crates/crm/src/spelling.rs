@@ -156,10 +156,8 @@ fn check_attributes(
 /// Returns a finding if the value is missing or invalid for the setting.
 fn check_value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Finding> {
     let is_valid = |value: &str| match setting.kind {
-        // Be strict: the cluster would read `1h30m` as one hour.
-        Kind::Duration | Kind::Timeout => {
-            base::interval::parse(value).is_ok() || value.starts_with('P') && setting.accepts(value)
-        }
+        // The review of the change refuses an invalid time.
+        Kind::Duration | Kind::Timeout => true,
         // Also accept the legacy role names.
         Kind::Select(roles) if roles.contains(&"Promoted") => {
             setting.accepts(value) || ["master", "slave"].contains(&&*value.to_ascii_lowercase())
@@ -170,7 +168,6 @@ fn check_value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Fi
         return None;
     }
     let expected = match setting.kind {
-        Kind::Duration | Kind::Timeout => "a number with a unit (ms, s, min, h)".to_owned(),
         Kind::Boolean => "true or false".to_owned(),
         Kind::Select(values) => format!("one of {}", values.join(", ")),
         kind => format!("a value of type {}", kind.name().replace('_', " ")),
@@ -191,12 +188,6 @@ fn check_operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     {
         let (owner, word) = (owner.to_owned(), name.to_owned());
         found.push(Finding { owner, word, what: Problem::Operation, nearest: Some(nearest) });
-    }
-    for setting in OPERATION {
-        let is_time = matches!(setting.kind, Kind::Duration | Kind::Timeout);
-        if let Some(text) = op.get(setting.name).filter(|_| is_time) {
-            found.extend(check_value(&format!("{owner}: op {name}"), setting, Some(text)));
-        }
     }
     // A misspelt operation attribute ends up as a parameter of the agent.
     let pairs = op.children_named("instance_attributes").flat_map(Element::children);
@@ -274,25 +265,16 @@ mod tests {
 
     #[test]
     fn invalid_values_are_reported() {
-        let of = |value: &str, interval: &str| {
+        let of = |value: &str| {
             let text = format!(
                 "<meta_attributes id='m'><nvpair id='1' name='target-role' value='{value}'/>\
-                 </meta_attributes><operations><op id='o' name='monitor' interval='{interval}'/>\
-                 </operations>"
+                 </meta_attributes>"
             );
             new_warnings(None, &configuration("", &text))
         };
-        for (role, interval) in [("Started", "10s"), ("master", "PT1H"), ("Promoted", "2 min")] {
-            assert_eq!(of(role, interval), [""; 0], "{role} {interval}");
+        for role in ["Started", "master", "Promoted"] {
+            assert_eq!(of(role), [""; 0], "{role}");
         }
-        for interval in ["1d", "1h30m", "often"] {
-            let warnings = of("Started", interval);
-            assert!(
-                warnings.len() == 1 && warnings[0].contains(&format!("'{interval}'")),
-                "{warnings:?}"
-            );
-            assert!(warnings[0].starts_with("a: op monitor: "), "{warnings:?}");
-        }
-        assert!(of("Stopped ", "1s")[0].contains("'Stopped ' is not a valid target-role"));
+        assert!(of("Stopped ")[0].contains("'Stopped ' is not a valid target-role"));
     }
 }

@@ -176,7 +176,9 @@ fn review(
 ) -> Result<(), AdminError> {
     let is_setting = selector.name.as_deref().is_some_and(|name| match section {
         Section::CrmConfig => cib::invalid::cluster_option(name).is_some(),
-        Section::RscDefaults => name == "target-role",
+        Section::RscDefaults | Section::OpDefaults => {
+            name == "target-role" || cib::invalid::TIMES.contains(&name)
+        }
         _ => false,
     });
     if is_setting

@@ -371,7 +371,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut job = Job::open(location, parsed, out)?;
     // A restart stops a fence device only until it starts it again.
     if let Some(resource) = job.name().filter(|_| name != "restart") {
-        job.cluster.guard(resource, parsed.has("force").into());
+        let attribute = argument.filter(|_| name == "set-parameter");
+        job.cluster.guard(resource, attribute, parsed.has("force").into());
     }
     match name {
         "list" => list::all(&mut job),

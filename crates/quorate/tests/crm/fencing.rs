@@ -51,6 +51,7 @@ fn dangerous_changes_are_refused_unless_forced() {
         ("crm_resource -r f -D -t primitive", "nothing can fence n1"),
         ("crm_attribute -n stonith-watchdog-timeout -v -1", "would stop Pacemaker on n2"),
         ("crm_attribute -n stonith-timeout -v 1h30m", "invalid value '1h30m'"),
+        ("crm_attribute -t op_defaults -n timeout -v soon", "invalid value 'soon'"),
         ("crm_attribute -n symmetric-cluster -v false", "nothing can fence n1"),
     ] {
         let with = |option: &str| line.replacen(' ', &format!(" {option} "), 1);

@@ -171,7 +171,7 @@ fn invalid_scores_intervals_and_options_are_reported() {
     for interval in ["1d", "1h30m"] {
         let line = format!("primitive i{interval} ocf:test:Counted op monitor interval={interval}");
         let (status, errors) = fixture.configure(&line);
-        assert!(status == 0 && errors.contains(&format!("'{interval}'")), "{errors}");
+        assert!(status == 1 && errors.contains(&format!("'{interval}'")), "{errors}");
     }
     // Invalid values of cluster options are reported even without resources.
     let empty = Fixture::new("numbers-empty");
