@@ -270,7 +270,7 @@ pub struct PlanOptions {
 
 /// Plans the transition that brings the cluster into its configured state.
 pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
-    with_large_stack(|| Scheduler::unpacked(cib, options.input).plan(options))
+    plan_on_large_stack(Scheduler::unpacked(cib, options.input), options)
 }
 
 /// Like [`schedule`], but reuses a state that [`status`] returned for the same input. A trace is
@@ -278,19 +278,23 @@ pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
 pub fn schedule_status(state: &ClusterState, options: PlanOptions) -> Plan {
     let Input { show_scores, show_utilization, .. } = options.input;
     let scheduler = Scheduler { show_scores, show_utilization, ..state.working_copy() };
-    with_large_stack(|| scheduler.plan(options))
+    plan_on_large_stack(scheduler, options)
 }
 
-/// 1 GiB. This only reserves address space; untouched pages use no memory.
-const STACK_SIZE: usize = 1 << 30;
+/// The propagation of action flags recurses as deep as the longest chain of ordered actions.
+fn plan_on_large_stack(scheduler: Scheduler, options: PlanOptions) -> Plan {
+    // Untouched pages use no memory, but the kernel refuses a stack that is larger than the
+    // machine's memory, and logs a warning.
+    let mebibytes = (32 + scheduler.cluster.rscs.len() / 4).min(1024);
+    with_large_stack(mebibytes << 20, || scheduler.plan(options))
+}
 
-/// Runs `work` on a thread with a large stack, because the propagation of action flags recurses as
-/// deep as the longest chain of ordered actions.
-fn with_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+/// Runs `work` on a thread with a stack of `size` bytes.
+fn with_large_stack<T: Send>(size: usize, work: impl FnOnce() -> T + Send) -> T {
     // Fall back to the current thread if a new one cannot be created.
     let mut work = Some(work);
     let mut run = || work.take().map(|work| work());
-    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK_SIZE);
+    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(size);
     let done = std::thread::scope(|scope| match thread.spawn_scoped(scope, &mut run) {
         Ok(running) => match running.join() {
             Ok(done) => done,
