@@ -203,7 +203,8 @@ upgrade() { # SUITE
 install_qemu() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
-    install_all qemu-system-x86 qemu-utils openipmi debootstrap e2fsprogs cpio iproute2 python3
+    # The first may remove a qemu-utils of another version.
+    install_all qemu-system-x86 && install_all qemu-utils openipmi debootstrap e2fsprogs cpio iproute2 python3
 }
 
 virtual_machines() {
