@@ -220,7 +220,8 @@ pub static PACKAGES: &[Package] = &[
         summary: "resource agents of the provider pacemaker",
         files: &["/usr/lib/ocf/resource.d/pacemaker/*", "/usr/lib/ocf/lib/*"],
         // Ubuntu has split the package of the agents.
-        depends: &["procps", "resource-agents | resource-agents-base"],
+        // `Filesystem` needs `fuser`, and the DLM agent `killall`.
+        depends: &["procps", "psmisc", "resource-agents | resource-agents-base"],
         recommends: &["pacemaker-cli-utils"],
         ..DEFAULTS
     },

@@ -15,8 +15,9 @@ use rustix::fs::{CWD, FileType, Mode, makedev, mknodat};
 use crate::acceptance::Runner;
 use crate::acceptance::knet::KEY;
 
-/// Programs that our packages do not depend on, and that the hosts therefore lack.
-const ABSENT: &[&str] = &["arping", "killall", "fuser", "curl", "nc"];
+/// Programs that the hosts lack. Our packages depend on none of them but `killall`, which a check
+/// below must not find.
+const ABSENT: &[&str] = &["arping", "killall", "curl", "nc"];
 
 #[derive(Clone, Copy)]
 enum Side {
@@ -188,7 +189,7 @@ fn start(runner: &mut Runner) -> io::Result<()> {
         boot(runner, n, "touch /run/api")?;
     }
     let lacks = format!("for name in {}; do ! command -v $name || exit; done", ABSENT.join(" "));
-    runner.step("  the hosts lack programs that no package of ours needs", 1, &lacks).check();
+    runner.step("  the hosts lack optional programs", 1, &lacks).check();
     runner
         .step("  two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
