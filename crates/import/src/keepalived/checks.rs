@@ -447,7 +447,7 @@ fn advise(ledger: &mut Ledger, name: &str, command: &Command) {
         ("service", [service, "status"]) => Some(*service),
         _ => None,
     };
-    if let Some(service) = service {
+    if let Some(service) = service.filter(|_| command.shell_operator().is_none()) {
         ledger.to_do(
             Risk::Low,
             format!(

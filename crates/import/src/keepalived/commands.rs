@@ -49,6 +49,14 @@ impl Command {
         self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
+    /// The first argument that a shell would take for an operator, such as `||`.
+    pub(super) fn shell_operator(&self) -> Option<&str> {
+        let is_operator = |word: &&String| {
+            word.trim_start_matches(['1', '2']).starts_with(['|', '&', ';', '>', '<'])
+        };
+        self.words[1..].iter().find(is_operator).map(String::as_str)
+    }
+
     /// The files that the command runs and that belong to the user, not to a package.
     fn script_files(&self) -> Vec<&str> {
         const INTERPRETERS: &[&str] =
@@ -104,7 +112,8 @@ pub(super) enum Purpose {
     Notification,
 }
 
-/// Reports a command that stops keepalived to move the addresses, or that could not be read.
+/// Reports a command that expects a shell, that stops keepalived to move the addresses, or that
+/// could not be read.
 pub(super) fn review(
     ledger: &mut Ledger,
     include: Include<'_>,
@@ -119,8 +128,15 @@ pub(super) fn review(
     let stops = |what: String| {
         format!("{what} seems to stop keepalived. That no longer moves the addresses. {remedy}")
     };
+    let place = format!("{}:{} {}", statement.path, statement.line, statement.name());
+    if let Some(operator) = command.shell_operator() {
+        let what = format!(
+            "{place}: the program gets `{operator}` as an argument, as in keepalived 2.2. If your \
+             keepalived used a shell, write the command as `sh -c '…'`, and repeat the import"
+        );
+        ledger.headline(Risk::Service, what);
+    }
     if line_that_stops_keepalived(&command.words.join(" ")).is_some() {
-        let place = format!("{}:{} {}", statement.path, statement.line, statement.name());
         ledger.headline(Risk::Service, stops(place));
     }
     for path in command.script_files() {

@@ -91,6 +91,8 @@ fn a_command_runs_without_a_shell() {
         let before = format!("vrrp_script c {{\n script {written}\n}}");
         both(&before, TRACK, &[&format!("command=\"{command}\"")], &[]);
     }
+    let before = "vrrp_script c {\n script \"killall -0 nginx || exit 1\"\n}";
+    both(before, TRACK, &["the program gets `||` as an argument"], &["only checks whether"]);
     both(&script("interval 30"), TRACK, &["timeout=30s", "op start interval=0 timeout=35s"], &[]);
 }
 
