@@ -361,7 +361,11 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
             "an unknown node",
         ),
         (printed(ours, "Invalid lifetime"), "an invalid keyword"),
-        (has("a b") && codes == (78, 0), "names that are not valid ids"),
+        // No schema rejects the invalid id in the status section.
+        (
+            has("a b") && (codes == (78, 0) || has("tickets") && codes == (0, 0)),
+            "names that are not valid ids",
+        ),
         (has("nope") && codes == (0, 64), "an invalid keyword"),
         (has("--output-as=nope") && codes == (0, 64), "an invalid keyword"),
         (tool == "crm_rule" && codes.0 == 0, "several rules at once"),
