@@ -4,6 +4,7 @@
 ledger serve FILE           appends each received line to FILE, and replies once it is on the disk
 ledger write ADDRESS NAME   sends NAME-1, NAME-2, … and prints "TIME NODE RECORD" for each reply
 """
+import fcntl
 import itertools
 import os
 import socket
@@ -11,6 +12,17 @@ import sys
 import time
 
 PORT = 7000
+
+
+def append(ledger: int, record: bytes) -> bool:
+    # On GFS2, two nodes that append at the same time can write at the same offset.
+    fcntl.lockf(ledger, fcntl.LOCK_EX)
+    try:
+        written = os.write(ledger, record)
+        os.fsync(ledger)
+        return written == len(record)
+    finally:
+        fcntl.lockf(ledger, fcntl.LOCK_UN)
 
 
 def serve(path: str) -> None:
@@ -22,8 +34,7 @@ def serve(path: str) -> None:
             try:
                 client.settimeout(5)
                 record = client.makefile("rb").readline()
-                if record.endswith(b"\n") and os.write(ledger, record) == len(record):
-                    os.fsync(ledger)
+                if record.endswith(b"\n") and append(ledger, record):
                     client.sendall(socket.gethostname().encode() + b"\n")
             except OSError as error:
                 print(error, file=sys.stderr)
