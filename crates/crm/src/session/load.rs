@@ -120,7 +120,11 @@ impl Session {
             }
             copy.load_object(element, &mut index)?;
         }
-        copy.load_sets(scope, sorted.sets)?;
+        let mut sets = sorted.sets;
+        if copy.cib.get("validate-with").and_then(cib::schema::version_of) >= Some(400) {
+            sets.iter_mut().for_each(|(_, set)| remove_repeated_id(set));
+        }
+        copy.load_sets(scope, sets)?;
         // Do this after the nodes: levels without a target also apply to newly defined nodes.
         let topology = match sorted.topology {
             Some(Definition::Object { element, .. }) => Some(element),
@@ -305,6 +309,12 @@ impl Session {
     fn set(&self, kind: DefaultsKind, id: &str) -> Option<&Element> {
         self.configuration()?.child(kind.section())?.child_with_id(kind.set_name(), id)
     }
+}
+
+/// crmsh stores an id that lacks its colon as a name without a value, which schema 4.0 forbids.
+fn remove_repeated_id(set: &mut Element) {
+    let Some(id) = set.id().map(str::to_owned) else { return };
+    set.retain_children(|pair| pair.get("name") != Some(&id) || pair.has("value"));
 }
 
 fn group_by_kind(definitions: Vec<Definition>) -> ByKind {

@@ -254,6 +254,11 @@ fn defaults_may_have_names_without_a_value() {
     let text = "rsc_defaults rsc-options: \\\n\trsc-options \\\n\tresource-stickiness=40\n";
     let (status, errors) = load(&fixture, text);
     assert_eq!((status, fixture.show(&["rsc-options"])), (0, text.to_owned()), "{errors}");
+    let newest = Fixture::new("bare-defaults-4");
+    assert_eq!(newest.configure("schema pacemaker-4.0").0, 0);
+    let (status, errors) = load(&newest, text);
+    let valid = text.replace("\trsc-options \\\n", "");
+    assert_eq!((status, newest.show(&["rsc-options"])), (0, valid), "{errors}");
     // On the command line, this is more likely a space instead of `=`.
     let (status, errors) = fixture.configure("property batch-limit=1 stonith-enabled true");
     assert!(status == 1 && errors.contains("Expected a value: stonith-enabled="), "{errors}");
