@@ -172,6 +172,11 @@ build_packages() {
     done
 }
 
+lint_packages() {
+    hash lintian rpmlint 2>/dev/null || { skip 'no lintian and rpmlint'; return; }
+    .ci/lint-packages target/packages/1/{deb,rpm}
+}
+
 # Other parts load the machine at the same time, so the limit of 3 s does not apply.
 first_cluster() { # SUITE
     on_machines "$1" env DOWNTIME_MS=20000 .ci/first-cluster $optimized
