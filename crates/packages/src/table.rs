@@ -220,8 +220,8 @@ pub static PACKAGES: &[Package] = &[
         summary: "resource agents of the provider pacemaker",
         files: &["/usr/lib/ocf/resource.d/pacemaker/*", "/usr/lib/ocf/lib/*"],
         // Ubuntu has split the package of the agents.
-        // `Filesystem` needs `fuser`, and the DLM agent `killall`.
-        depends: &["procps", "psmisc", "resource-agents | resource-agents-base"],
+        // `IPaddr2` needs `ip`, `Filesystem` needs `fuser`, and the DLM agent `killall`.
+        depends: &["iproute2", "procps", "psmisc", "resource-agents | resource-agents-base"],
         recommends: &["pacemaker-cli-utils"],
         ..DEFAULTS
     },
