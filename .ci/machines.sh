@@ -20,7 +20,8 @@ base=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../target/machines/$SUITE
 
 # Packages that are installed, and packages that machines can install without a network.
 SYSTEM=systemd,systemd-sysv,dbus,iproute2,iputils-ping,logrotate,procps
-DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents rpm postgresql)
+DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents psmisc rpm postgresql
+    keepalived)
 
 machines_possible() {
     local tool
@@ -44,14 +45,14 @@ machines_base() {
 
 create_base() {
     local base=$1
-    [ -e "$base/.whole" ] && return 0
+    [ "$(cat "$base/.whole" 2>/dev/null)" = "${DEBS[*]}" ] && return 0
     rm -rf "$base" && mkdir -p "$base" || return
     debootstrap --variant=minbase --include=$SYSTEM "$SUITE" "$base" >"$base.log" 2>&1 &&
         cp /etc/resolv.conf "$base/etc/" &&
         chroot "$base" systemctl --quiet enable systemd-networkd &&
         chroot "$base" apt-get update -qq >>"$base.log" 2>&1 &&
         chroot "$base" apt-get install -y --download-only "${DEBS[@]}" >>"$base.log" 2>&1 &&
-        touch "$base/.whole" && return 0
+        echo "${DEBS[*]}" >"$base/.whole" && return 0
     echo "cannot create the base system:"
     tail -n 5 "$base.log"
     return 1
