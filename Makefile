@@ -15,7 +15,7 @@ TREE     = $(CURDIR)/target/tree
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
 	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c
-	@crates/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
+	@crates/ais/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
 
 # The demo needs no C libraries.
 program:
@@ -76,13 +76,13 @@ test-clusters test-machines test-more test-all test-vms:
 check:
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
-	@CARGO='$(CARGO)' fuzz/check
+	@CARGO='$(CARGO)' dev/fuzz/check
 
 acceptance: tree
 	@$(TREE)/usr/bin/quorate acceptance $(SCENARIO)
 
 fuzz:
-	@fuzz/run $(or $(TARGET),all) $(or $(TIME),60)
+	@dev/fuzz/run $(or $(TARGET),all) $(or $(TIME),60)
 
 bench: tree
 	@$(TREE)/usr/bin/quorate bench $(ROUNDS)

@@ -69,6 +69,6 @@ install_browser_tools() {
         command -v npm >/dev/null || install_all nodejs npm
     fi
     command -v npm >/dev/null || { skip 'no npm'; return; }
-    mkdir -p target/browser && cp crates/web/browser/package*.json target/browser &&
+    mkdir -p target/browser && cp crates/front/web/browser/package*.json target/browser &&
         npm ci --prefix target/browser --ignore-scripts --no-audit --no-fund
 }

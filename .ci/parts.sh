@@ -19,7 +19,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in crates/lab/agents/receivers.py .ci/wording .ci/pgsql-failover tests/vms/*.py; do
+    for script in crates/operate/lab/agents/receivers.py .ci/wording .ci/pgsql-failover tests/vms/*.py; do
         flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
@@ -27,7 +27,7 @@ python_scripts() {
 javascript() {
     local tools=$PWD/target/browser/node_modules
     [ -x "$tools/.bin/eslint" ] || { skip 'no eslint in target/browser'; return; }
-    NODE_PATH=$tools "$tools/.bin/eslint" --config crates/web/browser/eslint.config.js crates/web
+    NODE_PATH=$tools "$tools/.bin/eslint" --config crates/front/web/browser/eslint.config.js crates/front/web
 }
 
 wording() {
@@ -85,7 +85,7 @@ other_releases() {
     can_be_root || { skip 'no root'; return; }
     as_root unshare --mount --pid --fork true 2>/dev/null || { skip 'no namespaces'; return; }
     as_root sh -c 'command -v debootstrap' >/dev/null || { skip 'no debootstrap'; return; }
-    as_root .ci/systems
+    as_root tests/releases/systems
 }
 
 # All but `versions`, which runs with more jobs.
@@ -149,7 +149,7 @@ kept_demo() {
 # It looks for leftovers in namespaces of its own.
 interrupted_demo() { # OPTION…
     as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
-    as_root .ci/interrupted-demo $quorate "$@"
+    as_root tests/interrupted-demo $quorate "$@"
 }
 
 # ---- machines
@@ -158,7 +158,7 @@ interrupted_demo() { # OPTION…
 on_machines() { # SUITE SCRIPT ARGUMENT…
     local why
     can_be_root || { skip 'no root'; return; }
-    why=$(as_root bash -c '. .ci/machines.sh && machines_possible' 2>&1) || { skip "machines cannot be booted: $why"; return; }
+    why=$(as_root bash -c '. tests/machines/machines.sh && machines_possible' 2>&1) || { skip "machines cannot be booted: $why"; return; }
     as_root env SUITE="$1" "${@:2}"
 }
 
@@ -179,11 +179,11 @@ lint_packages() {
 
 # Other parts load the machine at the same time, so the limit of 3 s does not apply.
 first_cluster() { # SUITE
-    on_machines "$1" env DOWNTIME_MS=20000 .ci/first-cluster $optimized
+    on_machines "$1" env DOWNTIME_MS=20000 tests/machines/first-cluster $optimized
 }
 
 packages() { # SUITE
-    on_machines "$1" .ci/packages target/packages/{1,2}/deb target/packages/{1,2}/rpm
+    on_machines "$1" tests/machines/packages target/packages/{1,2}/deb target/packages/{1,2}/rpm
 }
 
 if_full() { # COMMAND…
@@ -198,9 +198,9 @@ unless_brief() { # COMMAND…
 
 upgrade() { # SUITE
     local release
-    release=$(sed -n 's/^release=//p' .ci/upgrade)
+    release=$(sed -n 's/^release=//p' tests/machines/upgrade)
     git cat-file -e "$release:Makefile" 2>/dev/null || { skip "this clone does not reach back to $release"; return; }
-    on_machines "$1" .ci/upgrade $optimized
+    on_machines "$1" tests/machines/upgrade $optimized
 }
 
 # ---- virtual machines
