@@ -10,20 +10,25 @@ PROFILE ?= release
 OUT      = target/$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
 TREE     = $(CURDIR)/target/tree
 
-.PHONY: all program help demo test test-clusters test-machines test-more test-all test-vms check acceptance bench install uninstall tree deb rpm fuzz clean
+# These targets build once. Without the data for incremental builds, that is a fifth faster.
+demo test check: export CARGO_INCREMENTAL ?= 0
+
+.PHONY: all program help demo test test-clusters test-machines test-more test-all test-vms check quick acceptance bench install uninstall tree deb rpm fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
 	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c
 	@crates/ais/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
 
-# The demo needs no C libraries.
+# The demo needs neither the C libraries nor quorate-dev.
 program:
-	$(CARGO) build --profile $(PROFILE) -p quorate
+	$(CARGO) build --profile $(PROFILE) -p quorate --no-default-features
 
 help:
 	@echo 'make demo [KEEP=1]   start three hosts, power one off, and show a web page failing over'
-	@echo 'make test            run the linters, unit tests, simulation and the demo (22 minutes on two cores)'
+	@echo 'make test            run the unit tests, the snapshots, a short simulation and the demo'
+	@echo 'make quick [SINCE=COMMIT]   run the tests of the crates that you changed'
+	@echo 'make check           run the formatters and linters'
 	@echo 'make test-clusters, test-machines, test-more, test-all, test-vms   run the other tests (docs/testing.md)'
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (docs/testing.md)'
@@ -74,9 +79,10 @@ test-clusters test-machines test-more test-all test-vms:
 	@.ci/steps $(@:test-%=%)
 
 check:
-	$(CARGO) fmt --all --check
-	$(CARGO) clippy --workspace --all-targets -- -D warnings
-	@CARGO='$(CARGO)' dev/fuzz/check
+	@.ci/steps check
+
+quick:
+	@.ci/quick $(SINCE)
 
 acceptance: tree
 	@$(TREE)/usr/bin/quorate acceptance $(SCENARIO)

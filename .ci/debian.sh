@@ -38,6 +38,16 @@ install_schemathesis() {
     cp .ci/schemathesis.txt target/schemathesis/installed
 }
 
+# Debian has no package of it. conda-forge has one, which saves minutes of building.
+install_cargo_deny() {
+    command -v cargo-deny >/dev/null || [ -x target/cargo-deny/bin/cargo-deny ] && return
+    if command -v micromamba >/dev/null; then
+        micromamba create --yes --quiet --prefix "$PWD/target/cargo-deny" --channel conda-forge cargo-deny
+    else
+        cargo install --quiet --locked --debug --root target/cargo-deny cargo-deny
+    fi
+}
+
 install_all() { # package...
     local package missing=()
     for package in "$@"; do

@@ -5,6 +5,8 @@
 # optimized, for packages and machines.
 quorate=target/tree/usr/bin/quorate
 optimized=target/packed/usr/bin/quorate
+# The other two need libraries that the product does not, and have parts of their own.
+workspace=(--workspace --exclude packages --exclude structure)
 
 # ---- building
 
@@ -19,7 +21,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in crates/operate/lab/agents/receivers.py .ci/wording .ci/pgsql-failover tests/vms/*.py; do
+    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording tests/releases/check tests/vms/*.py; do
         flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
@@ -35,11 +37,17 @@ wording() {
     .ci/wording
 }
 
+dependencies() {
+    local PATH=$PWD/target/cargo-deny/bin:$PATH
+    command -v cargo-deny >/dev/null || { skip 'no cargo-deny'; return; }
+    cargo-deny check licenses bans sources
+}
+
 # ---- on this machine
 
 unit_tests() {
     local log=target/test.log status count reason
-    cargo test --workspace --no-fail-fast 2>&1 | tee $log
+    .ci/cargo-test "${workspace[@]}" 2>&1 | tee $log
     status=${PIPESTATUS[0]}
     awk '/^test result:/ {p += $4; f += $6} /SKIPPED: / {s++}
         END {printf "unit tests: %d passed, %d failed, %d skipped\n", p - s, f, s}' $log
@@ -60,7 +68,7 @@ simulation() {
 # Also compares the output with the README.
 demo() { # OPTION…
     $quorate demo "$@" | tee target/demo.log
-    [ "${PIPESTATUS[0]}" = 0 ] && $quorate lab-shown README.md 'make demo' <target/demo.log
+    [ "${PIPESTATUS[0]}" = 0 ] && $quorate-dev lab-shown README.md 'make demo' <target/demo.log
 }
 
 # ---- clusters
@@ -78,7 +86,15 @@ compare_with_debian() {
         skip 'no corosync 3.1.7 of Debian'
         without=(--skip engine::)
     fi
-    QUORATE_DOCUMENTS=${documents:-40} QUORATE_ROUNDS=${FULL:+2000} cargo test --workspace --test debian -- --ignored "${without[@]}"
+    QUORATE_DOCUMENTS=${documents:-40} QUORATE_ROUNDS=${FULL:+2000} cargo test "${workspace[@]}" --test debian -- --ignored "${without[@]}"
+}
+
+# A second implementation of `tests/releases/check` and `earlier-files`, kept with the conformance cases.
+outside_compatibility() {
+    local folder=${QUORATE_SHARED:-../shared}/compat
+    [ -d "$folder" ] || { skip "no $folder"; return; }
+    as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
+    "$folder/check" target/tree && as_root "$folder/check-live" target/tree
 }
 
 other_releases() {
@@ -95,23 +111,11 @@ scenarios() {
     acceptance --jobs 2 "${names[@]}"
 }
 
-service_test() { # SCRIPT EVENT…
-    local script=${QUORATE_SHARED:-../shared}/lab/services/$1 runner=()
-    [ -x "$script" ] || { skip "no $script"; return; }
-    as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
-    if [ "$1" = pgsql ]; then
-        [ -d /usr/lib/postgresql/15 ] || { skip 'no PostgreSQL 15'; return; }
-        runner=(.ci/pgsql-failover)
-    fi
-    as_root env PYTHONDONTWRITEBYTECODE=1 "${runner[@]}" "$script" --tree "$PWD/target/tree" "${@:2}"
-}
-
 acceptance() { # ARGUMENT…
     local settings=(
         QUORATE_CLIENTS_DEBIAN=0
         QUORATE_SCHEMATHESIS="$PWD/target/schemathesis/bin/schemathesis"
         QUORATE_REMOTED="$PWD/target/remoted/usr/sbin/pacemaker-remoted"
-        QUORATE_PODMAN="$(realpath -m "${QUORATE_SHARED:-../shared}")/lab/podman-stand-in"
     )
     [ -n "${FULL:-}" ] &&
         settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300 QUORATE_SCHEMATHESIS_SECONDS=600)
@@ -233,17 +237,8 @@ long_simulation() {
         $optimized sim --knet --seed 1 --nodes 3 --faults 2400
 }
 
-# Options, commands and stored files of earlier versions.
-earlier_versions() {
-    local check=${QUORATE_SHARED:-../shared}/compat/check
-    [ -x "$check" ] || { skip "no $check"; return; }
-    "$check" target/tree
-}
-
-# Routes, fields and metrics of earlier versions, and a node that starts on their files.
-earlier_versions_live() {
-    local check=${QUORATE_SHARED:-../shared}/compat/check-live
-    [ -x "$check" ] || { skip "no $check"; return; }
-    as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
-    as_root "$check" target/tree
+# Tests that take long and seldom fail, and the examples in the crates' documentation.
+long_unit_tests() {
+    cargo test "${workspace[@]}" --tests --quiet -- --ignored long_ &&
+        cargo test "${workspace[@]}" --doc --quiet
 }

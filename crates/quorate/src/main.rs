@@ -2,6 +2,7 @@
 //! `quorate NAME …`, the first argument) selects the applet.
 
 mod completions;
+mod dev;
 mod own;
 mod pages;
 
@@ -13,15 +14,22 @@ use std::process::exit;
 use base::{Applet, CrmExit};
 use own::OWN;
 
+const PRODUCT: install::Product =
+    install::Product { applets, share: pages::installed, can_join: doctor::can_join };
+
 fn applets() -> Vec<Applet> {
     [
         corosync::applets(),
+        corosync_tools::applets(),
         pacemaker::applets(),
         tools::applets(),
         crm::applets(),
-        install::applets(),
+        vec![
+            Applet { name: "install", dir: "", run: |args| install::install(args, &PRODUCT) },
+            Applet { name: "uninstall", dir: "", run: |args| install::uninstall(args, &PRODUCT) },
+        ],
         lab::applets(),
-        sim::applets(),
+        dev::applets(),
         setup::applets(),
         import::applets(),
         web::applets(),
@@ -38,27 +46,8 @@ fn text(arg: OsString) -> String {
         .unwrap_or_else(|bad| base::text::from_bytes(bad.as_bytes()).into_owned())
 }
 
-/// Exit status for a closed output pipe, as a shell reports termination by SIGPIPE.
-const BROKEN_PIPE: i32 = 141;
-
-/// Why `println!` or `eprintln!` failed, if that caused the panic with this message.
-fn write_error(message: &str) -> Option<&str> {
-    Some(message.strip_prefix("failed printing to std")?.split_once(": ")?.1)
-}
-
-/// `println!` panics if it cannot write. Makes `crm_mon -1 | head -1` end without a message, as a C
-/// program does on SIGPIPE, and reports other write errors as such.
-fn exit_on_write_errors() {
-    let default_hook = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |info| match info.payload_as_str().and_then(write_error) {
-        Some(error) if error.contains("Broken pipe") => exit(BROKEN_PIPE),
-        Some(error) => exit(tools::output::report_lost_output("quorate", &error, 0)),
-        None => default_hook(info),
-    }));
-}
-
 fn main() {
-    exit_on_write_errors();
+    tools::output::exit_on_write_errors();
     let mut args: Vec<String> = std::env::args_os().map(text).collect();
     if args.is_empty() {
         args.push("quorate".into());
@@ -67,12 +56,6 @@ fn main() {
         eprintln!("quorate: {why}");
         exit(CrmExit::Usage.code());
     }
-    install::register(install::Hooks {
-        applets,
-        // The generated files below /usr/share: manual pages and completions.
-        share: pages::installed,
-        can_join: doctor::can_join,
-    });
     let applets = applets();
     let name_of = |arg: &str| {
         Path::new(arg).file_name().and_then(|name| name.to_str()).unwrap_or("").to_owned()
@@ -108,7 +91,6 @@ fn main() {
     let name = name_of(&args[0]);
     match applets.iter().find(|applet| applet.name == name) {
         Some(applet) => {
-            crm::register_commands(&applets, tools::cib_command);
             let is_dry_run = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION);
             let status = if is_dry_run {
                 args.remove(1);

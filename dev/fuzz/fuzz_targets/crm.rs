@@ -1,9 +1,9 @@
 //! Fuzzes the crm language: splitting lines, parsing definitions, and building the configuration.
 #![no_main]
 
-use crm::grammar::{AgentResolver, parse};
-use crm::session::Session;
-use crm::show::render;
+use crm_language::grammar::{AgentResolver, parse};
+use crm_language::session::Session;
+use crm_language::show::render;
 use libfuzzer_sys::fuzz_target;
 
 /// Resolves every agent name to `ocf:heartbeat:NAME`.
@@ -24,7 +24,7 @@ fuzz_target!(|text: &str| {
     };
     let mut session = Session::new(cib);
     for line in text.lines() {
-        let Ok(words) = crm::words::split(line) else { continue };
+        let Ok(words) = crm_language::words::split(line) else { continue };
         if let Ok(definition) = parse(&words, &Heartbeat) {
             let _ = session.define(definition);
         }

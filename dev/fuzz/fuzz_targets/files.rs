@@ -5,7 +5,7 @@
 
 use std::io::{self, Read, Write};
 
-use corosync::tools::cmap_text::{Change, read_line, read_value};
+use corosync_tools::cmap_text::{Change, read_line, read_value};
 use dbus::authenticate;
 use libfuzzer_sys::fuzz_target;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use libfuzzer_sys::fuzz_target;
 use scheduler::simulate::execute;
-use scheduler::synthetic::{Dice, random};
+use generate::{Dice, random};
 use scheduler::{Input, PlanOptions};
 
 fuzz_target!(|data: &[u8]| {

@@ -106,13 +106,12 @@ fn control(package: &Package, files: &[File], release: &Release) -> String {
         "Section: admin".to_owned(),
         "Priority: optional".to_owned(),
     ];
-    if package.name == PROGRAM {
-        if let Some((major, minor)) =
-            files.iter().filter_map(file_bytes).filter_map(required_glibc).max()
-        {
-            depends.extend([format!("libc6 (>= {major}.{minor})"), "libgcc-s1".to_owned()]);
-        }
-    } else {
+    if let Some((major, minor)) =
+        files.iter().filter_map(file_bytes).filter_map(required_glibc).max()
+    {
+        depends.extend([format!("libc6 (>= {major}.{minor})"), "libgcc-s1".to_owned()]);
+    }
+    if package.name != PROGRAM {
         // The executable must be installed before the links to it are unpacked.
         lines.push(format!("Pre-Depends: {PROGRAM}"));
         depends.insert(0, format!("{PROGRAM} (= {version})"));

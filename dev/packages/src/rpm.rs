@@ -57,6 +57,7 @@ fn build(rpm: &Rpm, tree: &[File], release: &Release) -> Result<rpm::Package, rp
         builder
             .requires(Dependency::script_post("/usr/sbin/useradd"))
             .requires(Dependency::script_post("/usr/sbin/groupadd"))
+            .recommends(Dependency::any(crate::table::TESTS))
             .recommends(Dependency::any("(/usr/sbin/semanage if selinux-policy)"));
     }
     add_files(&mut builder, rpm, &parts, tree)?;

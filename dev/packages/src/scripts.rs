@@ -146,8 +146,7 @@ mod tests {
 
     /// Runs the check on a CIB with this feature set. Returns the exit status and the output.
     fn run_check(set: &str, daemon: &str) -> (Option<i32>, String) {
-        let folder = std::env::temp_dir().join(format!("can-join-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let folder = tempfile::TempDir::with_prefix("can-join-").unwrap().keep();
         let cib_file = folder.join("cib.xml");
         let text = format!("<cib crm_feature_set=\"{set}\" epoch=\"1\">\n</cib>\n");
         std::fs::write(&cib_file, text).unwrap();

@@ -38,6 +38,9 @@ pub struct Service {
 /// other package matches.
 pub const PROGRAM: &str = "quorate";
 
+/// The package of `quorate-dev`. In Debian, that name would promise C headers.
+pub const TESTS: &str = "quorate-tests";
+
 const DEFAULTS: Package = Package {
     name: "",
     rpm: "",
@@ -73,8 +76,16 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/man/man8/quorate*",
         ],
         depends: &["passwd"],
+        recommends: &[TESTS],
         suggests: &["pcs", "sbd", "corosync-qdevice"],
         settings: &["/etc/needrestart/conf.d/quorate.conf", "/etc/default/quorate-web"],
+        ..DEFAULTS
+    },
+    Package {
+        name: TESTS,
+        rpm: TESTS,
+        summary: "scenarios, simulator and benchmarks of the cluster",
+        files: &["/usr/bin/quorate-dev"],
         ..DEFAULTS
     },
     Package {
@@ -258,6 +269,12 @@ pub static RPMS: &[Rpm] = &[
         name: PROGRAM,
         summary: "Executable behind all commands and daemons of the cluster",
         requires: &["libgcc_s.so.1()(64bit)"],
+        provides: &[],
+    },
+    Rpm {
+        name: TESTS,
+        summary: "Scenarios, simulator and benchmarks of the cluster",
+        requires: &[PROGRAM, "libgcc_s.so.1()(64bit)"],
         provides: &[],
     },
     Rpm {

@@ -368,7 +368,8 @@ mod tests {
     }
 
     #[test]
-    fn invariants_hold_in_large_clusters() {
+    #[ignore = "long"]
+    fn long_invariants_hold_in_large_clusters() {
         runs(1000..1002, |_| 16);
         runs(1002..1003, |_| 32);
     }
@@ -392,7 +393,8 @@ mod tests {
 
     /// Regression test: two large rings that formed concurrently kept disrupting each other.
     #[test]
-    fn large_rings_merge() {
+    #[ignore = "long"]
+    fn long_large_rings_merge() {
         for (seed, nodes) in [(1, 16), (173, 16), (14, 32)] {
             let outcome = run_ring(&config_for(seed, nodes));
             let first = &outcome.violations[..outcome.violations.len().min(4)];

@@ -7,12 +7,13 @@
 //!
 //! Reading order: [`world`] (time and network), [`node`] (Totem and a minimal service),
 //! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
-//! [`stack`] simulates the Pacemaker daemons above the ring.
+//! [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
 
 pub mod check;
 mod command;
 pub mod node;
 pub mod run;
+pub mod services;
 pub mod stack;
 pub mod transport;
 pub mod world;

@@ -24,7 +24,6 @@ use crate::engine::{Engine, read_clock};
 use crate::listener::Listener;
 use crate::processes::{self, Processes};
 use crate::sources::{Sources, Update};
-use crate::systemd;
 
 /// The main loop's token for the listener. Tokens 0 to 2 are the connections to the engine.
 const LISTENER: u64 = 3;
@@ -167,9 +166,9 @@ impl Daemon {
             }
             if heartbeat <= now.mono {
                 heartbeat = now.mono + HEARTBEAT;
-                systemd::notify("WATCHDOG=1");
+                base::systemd::notify("WATCHDOG=1");
                 if self.stage != Stage::Ready && self.node.is_transferring() {
-                    systemd::notify(EXTEND_TIMEOUT);
+                    base::systemd::notify(EXTEND_TIMEOUT);
                 }
             }
             self.serve_clients()?;
@@ -191,7 +190,7 @@ impl Daemon {
             base::log!(Priority::Notice, sub: "AIS", "{text}");
         }
         self.stage = Stage::Ready;
-        systemd::notify("READY=1");
+        base::systemd::notify_ready();
     }
 
     fn on_signal(&mut self) {

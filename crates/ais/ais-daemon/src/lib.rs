@@ -11,7 +11,6 @@ mod engine;
 mod listener;
 mod processes;
 mod sources;
-mod systemd;
 
 use base::options::{self, Opt, flag, value};
 use base::{Applet, CrmExit};
@@ -92,7 +91,7 @@ fn main(args: &[String]) -> i32 {
     // Under systemd, standard error would repeat each line in the journal.
     let level = Some(base::log::Priority::Info);
     let targets = Targets {
-        stderr: level.filter(|_| parsed.has("foreground") || !systemd::is_supervising()),
+        stderr: level.filter(|_| parsed.has("foreground") || !base::systemd::is_supervising()),
         syslog: level.filter(|_| !parsed.has("foreground")),
         file: None,
     };

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use base::CrmExit;
+use base::interval::parse_span;
 use base::options::{Arg, Opt, Parsed, UsageError, flag};
 
 use crate::arguments;
@@ -104,20 +105,6 @@ impl Command {
     }
 }
 
-/// Reads a time span of the configuration. It may also have a fraction, or the unit `d` for days.
-fn parse_span(text: &str) -> Option<Duration> {
-    let text = text.trim();
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let (number, unit) = text.split_at(end);
-    let unit = match unit.trim_start() {
-        "d" | "D" => Duration::from_secs(24 * 3600),
-        unit => base::interval::parse(&format!("1 {unit}")).ok()?,
-    };
-    let micros = number.parse::<f64>().ok()? * unit.as_micros() as f64;
-    // The conversion saturates.
-    Some(Duration::from_micros(micros.round() as u64))
-}
-
 /// The value of an option that takes a time span.
 pub(crate) fn span(parsed: &Parsed, option: &str) -> Result<Option<Duration>, Failure> {
     let invalid = |text| {
@@ -155,7 +142,7 @@ mod tests {
         {
             assert_eq!(parse_span(text), Some(Duration::from_millis(millis)), "{text}");
         }
-        for text in ["", ".", "s", "-1", "1.2.3", "1e3", "inf", "1 2", "1w"] {
+        for text in ["", ".", "s", "-1", "1.2.3", "1e3", "inf", "1 2", "1x"] {
             assert_eq!(parse_span(text), None, "{text}");
         }
         assert_eq!(parse_span(&"9".repeat(400)), Some(Duration::from_micros(u64::MAX)));

@@ -7,7 +7,7 @@
 //! of all nodes apply the same changes in the same order to a [`state`], which has one module for
 //! each service.
 //!
-//! Nothing here reads a clock or a socket. [`simulation`] runs several nodes under faults.
+//! Nothing here reads a clock or a socket. The crate `sim` runs several nodes under faults.
 //!
 //! Source: `spec/ais.md`.
 
@@ -22,7 +22,6 @@ mod members;
 pub mod node;
 pub mod protocol;
 pub mod replica;
-pub mod simulation;
 mod state;
 #[cfg(test)]
 mod tests;

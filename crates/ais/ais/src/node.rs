@@ -149,8 +149,30 @@ impl Node {
         self.components.monitored()
     }
 
+    /// The version of this node's copy of the state.
+    pub fn version(&self) -> Option<crate::replica::Version> {
+        self.replica.version()
+    }
+
+    /// This node's copy of the state, encoded so that copies can be compared.
+    pub fn encoded_state(&self) -> Option<Vec<u8>> {
+        self.replica.state().map(crate::wire::encode)
+    }
+
+    /// Whether this node's copy of the state lets it grant locks.
+    pub fn may_grant(&self) -> bool {
+        self.replica.state().is_some_and(|state| state.may_grant())
+    }
+
+    #[cfg(test)]
     pub(crate) fn replica(&self) -> &Replica {
         &self.replica
+    }
+
+    /// Answers a query from this node's copy of the state, even if that is not up to date.
+    pub fn inspect(&self, query: &crate::protocol::Query) -> Option<Outcome> {
+        let client = ClientId { session: self.replica.session(), serial: 0 };
+        Some(self.replica.state()?.query(client, query))
     }
 
     pub fn handle_input(&mut self, now: Clock, input: Input<'_>) {

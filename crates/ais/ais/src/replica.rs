@@ -22,7 +22,7 @@ mod store;
 
 pub use group::Ring;
 pub use message::Version;
-pub(crate) use message::ends_transfer;
+pub use message::ends_transfer;
 pub use response_timer::RESPONSE_TIMEOUT;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

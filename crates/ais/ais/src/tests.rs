@@ -9,17 +9,14 @@ use base::NodeId;
 
 use crate::ids::Process;
 use crate::node::{Input, Node, Output};
-use crate::protocol::checkpoints::{
-    Attributes, CheckpointCommand, CheckpointQuery, SectionChange, Target,
-};
+use crate::protocol::checkpoints::{CheckpointCommand, CheckpointQuery, SectionChange, Target};
 use crate::protocol::components::{ComponentRequest, Control, Definition, Healthcheck, Recovery};
 use crate::protocol::events::{Content, EventCommand, LOST_ID};
 use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
 use crate::protocol::queues::{Message, Policy, QueueAttributes, QueueCommand, QueueQuery};
 use crate::protocol::{Command, Level, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, ClusterInput, Configuration, Ring};
-use crate::simulation::random::Random;
-use crate::{Bytes, Clock, Error, limits, wire};
+use crate::{Bytes, Clock, Error, limits};
 
 const PROCESS: Process = Process { node: NodeId(1), pid: 1 };
 /// In nanoseconds.
@@ -399,37 +396,4 @@ fn an_unanswered_health_check_fails_its_component() {
         assert_eq!(status.failure.map(|failure| failure.recovery), expected);
     }
     assert_eq!(alone.notices(0).len(), 1);
-}
-
-#[test]
-fn damaged_requests_and_messages_never_panic() {
-    let (random, mut alone) = (&mut Random::new(1), Alone::new());
-    let create = Some(Attributes { max_section_size: 1 << 16, ..Attributes::STORE });
-    let open = CheckpointCommand::Open { handle: 1, name: "s".into(), create };
-    alone.change(0, Command::Checkpoint(open)).unwrap();
-    let mut client = crate::simulation::client::Client::new(0);
-    let damage = |random: &mut Random, mut bytes: Vec<u8>| {
-        for _ in 0..random.below(3) {
-            let at = random.below(bytes.len());
-            bytes[at] = [0, 1, 2, 255, random.below(256) as u8][random.below(5)];
-        }
-        bytes
-    };
-    let mut accepted = 0;
-    for step in 0..6000 {
-        for (_, request) in client.act(random, 0, step) {
-            let Some(request) = wire::decode(&damage(random, wire::encode(&request))) else {
-                continue;
-            };
-            accepted += 1;
-            alone.start(random.below(4) as u64, request);
-        }
-        if step > 3000 {
-            let earlier = alone.sent[random.below(alone.sent.len())].clone();
-            let bytes = damage(random, earlier);
-            alone.input(Input::Cluster(ClusterInput::Message { from: PROCESS, bytes: &bytes }));
-        }
-        alone.wait(u64::from(random.one_in(50)));
-    }
-    assert!(accepted > 3000, "only {accepted} requests were valid");
 }

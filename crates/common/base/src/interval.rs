@@ -23,15 +23,36 @@ pub fn parse(text: &str) -> Result<Duration, IntervalError> {
     }
     // Saturate on overflow, as upstream does.
     let number: u64 = digits.parse().unwrap_or(u64::MAX);
-    let micros_per_unit: u64 = match unit.trim_start().to_ascii_lowercase().as_str() {
+    let unit = micros_per(unit).filter(|micros| *micros <= HOUR).ok_or_else(bad)?;
+    Ok(Duration::from_micros(number.saturating_mul(unit)))
+}
+
+/// Reads a time span on the command line or in another program's file. It is written as for
+/// [`parse`], but may have a fraction, and the units `d`, `w` and `y` (365 days).
+pub fn parse_span(text: &str) -> Option<Duration> {
+    let text = text.trim();
+    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let (number, unit) = text.split_at(end);
+    let micros = number.parse::<f64>().ok()? * micros_per(unit)? as f64;
+    // The conversion saturates.
+    Some(Duration::from_micros(micros.round() as u64))
+}
+
+/// In microseconds.
+const HOUR: u64 = 3_600_000_000;
+
+fn micros_per(unit: &str) -> Option<u64> {
+    Some(match unit.trim_start().to_ascii_lowercase().as_str() {
         "us" | "usec" => 1,
         "ms" | "msec" => 1_000,
         "" | "s" | "sec" => 1_000_000,
         "m" | "min" => 60_000_000,
-        "h" | "hr" => 3_600_000_000,
-        _ => return Err(bad()),
-    };
-    Ok(Duration::from_micros(number.saturating_mul(micros_per_unit)))
+        "h" | "hr" => HOUR,
+        "d" => 24 * HOUR,
+        "w" => 7 * 24 * HOUR,
+        "y" => 365 * 24 * HOUR,
+        _ => return None,
+    })
 }
 
 /// Reads an interval as milliseconds, capped to `u32::MAX` (operation intervals on the wire are
@@ -62,5 +83,16 @@ mod tests {
             assert!(parse(text).is_err(), "{text:?}");
         }
         assert_eq!(parse_ms("99999999999999999999h"), Ok(u32::MAX));
+    }
+
+    #[test]
+    fn spans_have_fractions_and_long_units() {
+        for (text, seconds) in [("90", 90), ("1.5min", 90), ("2 D", 172_800), ("1w", 604_800)] {
+            assert_eq!(parse_span(text), Some(Duration::from_secs(seconds)), "{text}");
+        }
+        for text in ["", "d", "-1s", "1..5", "5 moons"] {
+            assert_eq!(parse_span(text), None, "{text}");
+        }
+        assert!(parse("1d").is_err());
     }
 }

@@ -16,13 +16,14 @@ pub mod os_error;
 pub mod paths;
 pub mod processes;
 pub mod score;
+pub mod spelling;
+pub mod systemd;
 pub mod text;
 pub mod time;
 pub mod value;
 
 pub use applet::Applet;
 pub use exit::{CrmExit, agent_status_text};
-pub use json::Json;
 pub use node_id::NodeId;
 pub use score::Score;
 pub use time::{Now, Time};

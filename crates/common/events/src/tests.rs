@@ -15,8 +15,7 @@ struct Folder(PathBuf);
 
 impl Folder {
     fn new(test: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("events-{test}-{}", std::process::id()));
-        fs::create_dir_all(&path).unwrap();
+        let path = tempfile::TempDir::with_prefix(format!("events-{test}-")).unwrap().keep();
         Folder(path)
     }
 

@@ -18,6 +18,7 @@ pub mod cfg;
 pub mod cmap;
 pub mod cpg;
 mod error;
+pub mod measurements;
 pub mod quorum;
 pub mod request;
 mod ring_id;

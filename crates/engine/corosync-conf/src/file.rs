@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
-use crate::scratch::TempFile;
+use crate::scratch::temp_file;
 use base::os_error::with_remedy;
 
 pub use base::paths::COROSYNC_CONF as PATH;
@@ -43,7 +43,7 @@ fn replace_at(
         found => found.map_err(describe)?,
     };
     let dir = target.parent().unwrap_or(Path::new("/"));
-    let file = TempFile::new(dir, ".corosync.conf", text).map_err(describe)?;
+    let file = temp_file(dir, ".corosync.conf", text).map_err(describe)?;
     check(file.path()).map_err(|why| {
         format!("invalid configuration; {} was not changed: {why}", path.display())
     })?;
@@ -51,7 +51,7 @@ fn replace_at(
 }
 
 /// Copies the owner and mode of `target`, then renames the new file over it.
-fn rename_into_place(file: &TempFile, target: &Path, dir: &Path) -> io::Result<()> {
+fn rename_into_place(file: &tempfile::NamedTempFile, target: &Path, dir: &Path) -> io::Result<()> {
     let handle = File::open(file.path())?;
     match std::fs::metadata(target) {
         Ok(old) => {
@@ -75,8 +75,8 @@ mod tests {
 
     #[test]
     fn a_rejected_file_changes_nothing_and_an_accepted_one_keeps_the_mode() {
-        let dir = std::env::temp_dir().join(format!("crm-conf-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let (path, link) = (dir.join("real"), dir.join("link"));
         std::fs::write(&path, "old").unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o640)).unwrap();
@@ -95,6 +95,5 @@ mod tests {
         assert_eq!(std::fs::metadata(&path).unwrap().mode() & 0o777, 0o640);
         assert!(std::fs::symlink_metadata(&link).unwrap().is_symlink());
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 2, "nothing is left over");
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

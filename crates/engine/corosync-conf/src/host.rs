@@ -1,5 +1,5 @@
 //! The information about the local host that the configuration depends on. It is a trait so that
-//! tests can fake it; the real implementation is in `corosync::daemon`.
+//! tests can fake it; the real implementation is in [`crate::machine`].
 
 use std::net::IpAddr;
 

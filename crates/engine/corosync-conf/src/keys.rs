@@ -284,12 +284,8 @@ pub fn suggestion(section: &str, key: &str) -> Option<&'static str> {
     if known().any(|name| name == key) || (section == "nodelist.node" && is_address) {
         return None;
     }
-    known()
-        .filter(|name| *name != "*" && !table_contains(LEGACY, section, name))
-        .map(|name| (strsim::osa_distance(name, key), name))
-        .filter(|(distance, name)| *distance <= 1 + name.len() / 8)
-        .min()
-        .map(|(_, name)| name)
+    let current = known().filter(|name| *name != "*" && !table_contains(LEGACY, section, name));
+    base::spelling::nearest(key, current)
 }
 
 /// The cmap keys of the supported `totem` and `quorum` settings. Link settings are listed for link

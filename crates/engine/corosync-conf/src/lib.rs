@@ -3,7 +3,8 @@
 //! [`text`] edits a file while preserving comments and layout, [`file`](mod@file) replaces it, and
 //! [`key`] generates the cluster key.
 //!
-//! The reading code does no I/O. It gets files and host information through traits and arguments.
+//! The reading code does no I/O. It gets files and host information through traits and arguments,
+//! which [`machine`] implements for the real host.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1–§5.
 
@@ -12,11 +13,13 @@ pub mod dscp;
 pub mod file;
 pub mod host;
 pub mod identity;
+pub mod interfaces;
 pub mod key;
 pub mod keys;
 pub mod knet;
 pub mod lexer;
 pub mod logging;
+pub mod machine;
 pub mod nozzle;
 pub mod parse;
 pub mod proxmox;

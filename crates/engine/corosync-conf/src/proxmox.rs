@@ -50,12 +50,12 @@ fn changes(original: &[u8], new: &[u8]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scratch::TempFile;
+    use crate::scratch::temp_file;
 
     #[test]
     fn a_change_is_refused_with_its_lines_and_a_higher_version() {
         let conf = |token| format!("totem {{\n  config_version: 7\n  token: {token}\n}}\n");
-        let file = TempFile::new(&std::env::temp_dir(), "pve", conf(1000).as_bytes()).unwrap();
+        let file = temp_file(&std::env::temp_dir(), "pve", conf(1000).as_bytes()).unwrap();
         let refusal = check_at(file.path(), Some(conf(5000).as_bytes())).unwrap_err();
         let lines = "-  config_version: 7\n-  token: 1000\n+  config_version: 8\n+  token: 5000\n";
         assert!(refusal.contains(lines), "{refusal}");

@@ -1,4 +1,4 @@
-//! The cluster engine: the daemon `corosync` and the `corosync-*` tools.
+//! The cluster engine: the daemon `corosync`, and two programs that share its code.
 //!
 //! The engine reads `corosync.conf` and handles packets from other nodes and requests from local
 //! clients. It provides an agreed membership, totally ordered messages and quorum. The `totem`
@@ -10,11 +10,10 @@
 //! | [`cmap`] | the map of typed keys that clients can track (also `corosync-conf`) | pure |
 //! | [`engine`] | routing, synchronisation after a membership change, reload | core |
 //! | [`services`] | cmap, cfg, cpg, quorum, votequorum: one state machine each | core |
-//! | [`measurements`] | the measurements from which a token timeout is chosen | pure |
 //! | [`wire`] | the C structs of IPC and cluster messages, read and written at offsets | pure |
 //! | [`transport`] | sockets for knet, UDP multicast and UDP unicast | shell |
 //! | [`daemon`] | the daemon: files, sockets, clients, the loop | shell |
-//! | [`tools`] | `corosync-cfgtool`, `-cmapctl`, `-quorumtool`, `-cpgtool`, `-keygen` | tools |
+//! | `notifyd`, `vqsim` | `corosync-notifyd`, `corosync-vqsim` | tools |
 //!
 //! Kinds: *pure* code only computes; a *core* is a state machine without I/O or clock; the *shell*
 //! does the I/O for the cores.
@@ -27,16 +26,18 @@ pub use corosync_conf::{self as config, cmap};
 
 pub mod daemon;
 pub mod engine;
-pub mod measurements;
+mod notifyd;
 pub mod ring;
 pub mod services;
-pub mod tools;
 pub mod transport;
+mod vqsim;
 pub mod wire;
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {
-    let mut applets = vec![daemon::COROSYNC];
-    applets.extend(tools::applets());
-    applets
+    vec![
+        daemon::COROSYNC,
+        Applet { name: "corosync-notifyd", dir: "sbin", run: notifyd::run },
+        Applet { name: "corosync-vqsim", dir: "bin", run: vqsim::run },
+    ]
 }

@@ -66,7 +66,7 @@ pub fn run(name: &Name, trigger: &Trigger) {
 /// Reads the problems once, and sends a message if any began or ended.
 fn round(name: &Name) -> Result<Next, String> {
     // Reading fails while this node shuts down. That is not an error.
-    let Ok((view, problems)) = doctor::problems::read(&CibLocation::local(), TOOL) else {
+    let Ok((view, problems)) = admin::problems::read(&CibLocation::local(), TOOL) else {
         return Ok(Next::Never);
     };
     let entries = Entry::all(&view.cib);

@@ -54,8 +54,8 @@ mod tests {
 
     #[test]
     fn one_sender_runs_and_misses_no_event() {
-        let folder = std::env::temp_dir().join(format!("quorate-alerts-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = temporary.path().to_owned();
         let open = || Trigger::open(&folder, &Name::parse("chat").unwrap()).unwrap();
         let (first, mut rounds) = (open(), 0);
         first.set().unwrap();
@@ -70,6 +70,5 @@ mod tests {
         };
         first.serve(work).unwrap();
         assert_eq!(rounds, 2);
-        std::fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -5,9 +5,9 @@ use crate::commands::AssistCmd as Cmd;
 use crate::console;
 use crate::live;
 use crate::outcome::Outcome;
-use crate::ra::InstalledAgents;
-use crate::session::{Scope, Session};
-use crate::text;
+use crm_language::InstalledAgents;
+use crm_language::session::{Scope, Session};
+use crm_language::text;
 
 pub(crate) fn run(
     session: &mut Session,
@@ -99,7 +99,8 @@ fn template(session: &mut Session, ids: &[String]) -> Result<String, String> {
     for (name, value) in AGENT.iter().zip(&first) {
         value.iter().for_each(|value| template.set(name, value));
     }
-    let definition = crate::grammar::Definition::Object { element: template, members: Vec::new() };
+    let definition =
+        crm_language::grammar::Definition::Object { element: template, members: Vec::new() };
     session.define(definition).map_err(|error| error.to_string())?;
     for primitive in ids {
         session.change_resource(primitive, |element| {

@@ -225,10 +225,9 @@ fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, St
     let nodes = cluster.named_or_others(named)?;
     let mut ok = true;
     let answers = nodes::on_each(&nodes, |node| {
-        let mut command = Command::new("scp");
         // Target the parent, or scp would nest the copy inside an existing directory.
-        command.arg("-qr").args(nodes::SSH_OPTIONS).arg(&path);
-        command.arg(format!("{node}:{}/", dir.display().to_string().trim_end_matches('/')));
+        let target = format!("{node}:{}/", dir.display().to_string().trim_end_matches('/'));
+        let command = admin::ssh::Ssh::new(false).copy(&path.to_string_lossy(), &target);
         programs::decode("scp", programs::capture(command, None))
     });
     for (node, output) in answers {

@@ -3,7 +3,7 @@
 //! The [command table](crate::levels) maps names to these values. Handlers match them without a
 //! catch-all arm, so the compiler reports a command that has no implementation.
 
-use crate::grammar::Keyword;
+use crm_language::grammar::Keyword;
 
 /// Selects the handler for a row of the command table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

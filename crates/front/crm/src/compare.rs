@@ -7,7 +7,7 @@ use admin::source::CibLocation;
 use crate::console;
 use crate::nodes::{self, Nodes};
 use crate::programs;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 
 /// `FILE [--checksum] [NODE...]`, on all nodes by default. Returns `false` if the file cannot be
 /// read on a node. As in crmsh, differences are not a failure.
@@ -51,7 +51,7 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, Strin
 
 fn sums(cluster: &Nodes, path: &str, nodes: &[String]) -> Result<bool, String> {
     console::out(&format!("{:<16}  SHA1 checksum of {path}\n", "Host"));
-    let line = format!("sha1sum < {}", nodes::quoted(path));
+    let line = format!("sha1sum < {}", base::text::shell_word(path));
     let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, &line)) {
         match output.stdout.split_whitespace().next() {
@@ -70,7 +70,7 @@ fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<Strin
     if a.1 == b.1 {
         return Ok(String::new());
     }
-    let file = TempFile::new(&std::env::temp_dir(), "crm-diff", &a.1)?;
+    let file = temp_file(&std::env::temp_dir(), "crm-diff", &a.1)?;
     let mut command = Command::new("diff");
     command.args(["-a", "-U0", "--label", a.0, "--label", b.0]).arg(file.path()).arg("-");
     let output = programs::capture(command, Some(&b.1))?;

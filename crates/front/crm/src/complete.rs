@@ -8,10 +8,10 @@ use cib::settings::{CLONE, FENCING, GROUP, OPERATION, PRIMITIVE, Setting};
 use xml::Element;
 
 use crate::levels::{self, Command, Completion, Found, Level};
-use crate::ra::InstalledAgents;
-use crate::session::Session;
-use crate::show::is_resource;
-use crate::words;
+use crm_language::InstalledAgents;
+use crm_language::session::Session;
+use crm_language::show::is_resource;
+use crm_language::words;
 
 /// A possible completion.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -11,7 +11,8 @@ pub(crate) fn replace(text: &[u8]) -> Result<(), String> {
 
 /// Checks that corosync would start with this file.
 pub(crate) fn check(file: &Path) -> Result<(), String> {
-    let parsed = corosync::daemon::read_config(file);
-    let checked = parsed.and_then(|read| corosync_conf::check(read, &corosync::daemon::Machine));
+    let parsed = corosync_conf::machine::read_config(file);
+    let checked =
+        parsed.and_then(|read| corosync_conf::check(read, &corosync_conf::machine::Machine));
     checked.map(drop).map_err(|why| why.replace(&*file.to_string_lossy(), &PATH))
 }

@@ -3,26 +3,27 @@
 use cib::settings::Values;
 use scheduler::rules::{self, RuleInput};
 
-use crate::checks;
 use crate::commands::ConfigureCmd as Cmd;
 use crate::console;
 use crate::edit;
-use crate::grammar::{self, Definition, Keyword};
 use crate::graph;
-use crate::ids;
 use crate::live;
 use crate::modify;
 use crate::outcome::Outcome;
-use crate::ra::{self, InstalledAgents};
+use crate::ra;
 use crate::run_agent;
-use crate::running::{self, Management};
-use crate::secrets;
-use crate::select::{self, is_section};
-use crate::session::{self, Scope, Session};
 use crate::shell::Shell;
-use crate::show as language;
 use crate::simulate::{self, Depth};
-use crate::text;
+use crm_language::InstalledAgents;
+use crm_language::as_xml::xml_text;
+use crm_language::checks;
+use crm_language::grammar::{self, Definition, Keyword};
+use crm_language::running::{self, Management};
+use crm_language::secrets;
+use crm_language::select::{self, is_section};
+use crm_language::session::{self, Scope, Session};
+use crm_language::show as language;
+use crm_language::text;
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
@@ -51,7 +52,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 let is_primitive_or_bundle =
                     |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
                 if session.resource(old).is_some_and(is_primitive_or_bundle)
-                    && running::state(location)
+                    && live::cluster(location)
                         .is_some_and(|state| running::management(&state, old).is_some())
                 {
                     return Err(format!(
@@ -187,7 +188,7 @@ fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
         return Outcome::Failed;
     }
     if let Definition::Object { element, members } = &definition {
-        checks::warn_about(element, members, session);
+        console::notes(checks::warnings_about(element, members, session));
     }
     if may_defer && session.has_forward_reference(&definition) {
         shell.deferred.push(definition);
@@ -234,7 +235,7 @@ fn show(shell: &mut Shell, args: &[String]) -> Outcome {
             Some((first, rest)) if first == "xml" => (true, rest.to_vec()),
             _ => (false, args.to_vec()),
         };
-        let hidden = secrets::patterns(&wanted);
+        let hidden = crate::preferences::secret_patterns(&wanted);
         wanted.retain(|word| !word.starts_with("obscure:"));
         let Some(wanted) = select::objects(session, &wanted)? else { return Ok(()) };
         let shown = secrets::masked(session, &hidden);
@@ -245,38 +246,6 @@ fn show(shell: &mut Shell, args: &[String]) -> Outcome {
         });
         Ok(())
     })
-}
-
-/// The XML of the `wanted` objects or, if there are none, of the CIB without its status section.
-pub(crate) fn xml_text(session: &Session, wanted: &[String]) -> String {
-    let mut text = String::from("<?xml version=\"1.0\" ?>\n");
-    if wanted.is_empty() {
-        let mut cib = session.cib().clone();
-        cib.retain_children(|section| section.name() != "status");
-        text.push_str(&cib.to_pretty());
-        return text;
-    }
-    let mut cib = session.cib().clone();
-    cib.retain_children(|section| section.name() == "configuration");
-    if let Some(configuration) = cib.child_mut("configuration") {
-        let is_wanted = |e: &xml::Element| {
-            let own = e.descendants().filter(|e| !ids::is_reference(e.name()));
-            own.filter_map(xml::Element::id).any(|id| wanted.iter().any(|w| w == id))
-                || e.get("uname").is_some_and(|name| wanted.iter().any(|w| w == name))
-        };
-        for section in configuration.children_mut() {
-            let keyword = match section.name() {
-                "crm_config" => "property".to_owned(),
-                name => name.replace('-', "_"),
-            };
-            if !(is_section(&keyword) && wanted.contains(&keyword)) {
-                section.retain_children(is_wanted);
-            }
-        }
-        configuration.retain_children(|section| !section.is_leaf());
-    }
-    text.push_str(&cib.to_pretty());
-    text
 }
 
 fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
@@ -297,7 +266,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
     let resources: Vec<String> =
         ids.iter().cloned().chain(users).filter(|id| session.resource(id).is_some()).collect();
     if !resources.is_empty()
-        && let Some(mut cluster) = running::state(location)
+        && let Some(mut cluster) = live::cluster(location)
     {
         let mut running: Vec<&String> = Vec::new();
         for id in &resources {
@@ -319,7 +288,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
         }
         for id in running {
             console::info(&format!("stopping {id} first"));
-            if let Err(why) = running::stop(location, &mut cluster, id) {
+            if let Err(why) = live::stop_resource(location, &mut cluster, id) {
                 console::error(&format!(
                     "resource {id} could not be stopped, so it was not deleted: {why}"
                 ));
@@ -353,7 +322,7 @@ fn erase(shell: &mut Shell, args: &[String]) -> Outcome {
     let Some(session) = shell.session() else { return Outcome::Failed };
     let ids = session.object_ids();
     let resources = ids.iter().filter(|id| session.resource(id).is_some());
-    let state = if only_nodes { None } else { running::state(location) };
+    let state = if only_nodes { None } else { live::cluster(location) };
     let is_running = |id: &&String| {
         state.as_ref().is_some_and(|cluster| running::management(cluster, id).is_some())
     };
@@ -377,11 +346,18 @@ fn is_set_of_options(word: &str) -> bool {
     is_section(word) && !session::is_topology(word)
 }
 
+/// Prints the findings of the semantic checks. Returns `false` if there are errors.
+fn passes_checks(session: &Session, agents: &InstalledAgents) -> bool {
+    let findings = checks::semantic(session, agents);
+    console::notes(findings.notes);
+    findings.is_valid
+}
+
 fn verify(shell: &mut Shell) -> Outcome {
     let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     session.resolve_all_shared();
     let valid = live::verify(session.cib());
-    let semantically_valid = checks::semantic(session, agents);
+    let semantically_valid = passes_checks(session, agents);
     Outcome::of(valid && semantically_valid)
 }
 
@@ -396,7 +372,7 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
         return Outcome::Done;
     }
     session.resolve_all_shared();
-    let valid = live::verify_for_commit(session.cib()) & checks::semantic(session, agents);
+    let valid = live::verify_for_commit(session.cib()) & passes_checks(session, agents);
     if !valid && !force {
         let anyway = interactive && console::confirm("Do you still want to commit", false);
         if !anyway {
@@ -409,7 +385,7 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
             return Outcome::Failed;
         }
     }
-    let stops = running::unintended_stops(|| running::state(location), session, agents);
+    let stops = running::unintended_stops(|| live::cluster(location), session, agents);
     if !stops.is_empty() {
         stops.iter().for_each(|why| console::error(why));
         console::error("nothing was committed");
@@ -492,7 +468,7 @@ fn load(shell: &mut Shell, args: &[String]) -> Outcome {
     with_session(shell, "load", |session, agents| {
         if as_xml || content.trim_start().starts_with('<') {
             let document = xml::parse(&content).map_err(|error| format!("{file}: {error}"))?;
-            return edit::load_xml(session, document, method == "update");
+            return crm_language::as_xml::load_xml(session, document, method == "update");
         }
         let definitions = text::definitions(&content, agents)?;
         let scope = if method == "update" { Scope::Update } else { Scope::All };
@@ -518,7 +494,7 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
         };
         let mut members: Vec<String> = element
             .children()
-            .filter(|child| crate::show::is_resource(child.name()))
+            .filter(|child| crm_language::show::is_resource(child.name()))
             .filter_map(|child| child.id().map(str::to_owned))
             .collect();
         let position = |id: &str| {

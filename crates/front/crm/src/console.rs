@@ -1,32 +1,9 @@
 //! Messages, output and prompts. Severity labels are coloured only on a terminal.
 
-use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-thread_local! {
-    /// The messages collected so far; `None` outside [`capture`].
-    static CAPTURED: RefCell<Option<Messages>> = const { RefCell::new(None) };
-}
-
-#[derive(Debug, Default)]
-pub struct Messages {
-    pub errors: Vec<String>,
-    pub warnings: Vec<String>,
-}
-
-/// Returns the errors and warnings of `work` instead of printing them.
-pub fn capture<T>(work: impl FnOnce() -> T) -> (T, Messages) {
-    CAPTURED.set(Some(Messages::default()));
-    let result = work();
-    (result, CAPTURED.take().unwrap_or_default())
-}
-
-/// During [`capture`], appends `text` to the selected list and returns `true`.
-fn is_captured(text: &str, list: fn(&mut Messages) -> &mut Vec<String>) -> bool {
-    CAPTURED
-        .with_borrow_mut(|all| all.as_mut().map(|all| list(all).push(text.to_owned())).is_some())
-}
+use crm_language::Note;
 
 /// Prints `KEYWORD: text` on standard error. `colour` is an ANSI colour code.
 fn line(keyword: &str, colour: &str, text: &str) {
@@ -42,15 +19,22 @@ fn line(keyword: &str, colour: &str, text: &str) {
 
 /// `ERROR: …` on standard error.
 pub fn error(text: &str) {
-    if !is_captured(text, |all| &mut all.errors) {
-        line("ERROR", "31", text);
-    }
+    line("ERROR", "31", text);
 }
 
 /// `WARNING: …` on standard error.
 pub fn warning(text: &str) {
-    if !is_captured(text, |all| &mut all.warnings) {
-        line("WARNING", "33", text);
+    line("WARNING", "33", text);
+}
+
+/// Prints each message with its severity.
+pub fn notes(notes: Vec<Note>) {
+    for note in notes {
+        match note {
+            Note::Info(text) => info(&text),
+            Note::Warning(text) => warning(&text),
+            Note::Error(text) => error(&text),
+        }
     }
 }
 

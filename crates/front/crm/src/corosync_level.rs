@@ -128,7 +128,7 @@ fn device_status(location: &CibLocation, kind: &str) -> Result<bool, String> {
         (cluster.here.clone(), "corosync-qdevice-tool -sv".to_owned())
     } else {
         let name = value("totem.cluster_name")?.unwrap_or_default();
-        (host, format!("corosync-qnetd-tool -lv -c {}", nodes::quoted(&name)))
+        (host, format!("corosync-qnetd-tool -lv -c {}", base::text::shell_word(&name)))
     };
     let output = cluster.run(&node, &line);
     if !output.is_ok() {
@@ -215,7 +215,7 @@ fn log() -> Result<bool, String> {
     if std::io::stdout().is_terminal() {
         let pager = std::env::var("PAGER").ok().filter(|pager| !pager.trim().is_empty());
         let pager = pager.unwrap_or_else(|| "less".into());
-        let line = format!("{pager} {}", nodes::quoted(&path));
+        let line = format!("{pager} {}", base::text::shell_word(&path));
         let status = Command::new("/bin/sh").args(["-c", &line]).status();
         return status
             .map(|status| status.success())

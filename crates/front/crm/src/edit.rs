@@ -1,18 +1,15 @@
 //! `configure edit` and `filter`: pass the configuration as text through an external program.
 
-use xml::Element;
-
-use crate::configure::xml_text;
 use crate::console;
 use crate::editor;
-use crate::grammar::{DefaultsKind, Definition};
 use crate::live;
 use crate::outcome::Outcome;
-use crate::select;
-use crate::session::{Scope, Session};
 use crate::shell::Shell;
-use crate::show;
-use crate::text;
+use crm_language::as_xml::{load_xml, xml_text};
+use crm_language::select;
+use crm_language::session::Scope;
+use crm_language::show;
+use crm_language::text;
 
 /// Opens the given objects (default: all) in an editor and loads the result. The session changes
 /// only if the whole text is valid.
@@ -83,42 +80,4 @@ pub(crate) fn change(
             return Outcome::Failed;
         }
     }
-}
-
-/// Replaces the session's configuration with the document's or, with `update`, merges the two.
-pub(crate) fn load_xml(
-    session: &mut Session,
-    document: Element,
-    update: bool,
-) -> Result<(), String> {
-    let configuration = match document.name() {
-        "configuration" => Some(&document),
-        _ => document.child("configuration"),
-    };
-    let Some(configuration) = configuration else {
-        return Err(format!("expected <cib> with <configuration>, found <{}>", document.name()));
-    };
-    if update {
-        let definitions = objects_of(configuration);
-        return session.load(Scope::Update, definitions).map_err(|error| error.to_string());
-    }
-    session.set_configuration(configuration.clone()).map_err(|error| error.to_string())
-}
-
-/// Converts each object of a configuration to a definition.
-fn objects_of(configuration: &Element) -> Vec<Definition> {
-    let kinds = [DefaultsKind::Property, DefaultsKind::Resources, DefaultsKind::Operations];
-    let mut definitions = Vec::new();
-    for section in configuration.children() {
-        if section.name() == "fencing-topology" {
-            definitions.push(Definition::Object { element: section.clone(), members: Vec::new() });
-            continue;
-        }
-        let kind = kinds.into_iter().find(|kind| kind.section() == section.name());
-        definitions.extend(section.children().cloned().map(|element| match kind {
-            Some(kind) => Definition::Defaults { kind, set: element },
-            None => Definition::Object { element, members: Vec::new() },
-        }));
-    }
-    definitions
 }

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::preferences;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 
 /// Opens `text` in the editor as a temporary file and returns the edited contents.
 pub(crate) fn change(text: &str) -> Result<String, String> {
@@ -14,7 +14,7 @@ pub(crate) fn change(text: &str) -> Result<String, String> {
         .find_map(|editor| editor.filter(|value| !value.trim().is_empty()))
         .unwrap_or_else(|| "vi".into());
     let dir = std::env::temp_dir();
-    let file = TempFile::new(&dir, "crm-edit", text.as_bytes()).map_err(|error| {
+    let file = temp_file(&dir, "crm-edit", text.as_bytes()).map_err(|error| {
         format!(
             "cannot create a temporary file in {}: {error}; set TMPDIR to a writable directory",
             dir.display()

@@ -227,9 +227,9 @@ pub fn of(level: &str, command: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::grammar::{self, AgentResolver};
     use crate::levels::{ALL, COMMON};
-    use crate::words;
+    use crm_language::grammar::{self, AgentResolver};
+    use crm_language::words;
 
     struct AnyAgent;
 

@@ -9,8 +9,8 @@ use xml::Element;
 
 use crate::console;
 use crate::programs;
-use crate::session::Session;
-use crate::show::is_resource;
+use crm_language::session::Session;
+use crm_language::show::is_resource;
 
 /// `[dot [FILE [FORMAT]]]`: writes the graph to stdout or FILE. With FORMAT, `dot` renders it.
 pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {

@@ -17,8 +17,8 @@ use crate::console;
 use crate::levels::Level;
 use crate::live;
 use crate::outcome::Outcome;
-use crate::ra::InstalledAgents;
 use crate::shell::Shell;
+use crm_language::InstalledAgents;
 
 /// The maximum number of lines in the command history.
 const HISTORY_MAX: usize = 100;

@@ -2,14 +2,12 @@
 //!
 //! [`words`] splits a line and [`levels`] finds the command. A *level* is a group of commands, such
 //! as `configure`. [`shell`] holds the current level, the CIB in use (live, shadow or file) and the
-//! pending changes. [`grammar`] parses *definitions* (`primitive …`, `order …`) into CIB elements,
-//! [`session`] edits a copy of the CIB, and [`show`] turns it back into text. The `admin` crate
+//! pending changes. The crate `crm-language` parses and shows the configuration, and `admin`
 //! communicates with the cluster.
 //!
 //! Source: `spec/crmsh.md`.
 
 mod assist;
-mod checks;
 mod cib_level;
 mod cibstatus;
 mod cluster;
@@ -22,14 +20,10 @@ mod console;
 mod corosync_level;
 mod edit;
 mod editor;
-pub mod embedded;
-mod equivalence;
 pub mod examples;
-pub mod grammar;
 mod graph;
 mod help;
 mod history;
-pub mod ids;
 mod input;
 mod interactive;
 pub mod levels;
@@ -48,31 +42,23 @@ mod report;
 mod resource;
 mod rsctest;
 mod run_agent;
-mod running;
 mod script;
-mod secrets;
-mod select;
 mod services;
-pub mod session;
 mod shell;
-pub mod show;
 mod simulate;
 mod site;
-mod spelling;
 mod status;
 mod template;
-mod text;
 mod topics;
 mod trace;
-pub mod words;
 
 use std::io::IsTerminal;
 
 use admin::source::CibLocation;
 use base::Applet;
+use crm_language::{InstalledAgents, text, words};
 
 use outcome::Outcome;
-pub use programs::register_commands;
 use shell::{Options, Shell};
 
 /// The commands this crate contributes to the `quorate` executable.
@@ -320,7 +306,7 @@ fn compgen(location: &CibLocation, args: &[String]) -> i32 {
         Some(levels::Found::Level(level)) => level,
         _ => &levels::ROOT,
     };
-    let agents = ra::InstalledAgents::system();
+    let agents = InstalledAgents::system();
     let cib = live::read(location).ok().filter(|_| !matches!(level.name, "" | "ra"));
     let names = complete::Names::of(&agents, cib);
     let agent_info = |agent: &str| complete::AgentInfo::of(agent, &agents);

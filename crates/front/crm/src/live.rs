@@ -1,15 +1,19 @@
 //! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
 use admin::change::{self, CibStore, CommitError};
+use admin::cluster::Cluster;
+use admin::params::{self, Kind, Parameter};
 use admin::review::Force;
 use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
+use admin::wait_idle;
+use crm_language::running;
 use scheduler::model::{MessageKind, Severity};
 use status::Wording;
 use xml::Element;
 
 use crate::console;
-use crate::session::{Note, Session};
+use crm_language::session::Session;
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, String> {
     location.open("crm", mode).map_err(|rc| match (&location.shadow, &location.file) {
@@ -34,14 +38,9 @@ pub fn is_live(location: &CibLocation) -> bool {
     location.file.is_none() && location.shadow.is_none()
 }
 
-/// Prints and clears the session's pending messages.
+/// Prints the messages about the side effects of the last edits.
 pub fn print_notes(session: &mut Session) {
-    for note in session.take_notes() {
-        match note {
-            Note::Info(text) => console::info(&text),
-            Note::Warning(text) => console::warning(&text),
-        }
-    }
+    console::notes(session.take_notes());
 }
 
 /// Verifies an edited configuration and prints the findings. Returns whether it is valid.
@@ -173,5 +172,34 @@ fn report(error: CommitError) -> String {
                 .into()
         }
         other => other.to_string(),
+    }
+}
+
+/// The live cluster's state. `None` for CIB files and shadow CIBs, where nothing runs.
+pub(crate) fn cluster(location: &CibLocation) -> Option<Cluster> {
+    if is_live(location) { Cluster::open(location, "crm").ok() } else { None }
+}
+
+/// Stops a resource and waits for it. On error, its target-role may remain `Stopped`.
+pub(crate) fn stop_resource(
+    location: &CibLocation,
+    cluster: &mut Cluster,
+    id: &str,
+) -> Result<(), String> {
+    let role =
+        Parameter { resource: id, kind: Kind::Meta, name: "target-role", ..Parameter::default() };
+    params::set(cluster, &role, "Stopped", &mut |_| {}).map_err(|error| error.report())?;
+    let is_settled = wait_idle::wait(location, "crm_resource", wait_idle::DEFAULT_TIMEOUT).is_ok();
+    cluster.refresh().map_err(|error| error.report())?;
+    match running::management(cluster, id) {
+        None => Ok(()),
+        Some(_) if is_settled => Err(format!(
+            "it is still running although its target-role is now Stopped; \
+             `quorate explain {id}` shows why"
+        )),
+        Some(_) => Err(format!(
+            "it is still running and the cluster did not become idle; its target-role stays \
+             Stopped. Delete it once `crm resource status {id}` shows that it is not running"
+        )),
     }
 }

@@ -10,8 +10,8 @@ use crate::live;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
 use crate::programs;
-use crate::ra::InstalledAgents;
 use crate::run_agent;
+use crm_language::InstalledAgents;
 
 pub(crate) fn run(
     location: &CibLocation,
@@ -74,7 +74,7 @@ fn run_action(
     if !in_maintenance && !force {
         return Err("Not in maintenance mode.".into());
     }
-    let metadata = agents.metadata(&primitive.agent);
+    let metadata = crate::ra::metadata(&agents, &primitive.agent);
     if metadata.is_none_or(|metadata| metadata.action(action).is_none()) {
         return Err(format!("action '{action}' not supported by {}", primitive.agent));
     }
@@ -90,7 +90,7 @@ fn run_action(
                         `ssh` to run the action on this node"
                 .into());
         }
-        let line = format!("crm_resource {option} -r {}", nodes::quoted(id));
+        let line = format!("crm_resource {option} -r {}", base::text::shell_word(id));
         let mut ok = true;
         for (node, output) in nodes::on_each(&cluster.all()?, |node| cluster.run(node, &line)) {
             output.stdout.lines().for_each(|line| console::info(&format!("[{node}] {line}")));

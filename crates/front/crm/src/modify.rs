@@ -8,10 +8,10 @@ use std::process::Command;
 use cib::schema;
 use xml::{Element, NodePath};
 
-use crate::checks;
 use crate::programs;
-use crate::ra::InstalledAgents;
-use crate::session::Session;
+use crm_language::InstalledAgents;
+use crm_language::checks;
+use crm_language::session::Session;
 
 /// The paths to all matching elements, including `root` itself.
 fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
@@ -161,12 +161,13 @@ pub(crate) fn default_timeouts(
             return Err(format!("element {id} is not a primitive"));
         }
         let agent = checks::agent_of(primitive).and_then(|agent| agents.name(&agent));
-        let metadata = agent.and_then(|name| agents.metadata(&name)).ok_or_else(|| {
-            format!(
-                "{id}: cannot read the advised timeouts: the agent's metadata is not available \
+        let metadata =
+            agent.and_then(|name| crate::ra::metadata(agents, &name)).ok_or_else(|| {
+                format!(
+                    "{id}: cannot read the advised timeouts: the agent's metadata is not available \
                  on this node; install the agent, or run the command on a node that has it"
-            )
-        })?;
+                )
+            })?;
         let advised = |name: &str| metadata.action(name).and_then(|found| found.timeout.clone());
         let mut changed = primitive.clone();
         let operations = changed.child_or_new("operations");
@@ -252,8 +253,9 @@ mod tests {
     #[test]
     fn selectors_find_objects() {
         let session = session();
-        let select =
-            |line: &str| crate::select::objects(&session, &crate::words::split(line).unwrap());
+        let select = |line: &str| {
+            crm_language::select::objects(&session, &crm_language::words::split(line).unwrap())
+        };
         let of = |line: &str| select(line).unwrap().unwrap();
         assert_eq!(of("tag:t"), ["a", "b"]);
         assert_eq!(of("related:a"), ["g", "a", "ab"]);

@@ -10,8 +10,8 @@ use crate::commands::NodeCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
 use crate::programs;
-use crate::session::Session;
 use crate::shell::Shell;
+use crm_language::session::Session;
 
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_attribute";

@@ -3,20 +3,14 @@
 use std::process::Command;
 
 use admin::source::{CibLocation, Source};
+use admin::ssh::Ssh;
+pub(crate) use admin::ssh::UNREACHABLE;
 use xml::Element;
 
 use crate::conf_file;
 use crate::live;
 use crate::programs::{self, Output};
 use corosync_conf::text::Conf;
-
-/// Options for `ssh` and `scp`. They disable prompts, because several nodes are contacted in
-/// parallel. New host keys are accepted; changed ones are rejected.
-pub(crate) const SSH_OPTIONS: [&str; 6] =
-    ["-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new", "-o", "ConnectTimeout=10"];
-
-/// Exit status of `ssh` when the connection fails.
-pub(crate) const UNREACHABLE: i32 = 255;
 
 /// Runs commands on cluster nodes.
 #[derive(Debug)]
@@ -77,7 +71,7 @@ impl Nodes {
 
     /// Reads a file from a node. Errors do not include the node's name.
     pub(crate) fn fetch(&self, node: &str, path: &str) -> Result<Vec<u8>, String> {
-        self.read(node, &format!("cat -- {}", quoted(path)))
+        self.read(node, &format!("cat -- {}", base::text::shell_word(path)))
     }
 
     /// Returns the stdout of a shell command on a node. Errors do not include the node's name.
@@ -111,9 +105,7 @@ impl Nodes {
             command.args(["-c", line]);
             return command;
         }
-        let mut command = Command::new("ssh");
-        command.args(SSH_OPTIONS).args([node, "--", line]);
-        command
+        Ssh::new(false).run(node, line)
     }
 }
 
@@ -164,13 +156,8 @@ fn receive_script(path: &str, size: usize, is_secret: bool) -> String {
          cat >\"$n\" && if [ \"$(wc -c <\"$n\")\" -ne {size} ]; then \
          echo 'incomplete transfer; the old file was kept' >&2; exit 1; fi && \
          {copy_permissions}sync \"$n\" && mv -f \"$n\" \"$f\"",
-        path = quoted(path)
+        path = base::text::shell_word(path)
     )
-}
-
-/// Quotes a word for a POSIX shell.
-pub(crate) fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', "'\\''"))
 }
 
 /// Rejects empty names, and names that `ssh` would parse as options.
@@ -234,13 +221,14 @@ mod tests {
     fn quoting_prevents_shell_expansion() {
         let word = "a'b $c `d`";
         let output = Nodes { here: "x".into(), location: CibLocation::local() }
-            .run("x", &format!("printf %s {}", quoted(word)));
+            .run("x", &format!("printf %s {}", base::text::shell_word(word)));
         assert_eq!(output.stdout, word);
     }
 
     #[test]
     fn incomplete_upload_keeps_the_old_file() {
-        let path = std::env::temp_dir().join(format!("crm-push-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let path = temporary.path().join("path");
         let mode = || std::os::unix::fs::MetadataExt::mode(&path.metadata().unwrap()) & 0o777;
         std::fs::write(&path, "old").unwrap();
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o640))
@@ -254,7 +242,6 @@ mod tests {
         assert_eq!((std::fs::read(&path).unwrap(), mode()), (b"new!".to_vec(), 0o640));
         here.put_secret("x", text, b"key").unwrap();
         assert_eq!((std::fs::read(&path).unwrap(), mode()), (b"key".to_vec(), 0o600));
-        std::fs::remove_file(&path).unwrap();
     }
 
     #[test]

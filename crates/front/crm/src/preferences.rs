@@ -204,6 +204,21 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     Outcome::Done
 }
 
+/// The name patterns to mask: from `obscure:NAME` arguments, or else from `crm.conf`.
+pub(crate) fn secret_patterns(words: &[String]) -> Vec<String> {
+    let typed: Vec<String> =
+        words.iter().filter_map(|word| word.strip_prefix("obscure:")).map(str::to_owned).collect();
+    if !typed.is_empty() {
+        return typed;
+    }
+    // An empty pattern disables masking.
+    let list = value("core.obscure_pattern").unwrap_or_else(|| DEFAULT_PATTERN.to_owned());
+    list.split('|').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
+}
+
+/// The attribute names to mask by default.
+const DEFAULT_PATTERN: &str = "passw*";
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,10 +3,8 @@
 
 use std::io::Write;
 use std::process::{Command, Stdio};
-use std::sync::OnceLock;
 
-use admin::source::{CibCommand, CibLocation};
-use base::Applet;
+use admin::source::CibLocation;
 
 /// A program's exit status and captured output.
 #[derive(Debug, Clone, Default)]
@@ -23,25 +21,11 @@ impl Output {
     }
 }
 
-/// The other commands of this executable.
-struct Registry {
-    applets: Vec<Applet>,
-    cib_command: fn(&str) -> Option<CibCommand>,
-}
-
-static REGISTRY: OnceLock<Registry> = OnceLock::new();
-
-/// Registers the executable's other commands, so that the shell can run them without depending on
-/// their crates. `cib_command` looks up those that take a CIB.
-pub fn register_commands(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
-    // Only a repeated call fails, and it passes the same list.
-    let _ = REGISTRY.set(Registry { applets: applets.to_vec(), cib_command });
-}
-
-/// Runs another command of this executable on the given CIB and returns its exit status.
+/// Runs one of Pacemaker's tools on the given CIB and returns its exit status.
 pub(crate) fn run_tool(location: &CibLocation, words: &[&str]) -> i32 {
-    let command = REGISTRY.get().and_then(|registry| (registry.cib_command)(words.first()?));
-    let Some(command) = command else { return run_applet(words) };
+    let Some(command) = words.first().and_then(|name| tools::cib_command(name)) else {
+        return run_applet(words);
+    };
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
     command(location, &words)
 }
@@ -49,13 +33,9 @@ pub(crate) fn run_tool(location: &CibLocation, words: &[&str]) -> i32 {
 /// Like [`run_tool`], for commands that do not take a CIB.
 pub(crate) fn run_applet(words: &[&str]) -> i32 {
     let name = words.first().copied().unwrap_or("");
-    let known = REGISTRY
-        .get()
-        .and_then(|registry| registry.applets.iter().find(|applet| applet.name == name));
-    let Some(applet) = known else {
-        crate::console::error(&format!(
-            "cannot run `{name}`: this executable does not include it; please report this bug"
-        ));
+    let applets = [tools::applets(), corosync_tools::applets(), setup::applets()].concat();
+    let Some(applet) = applets.iter().find(|applet| applet.name == name) else {
+        crate::console::error(&format!("cannot run `{name}`; please report this bug"));
         return 1;
     };
     let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();

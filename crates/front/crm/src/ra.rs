@@ -1,104 +1,27 @@
-//! Finds installed resource agents and formats their metadata.
+//! Formats the metadata of resource agents.
 
 use agents::class::{AgentName, Class};
-use agents::find::AgentDirs;
 use agents::meta::{Metadata, Parameter};
 use cib::settings::{CLUSTER, Daemon, FENCING, Setting};
 
 use crate::console;
-use crate::grammar::AgentResolver;
+use crm_language::InstalledAgents;
 
-#[derive(Debug, Clone)]
-pub struct InstalledAgents {
-    places: AgentDirs,
-}
-
-impl InstalledAgents {
-    /// Uses the system's default agent directories.
-    pub fn system() -> InstalledAgents {
-        InstalledAgents { places: AgentDirs::system() }
-    }
-
-    /// The directories that are searched.
-    pub fn places(&self) -> &AgentDirs {
-        &self.places
-    }
-
-    /// Resolves `[class:[provider:]]type` to a full name, looking up the omitted parts.
-    pub fn name(&self, agent: &str) -> Option<AgentName> {
-        let parts: Vec<&str> = agent.split(':').collect();
-        match parts[..] {
-            [class, provider, kind] => {
-                Some(AgentName::new(Class::parse(class)?, Some(provider), kind))
-            }
-            [class, kind] if !class.eq_ignore_ascii_case("ocf") => {
-                Some(AgentName::new(Class::parse(class)?, None, kind))
-            }
-            [_, kind] | [kind] => self.find(kind, parts.len() == 1),
-            _ => None,
-        }
-    }
-
-    /// Finds an agent by its type. Searches `ocf:heartbeat` first, then other OCF providers, then,
-    /// with `any_class`, the other classes.
-    fn find(&self, kind: &str, any_class: bool) -> Option<AgentName> {
-        let providers = self.places.providers_of(kind);
-        let provider = providers.iter().find(|p| *p == "heartbeat").or(providers.first());
-        if let Some(provider) = provider {
-            return Some(AgentName::new(Class::Ocf, Some(provider), kind));
-        }
-        let classes = [Class::Stonith, Class::Lsb, Class::Systemd];
-        classes
-            .into_iter()
-            .filter(|_| any_class)
-            .map(|class| AgentName::new(class, None, kind))
-            .find(|name| self.places.exists(name))
-    }
-
-    /// Whether the agent `[class:[provider:]]type` is installed.
-    pub fn has(&self, agent: &str) -> bool {
-        self.name(agent).is_some_and(|name| self.places.exists(&name))
-    }
-
-    /// The agent to use for virtual IP addresses.
-    pub fn virtual_ip_agent(&self) -> &'static str {
-        const PREFERRED: &str = "ocf:heartbeat:IPaddr2";
-        if self.has(PREFERRED) { PREFERRED } else { "ocf:quorate:IPaddr" }
-    }
-
-    /// Reads an agent's metadata, or prints an error and returns `None`.
-    pub fn metadata(&self, name: &AgentName) -> Option<Metadata> {
-        match agents::run::metadata(name, &self.places) {
-            Ok(metadata) => Some(metadata),
-            Err(error) => {
-                console::error(&format!("{name}: got no meta-data, does this RA exist?"));
-                // The line above is crmsh's, and explains only a missing agent.
-                if self.places.exists(name) {
-                    console::info(&error.to_string());
-                }
-                None
-            }
-        }
-    }
-}
-
-impl AgentResolver for InstalledAgents {
-    fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
-        let name = self.name(agent)?;
-        Some((name.class.to_string(), name.provider, name.kind))
-    }
+/// Reads an agent's metadata, or prints why it cannot.
+pub(crate) fn metadata(agents: &InstalledAgents, name: &AgentName) -> Option<Metadata> {
+    agents.metadata(name).map_err(console::notes).ok()
 }
 
 /// `ra classes`: one class per line, OCF with its providers.
 pub fn classes(installed: &InstalledAgents) -> String {
-    let mut classes = installed.places.classes();
+    let mut classes = installed.places().classes();
     classes.sort_by_key(|class| class.as_str());
     let mut text = String::new();
     for class in classes {
         text.push_str(class.as_str());
         if class == Class::Ocf {
             text.push_str(" / ");
-            text.push_str(&installed.places.providers().join(" "));
+            text.push_str(&installed.places().providers().join(" "));
         }
         text.push('\n');
     }

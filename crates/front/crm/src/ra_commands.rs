@@ -5,8 +5,9 @@ use agents::class::Class;
 use crate::commands::RaCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
-use crate::ra::{self, InstalledAgents};
+use crate::ra;
 use crate::run_agent::{self, Primitive};
+use crm_language::InstalledAgents;
 
 pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let first = args.first().map(String::as_str);
@@ -53,7 +54,9 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 ));
                 return Outcome::Failed;
             };
-            let Some(metadata) = installed.metadata(&name) else { return Outcome::Failed };
+            let Some(metadata) = ra::metadata(&installed, &name) else {
+                return Outcome::Failed;
+            };
             console::out(&ra::info(&metadata, &name));
         }
         (Cmd::Validate, Some(agent)) => {

@@ -19,9 +19,9 @@ use crate::console;
 use crate::live;
 use crate::outcome::Outcome;
 use crate::programs;
-use crate::session::Session;
 use crate::shell::Shell;
 use crate::trace;
+use crm_language::session::Session;
 
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_resource";

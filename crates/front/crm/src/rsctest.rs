@@ -7,9 +7,9 @@ use status::{View, clock};
 use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
-use crate::ra::InstalledAgents;
 use crate::run_agent;
-use crate::session::Session;
+use crm_language::InstalledAgents;
+use crm_language::session::Session;
 
 /// The `crm_resource` options that start and then check a resource.
 const START_OPTIONS: [&str; 2] = ["--force-start", "--force-check"];
@@ -56,8 +56,8 @@ pub(crate) fn run(
     for node in &all {
         console::info(&format!("testing on {node}: {}", ids.join(" ")));
         let mut act = |id: &str, option: &str| {
-            let output =
-                cluster.run(node, &format!("crm_resource {option} -r {}", nodes::quoted(id)));
+            let output = cluster
+                .run(node, &format!("crm_resource {option} -r {}", base::text::shell_word(id)));
             if !output.is_ok() {
                 let action = option.trim_start_matches("--force-");
                 failures.push(format!(

@@ -10,14 +10,14 @@ mod when;
 use std::path::{Path, PathBuf};
 
 use admin::source::CibLocation;
-use base::Json;
+use serde_json::{Value, json};
 use yaml_rust2::{Yaml, YamlLoader};
 
 use crate::commands::ScriptCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::InstalledAgents;
+use crm_language::InstalledAgents;
 use fill::{FilledScript, PlannedAction};
 use model::{Parameter, Script, Step};
 use perform::Crm;
@@ -183,15 +183,16 @@ impl ScriptRunner<'_> {
     fn json_reply(&mut self, request: &str) -> Vec<String> {
         let answers = self
             .run_json_request(request)
-            .unwrap_or_else(|why| vec![Json::Object(vec![("error", why.as_str().into())])]);
+            .unwrap_or_else(|why| vec![json!({ "error": why.as_str() })]);
         // JSON strings cannot contain raw newlines, so trimming removes only indentation.
-        let line = |json: Json| json.to_string().lines().map(str::trim).collect::<String>();
+        let line =
+            |json: Value| base::json::pretty(&json).lines().map(str::trim).collect::<String>();
         answers.into_iter().map(line).collect()
     }
 
     /// Executes a JSON request, `[COMMAND, SCRIPT, {NAME: VALUE, …}]`, and returns the reply
     /// objects.
-    fn run_json_request(&mut self, request: &str) -> Result<Vec<Json>, String> {
+    fn run_json_request(&mut self, request: &str) -> Result<Vec<Value>, String> {
         // JSON is a subset of YAML.
         let read = |text: &str| YamlLoader::load_from_str(text).map_err(|error| error.to_string());
         let mut parsed = read(request)?;
@@ -217,27 +218,27 @@ impl ScriptRunner<'_> {
                 .names()
                 .into_iter()
                 .map(|name| match self.load(&name) {
-                    Ok(script) => Json::Object(vec![
-                        ("name", name.as_str().into()),
-                        ("shortdesc", script.short.as_str().into()),
-                        ("longdesc", script.long.as_str().into()),
-                        ("category", script.category.to_lowercase().as_str().into()),
-                    ]),
-                    Err(why) => Json::Object(vec![
-                        ("name", name.as_str().into()),
-                        ("error", why.as_str().into()),
-                    ]),
+                    Ok(script) => json!({
+                        "name": name.as_str(),
+                        "shortdesc": script.short.as_str(),
+                        "longdesc": script.long.as_str(),
+                        "category": script.category.to_lowercase().as_str(),
+                    }),
+                    Err(why) => json!({
+                        "name": name.as_str(),
+                        "error": why.as_str(),
+                    }),
                 })
                 .collect()),
             (Some("show"), Some(name)) => {
                 let script = self.load(name)?;
-                Ok(vec![Json::Object(vec![
-                    ("name", name.into()),
-                    ("shortdesc", script.short.as_str().into()),
-                    ("longdesc", script.long.as_str().into()),
-                    ("category", script.category.to_lowercase().as_str().into()),
-                    ("steps", Json::List(script.steps.iter().map(step_json).collect())),
-                ])])
+                Ok(vec![json!({
+                    "name": name,
+                    "shortdesc": script.short.as_str(),
+                    "longdesc": script.long.as_str(),
+                    "category": script.category.to_lowercase().as_str(),
+                    "steps": Value::from_iter(script.steps.iter().map(step_json)),
+                })])
             }
             (Some("verify"), Some(name)) => {
                 let filled = fill::fill(&self.load(name)?, &values())?;
@@ -256,15 +257,15 @@ impl ScriptRunner<'_> {
                     script.folder.as_deref(),
                     &mut self.crm,
                     &mut |title, output| {
-                        replies.push(Json::Object(vec![
-                            ("shortdesc", title.into()),
-                            ("rc", true.into()),
-                            ("output", output.into()),
-                        ]));
+                        replies.push(json!({
+                            "shortdesc": title,
+                            "rc": true,
+                            "output": output,
+                        }));
                     },
                 );
                 if let Err(why) = done {
-                    replies.push(Json::Object(vec![("error", why.as_str().into())]));
+                    replies.push(json!({ "error": why.as_str() }));
                 }
                 Ok(replies)
             }
@@ -276,39 +277,41 @@ impl ScriptRunner<'_> {
     }
 }
 
-fn parameter_json(parameter: &Parameter) -> Json {
-    let text = |text: &str| Json::from(text);
-    let mut members = vec![
-        ("name", text(&parameter.path)),
-        ("type", text(&parameter.kind)),
-        ("required", parameter.required.into()),
-        ("unique", parameter.unique.into()),
-        ("advanced", parameter.advanced.into()),
-        ("shortdesc", text(&parameter.short)),
-        ("longdesc", text(&parameter.long)),
-    ];
-    members.extend(parameter.default.as_deref().map(|value| ("value", text(value))));
-    members.extend(parameter.example.as_deref().map(|value| ("example", text(value))));
-    Json::Object(members)
+fn parameter_json(parameter: &Parameter) -> Value {
+    let mut object = json!({
+        "name": parameter.path,
+        "type": parameter.kind,
+        "required": parameter.required,
+        "unique": parameter.unique,
+        "advanced": parameter.advanced,
+        "shortdesc": parameter.short,
+        "longdesc": parameter.long,
+    });
+    for (name, value) in [("value", &parameter.default), ("example", &parameter.example)] {
+        if let Some(value) = value {
+            object[name] = json!(value);
+        }
+    }
+    object
 }
 
-fn step_json(step: &Step) -> Json {
-    Json::Object(vec![
-        ("name", step.prefix.as_str().into()),
-        ("shortdesc", step.title.as_str().into()),
-        ("required", step.required.into()),
-        ("parameters", Json::List(step.parameters.iter().map(parameter_json).collect())),
-        ("steps", Json::List(step.steps.iter().map(step_json).collect())),
-    ])
+fn step_json(step: &Step) -> Value {
+    json!({
+        "name": step.prefix.as_str(),
+        "shortdesc": step.title.as_str(),
+        "required": step.required,
+        "parameters": Value::from_iter(step.parameters.iter().map(parameter_json)),
+        "steps": Value::from_iter(step.steps.iter().map(step_json)),
+    })
 }
 
-fn action_json(action: &PlannedAction) -> Json {
-    Json::Object(vec![
-        ("shortdesc", action.title.as_str().into()),
-        ("longdesc", action.long.as_str().into()),
-        ("text", action.text().as_str().into()),
-        ("nodes", action.nodes.as_deref().unwrap_or("").into()),
-    ])
+fn action_json(action: &PlannedAction) -> Value {
+    json!({
+        "shortdesc": action.title.as_str(),
+        "longdesc": action.long.as_str(),
+        "text": action.text().as_str(),
+        "nodes": action.nodes.as_deref().unwrap_or(""),
+    })
 }
 
 /// Prints a script's description and parameters, with `all` also the advanced ones. Always returns

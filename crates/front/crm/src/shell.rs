@@ -8,18 +8,18 @@ use crate::cibstatus::SimulatedStatus;
 use crate::commands::{Action, CibCmd, CommonCmd, RootCmd, SiteCmd};
 use crate::configure;
 use crate::console;
-use crate::grammar::Definition;
 use crate::help;
 use crate::history::History;
 use crate::levels::{self, Command, Found, Level};
 use crate::live;
 use crate::outcome::Outcome;
-use crate::ra::InstalledAgents;
 use crate::script::{ScriptRunner, SearchPath};
-use crate::session::Session;
-use crate::text;
-use crate::words;
 use crate::{node, resource, status};
+use crm_language::InstalledAgents;
+use crm_language::grammar::Definition;
+use crm_language::session::Session;
+use crm_language::text;
+use crm_language::words;
 
 /// Global command-line options.
 #[derive(Debug, Clone, Copy, Default)]

@@ -1,7 +1,7 @@
 //! Runs `crm_simulate` for `ptest`, `cibstatus` and `history`.
 
 use admin::source::CibLocation;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 use xml::Element;
 
 use crate::programs;
@@ -26,7 +26,7 @@ pub(crate) fn document(
 ) -> Result<bool, String> {
     let text = cib.to_pretty();
     let file =
-        TempFile::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes()).map_err(|error| {
+        temp_file(&std::env::temp_dir(), "crm-simulate", text.as_bytes()).map_err(|error| {
             format!(
                 "cannot write a temporary file for the scheduler in {}: {error}; set TMPDIR to a \
                  writable directory with free space",

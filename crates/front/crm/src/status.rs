@@ -145,13 +145,13 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
         Format::Text | Format::OneLine => console::out_escaped(&text::render(&view.blocks(show))),
         Format::TextAndProblems => {
             console::out_escaped(&text::render(&view.blocks(show)));
-            let found = doctor::problems::of(&view);
+            let found = admin::problems::of(&view);
             if !found.is_empty() {
                 console::out(&format!("\nProblems:\n{}", problems::text(&found)));
             }
         }
         Format::Problems => {
-            let found = doctor::problems::of(&view);
+            let found = admin::problems::of(&view);
             console::out(&problems::text(&found));
             return found.iter().all(|problem| problem.level != Level::Act);
         }

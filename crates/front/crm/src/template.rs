@@ -13,9 +13,10 @@ use crate::editor;
 use crate::live;
 use crate::outcome::Outcome;
 use crate::preferences;
-use crate::ra::{self, InstalledAgents};
-use crate::session::{Scope, Session};
-use crate::text;
+use crate::ra;
+use crm_language::InstalledAgents;
+use crm_language::session::{Scope, Session};
+use crm_language::text;
 
 /// The templates that come with the shell.
 const BUILT_IN: &[(&str, &str)] = &[

@@ -5,7 +5,7 @@ use base::interval::parse_ms;
 use base::paths::AGENT_TRACES;
 use xml::Element;
 
-use crate::session::Session;
+use crm_language::session::Session;
 
 /// The operation parameters that enable tracing and set its directory.
 const TRACE_PARAMETERS: [&str; 2] = ["trace_ra", "trace_dir"];

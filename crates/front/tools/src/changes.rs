@@ -8,10 +8,11 @@ use admin::error::AdminError;
 use admin::plan;
 use admin::source::{CibLocation, OpenMode, Source};
 use admin::undo::{UndoError, describe, last_manual_change, number, summarize, undo, version_of};
+use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
-use base::{CrmExit, Json};
 use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
+use serde_json::{Value, json};
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -144,14 +145,14 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         let change = step.change;
         if parsed.has("json") {
             let what = describe(&step.before, &step.after);
-            all.push(Json::Object(vec![
-                ("change", number(change.version).into()),
-                ("written", change.written.as_str().into()),
-                ("user", change.user.as_str().into()),
-                ("client", change.client.as_str().into()),
-                ("origin", change.origin.as_str().into()),
-                ("what", what.into()),
-            ]));
+            all.push(json!({
+                "change": number(change.version),
+                "written": change.written.as_str(),
+                "user": change.user.as_str(),
+                "client": change.client.as_str(),
+                "origin": change.origin.as_str(),
+                "what": what,
+            }));
             continue;
         }
         out.line(&format!(
@@ -166,7 +167,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         what.iter().for_each(|line| out.line(&format!("    {line}")));
     }
     if parsed.has("json") {
-        out.line(&Json::List(all).to_string());
+        out.line(&base::json::pretty(&Value::Array(all)));
     }
     Ok(CrmExit::Ok)
 }

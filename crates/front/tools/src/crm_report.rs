@@ -278,7 +278,8 @@ fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
         ));
     }
     let (from, to) = range(parsed, status::clock::now())?;
-    let dest = std::env::temp_dir().join(format!("crm_report-{}", std::process::id()));
+    let folder = tempfile::tempdir().map_err(|error| io_failure(&std::env::temp_dir(), &error))?;
+    let dest = folder.path().join("report");
     let plan = Plan { from, to, dest: dest.clone(), top: node.to_owned() };
     let mut collector = collector(parsed, &plan, node.to_owned())?;
     new_directory(&dest)?;
@@ -287,7 +288,7 @@ fn collect_to_stdout(parsed: &Parsed, node: &str) -> Result<(), Failure> {
             .and_then(|mut out| std::io::Write::flush(&mut out))
     });
     // An earlier error takes precedence over a failed cleanup.
-    let removed = fs::remove_dir_all(&dest);
+    let removed = folder.close();
     collector.notes.iter().for_each(|note| print_progress(note));
     sent.and(removed).map_err(|error| io_failure(&dest, &error))
 }

@@ -9,7 +9,6 @@ use base::Applet;
 
 pub mod api;
 pub mod attrd_updater;
-pub mod bench_cib;
 pub mod changes;
 pub mod cibadmin;
 pub mod cibsecret;
@@ -106,7 +105,6 @@ pub fn applets() -> Vec<Applet> {
         sbin("fence_watchdog", fence_agents::watchdog),
         sbin("iso8601", iso8601::main),
         sbin("stonith_admin", stonith_admin::main),
-        Applet { name: "bench-cib", dir: "", run: bench_cib::main },
         Applet { name: "docs", dir: "", run: docs::main },
         Applet { name: "schemas", dir: "", run: schemas::main },
     ]

@@ -7,6 +7,9 @@
 //! Source: `spec/cli-pacemaker.md` §2.2.
 
 mod json;
+mod write_errors;
+
+pub use write_errors::exit_on_write_errors;
 
 use std::fmt::Display;
 use std::fs::File;

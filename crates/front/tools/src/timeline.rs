@@ -105,12 +105,8 @@ fn to_json(timeline: &Timeline) -> String {
     let unreachable = timeline.unreachable.iter();
     let unreachable: Vec<_> =
         unreachable.map(|one| json!({"node": one.node, "why": one.why})).collect();
-    // A `json!` value would sort the members of each event.
-    let events = serde_json::to_string(&timeline.events).unwrap_or_default();
-    let unreachable = json!(unreachable);
-    format!(
-        r#"{{"format":"quorate-timeline","version":1,"unreachable":{unreachable},"events":{events}}}"#
-    )
+    let events = &timeline.events;
+    json!({"format": "quorate-timeline", "version": 1, "unreachable": unreachable, "events": events}).to_string()
 }
 
 /// Formats the events: a heading per day, then a line per event with indented details.

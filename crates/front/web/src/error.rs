@@ -188,11 +188,7 @@ const NAME_SHOWN_MAX: usize = 200;
 
 /// Up to five of the `known` names that resemble `name`, the most similar first.
 pub fn near<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<String> {
-    let name: String = name.to_lowercase().chars().take(NAME_SHOWN_MAX).collect();
-    let rated = known.into_iter().map(|it| (strsim::jaro_winkler(&name, &it.to_lowercase()), it));
-    let mut similar: Vec<(f64, &str)> = rated.filter(|(score, _)| *score > 0.8).collect();
-    similar.sort_by(|a, b| b.0.total_cmp(&a.0));
-    similar.into_iter().take(5).map(|(_, it)| it.to_owned()).collect()
+    base::spelling::near(name, known).into_iter().take(5).map(str::to_owned).collect()
 }
 
 /// An error, as the API sends it (RFC 9457).

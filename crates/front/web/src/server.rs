@@ -87,7 +87,7 @@ async fn serve(
         Port { plain: metrics, tls: None, slots: Slots::new(256, 64) },
         "http",
     )?;
-    corosync::daemon::notify_ready();
+    base::systemd::notify_ready();
     tokio::select! {
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}

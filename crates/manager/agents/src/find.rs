@@ -277,7 +277,8 @@ mod tests {
 
     #[test]
     fn agents_are_listed_and_resolved() {
-        let root = std::env::temp_dir().join(format!("agents-find-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         let agent_dirs = AgentDirs::under(&root);
         for (path, mode) in [
             ("usr/lib/ocf/resource.d/a/X", 0o755),
@@ -311,6 +312,5 @@ mod tests {
         assert!(!agent_dirs.exists(&"ocf:a:Y".parse().unwrap()));
         assert!(agent_dirs.exists(&"systemd:srv-data.mount".parse().unwrap()));
         assert!(agent_dirs.fence_agent("external/ssh").is_none());
-        fs::remove_dir_all(root).unwrap();
     }
 }

@@ -196,7 +196,7 @@ Its hosts</longdesc>
     }
 
     fn plugins_are_agents(libraries: &str) {
-        let root = std::env::temp_dir().join(format!("agents-plugin-{}", std::process::id()));
+        let root = tempfile::TempDir::with_prefix("agents-plugin-").unwrap().keep();
         let agent_dirs = AgentDirs::under(&root);
         assert_eq!(agent_dirs.fence_program("null"), None);
         let script = format!(

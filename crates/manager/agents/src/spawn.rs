@@ -143,7 +143,8 @@ mod tests {
 
     #[test]
     fn a_script_without_shebang_runs_in_the_shell() {
-        let path = std::env::temp_dir().join(format!("agents-bare-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let path = temporary.path().join("path");
         std::fs::write(&path, "echo \"$1 $colour\"; cat; exit 7\n").unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
         let mut command = Command::new(&path, &["a"]);

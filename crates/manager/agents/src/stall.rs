@@ -222,7 +222,7 @@ mod tests {
     type Row<'a> = (u32, &'a str, &'a str, &'a str, &'a str);
 
     fn proc_with(test: &str, rows: &[Row<'_>], io: &str) -> PathBuf {
-        let proc = std::env::temp_dir().join(format!("stall-{test}-{}", std::process::id()));
+        let proc = tempfile::TempDir::with_prefix(format!("stall-{test}-")).unwrap().keep();
         fs::create_dir_all(proc.join("pressure")).unwrap();
         fs::write(proc.join("pressure/cpu"), "some avg10=3.14 avg60=3.09\n").unwrap();
         fs::write(proc.join("pressure/io"), format!("some avg10={io} avg60=1.00\n")).unwrap();

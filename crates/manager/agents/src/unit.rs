@@ -372,9 +372,8 @@ mod tests {
 
     /// Runs an action against a mock bus.
     fn ask(action: &str, script: Script) -> Exit {
-        let name = format!("quorate-unit-{}-{:p}", std::process::id(), script);
-        let socket = std::env::temp_dir().join(name);
-        let _ = std::fs::remove_file(&socket);
+        let folder = tempfile::tempdir().unwrap();
+        let socket = folder.path().join("bus");
         let listener = UnixListener::bind(&socket).unwrap();
         std::thread::spawn(move || {
             for (connection, stream) in listener.incoming().enumerate() {

@@ -23,7 +23,6 @@ pub mod patch;
 pub mod presence;
 pub mod rc;
 pub mod request;
-pub mod sample;
 pub mod schema;
 pub mod settings;
 pub mod store;

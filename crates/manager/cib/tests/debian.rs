@@ -8,6 +8,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+#[path = "all/common.rs"]
 mod common;
 
 use std::fs;
@@ -477,7 +478,7 @@ fn acls_match_debian() {
     let mut rng = Rng(0x2468_ace0_1357_9bdf);
     let (mut shown, mut nothing, mut changed, mut wrong) = (0, 0, 0, Vec::new());
     for _ in 0..120 {
-        let mut document = cib::sample::document(3, 2);
+        let mut document = generate::sample::document(3, 2);
         let entries: String =
             (0..1 + rng.below(5)).map(|number| permission(&mut rng, number)).collect();
         let acls = format!(

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use scheduler::synthetic::{State, big};
+use generate::{State, big};
 use scheduler::{Input, PlanOptions};
 
 fn main() {

@@ -35,7 +35,7 @@ pub(crate) struct Evaluated {
 #[derive(Clone, Default)]
 pub struct Cluster {
     /// The input, upgraded to the newest schema.
-    pub(crate) cib: Arc<Element>,
+    pub cib: Arc<Element>,
     pub options: Options,
     /// Effective time, seconds since the epoch.
     pub(crate) now: i64,
@@ -564,7 +564,7 @@ impl Cluster {
     }
 
     /// Configured operations of a resource in document order.
-    pub(crate) fn ops(&self, rsc: RscIx) -> Vec<Arc<Element>> {
+    pub fn ops(&self, rsc: RscIx) -> Vec<Arc<Element>> {
         self.rscs[rsc]
             .xml
             .child("operations")

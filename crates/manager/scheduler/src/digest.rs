@@ -97,7 +97,7 @@ impl Cluster {
     }
 
     /// Whether this is a bundle connection whose address depends on where the container is placed.
-    pub(crate) fn is_uname_connection(&self, rsc: RscIx) -> bool {
+    pub fn is_uname_connection(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].is_connection
             && self.parent_is_bundle(rsc)
             && self.params(rsc, None).get("addr").is_some_and(|addr| addr == "#uname")

@@ -32,7 +32,6 @@ pub mod scores;
 pub mod simulate;
 pub mod status_text;
 pub mod survive;
-pub mod synthetic;
 pub mod text;
 pub mod trace;
 pub mod upgrade;

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use base::Json;
 use ecow::EcoString;
 use scheduler::explain::json;
 use scheduler::model::Role;
@@ -11,6 +10,7 @@ use scheduler::simulate::OpSpec;
 use scheduler::survive::{Baseline, Verdict};
 use scheduler::whatif::{Change, Locations, Placement, SettleOptions, Settled, settle};
 use scheduler::{ClusterState, Input};
+use serde_json::{Value, json};
 use xml::Element;
 
 /// The resources that ran and should still run, but do not, each with the reason.
@@ -65,100 +65,97 @@ impl Report {
         }
     }
 
-    pub fn json(&self) -> Json {
+    pub fn json(&self) -> Value {
         let change = |change: &Change| {
-            Json::Object(vec![
-                ("resource", change.resource.as_str().into()),
-                ("what", change.what.into()),
-                ("from", places_json(&change.from)),
-                ("to", places_json(&change.to)),
-            ])
+            json!({
+                "resource": change.resource.as_str(),
+                "what": change.what,
+                "from": places_json(&change.from),
+                "to": places_json(&change.to),
+            })
         };
-        let texts = |words: &[EcoString]| {
-            Json::List(words.iter().map(|word| word.as_str().into()).collect())
-        };
-        let transitions = self.end.transitions.iter().map(|summary| {
-            Json::List(summary.iter().map(|line| line.text.as_str().into()).collect())
-        });
-        let stopped = self.stopped.iter().map(|(rsc, why)| {
-            Json::Object(vec![("resource", rsc.as_str().into()), ("why", why.as_str().into())])
-        });
+        let texts = |words: &[EcoString]| Value::from_iter(words.iter().map(|word| word.as_str()));
+        let transitions = self
+            .end
+            .transitions
+            .iter()
+            .map(|summary| Value::from_iter(summary.iter().map(|line| line.text.as_str())));
+        let stopped = self
+            .stopped
+            .iter()
+            .map(|(rsc, why)| json!({ "resource": rsc.as_str(), "why": why.as_str() }));
         json::document(
             "whatif",
             self.end.state.cluster_notes(),
-            vec![
-                ("events", self.events.clone().into()),
-                ("transitions", Json::List(transitions.collect())),
-                ("changes", Json::List(self.changes.iter().map(change).collect())),
-                ("restarted", texts(&self.end.restarted)),
-                ("fenced", texts(&self.end.fenced)),
-                ("operations", self.end.operations.into()),
-                ("stable", self.end.stable.into()),
-                ("not_running", Json::List(stopped.collect())),
-                ("placement", placement_json(&self.placement)),
-            ],
+            json!({
+                "events": self.events,
+                "transitions": Value::from_iter(transitions),
+                "changes": Value::from_iter(self.changes.iter().map(change)),
+                "restarted": texts(&self.end.restarted),
+                "fenced": texts(&self.end.fenced),
+                "operations": self.end.operations,
+                "stable": self.end.stable,
+                "not_running": Value::from_iter(stopped),
+                "placement": placement_json(&self.placement),
+            }),
         )
     }
 }
 
-fn places_json(places: &[(EcoString, Role)]) -> Json {
-    let place = |(node, role): &(EcoString, Role)| {
-        Json::Object(vec![("node", node.as_str().into()), ("role", role.name().into())])
-    };
-    Json::List(places.iter().map(place).collect())
+fn places_json(places: &[(EcoString, Role)]) -> Value {
+    let place =
+        |(node, role): &(EcoString, Role)| json!({ "node": node.as_str(), "role": role.name() });
+    Value::from_iter(places.iter().map(place))
 }
 
-fn placement_json(placement: &Placement) -> Json {
-    let resource = |(rsc, places): (&EcoString, &Locations)| {
-        Json::Object(vec![("resource", rsc.as_str().into()), ("on", places_json(places))])
-    };
-    Json::List(placement.0.iter().map(resource).collect())
+fn placement_json(placement: &Placement) -> Value {
+    let resource = |(rsc, places): (&EcoString, &Locations)| json!({ "resource": rsc.as_str(), "on": places_json(places) });
+    Value::from_iter(placement.0.iter().map(resource))
 }
 
 /// The output of `quorate survive --json`. `failures` is the value of `--failures`, and `verdicts`
 /// has one entry per simulated set of failed nodes.
-pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
-    let texts =
-        |names: &[EcoString]| Json::List(names.iter().map(|name| name.as_str().into()).collect());
+pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Value {
+    let texts = |names: &[EcoString]| Value::from_iter(names.iter().map(|name| name.as_str()));
     let exempt = baseline.exempt.iter().map(|(rsc, why)| {
-        Json::Object(vec![
-            ("resource", rsc.as_str().into()),
-            ("reason", why.word().into()),
-            ("text", baseline.idle.get(rsc).map_or(why.text(), String::as_str).into()),
-        ])
+        json!({
+            "resource": rsc.as_str(),
+            "reason": why.word(),
+            "text": baseline.idle.get(rsc).map_or(why.text(), String::as_str),
+        })
     });
     let verdict = |v: &Verdict| {
         let lost = v.lost.iter().map(|loss| {
-            Json::Object(vec![
-                ("resource", loss.resource.as_str().into()),
-                ("was_on", texts(&loss.was)),
-                ("demoted", loss.demoted.into()),
-                ("why", loss.why.as_str().into()),
-            ])
+            json!({
+                "resource": loss.resource.as_str(),
+                "was_on": texts(&loss.was),
+                "demoted": loss.demoted,
+                "why": loss.why.as_str(),
+            })
         });
-        Json::Object(vec![
-            ("failed", texts(&v.failed)),
-            ("survived", v.is_survived().into()),
-            ("quorum", v.quorate.into()),
-            ("fenced", texts(&v.fenced)),
-            ("operations", v.operations.into()),
-            ("stable", v.stable.into()),
-            ("moved", v.moved.into()),
-            ("degraded", texts(&v.degraded)),
-            ("lost", Json::List(lost.collect())),
-            ("placement", placement_json(&v.placement)),
-        ])
+        json!({
+            "failed": texts(&v.failed),
+            "survived": v.is_survived(),
+            "quorum": v.quorate,
+            "fenced": texts(&v.fenced),
+            "operations": v.operations,
+            "stable": v.stable,
+            "moved": v.moved,
+            "degraded": texts(&v.degraded),
+            "lost": Value::from_iter(lost),
+            "placement": placement_json(&v.placement),
+        })
     };
     json::document(
         "survive",
         baseline.notes.clone(),
-        vec![
-            ("failures", failures.into()),
-            ("survived", baseline.survives(verdicts).into()),
-            ("exempt", Json::List(exempt.collect())),
-            ("cloned", texts(&baseline.cloned)),
-            ("placement", placement_json(&baseline.placement)),
-            ("sets", Json::List(verdicts.iter().map(verdict).collect())),
-        ],
+        json!({
+            "failures": failures,
+            "survived": baseline.survives(verdicts),
+            "exempt": Value::from_iter(exempt),
+            "cloned": texts(&baseline.cloned),
+            "placement": placement_json(&baseline.placement),
+            "sets": Value::from_iter(verdicts.iter().map(verdict)),
+        }),
     )
 }

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn the_copy_is_private() {
-        let dir = std::env::temp_dir().join(format!("quorate-plan-{}", process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         let file = dir.join("shadow.plan-1");
         for _ in 0..2 {
             make_private(&file).unwrap();
@@ -102,6 +103,5 @@ mod tests {
             let mode = |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777;
             assert_eq!((mode(&dir), mode(&file)), (0o700, 0o600));
         }
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -5,10 +5,11 @@ use crate::facts::Facts;
 use crate::finding::{self, Finding, Level};
 use crate::probe::Probe;
 use crate::token::{self, Advice, Measurements};
-use crate::{checks, gather, problems};
+use crate::{checks, gather};
+use admin::problems;
 use admin::source::CibLocation;
-use base::json::Json;
 use base::options::{self, Opt, flag, value};
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -176,7 +177,7 @@ pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
         let measurements = facts.engine.as_ref().and_then(|engine| engine.measurements);
         let token =
             measurements.map(|measurements| token_json(&measurements, facts.node_count(), None));
-        println!("{}", finding::json(&facts.node, &findings, token));
+        println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
     } else {
         print!("{}", finding::text(&findings, args.verbose));
     }
@@ -193,15 +194,14 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
     if args.json {
         let token = measurements
             .map(|measurements| token_json(&measurements, facts.node_count(), applied_ms));
-        println!("{}", finding::json(&facts.node, &findings, token));
+        println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
     } else {
         print!("{}", finding::lines(&findings, true));
     }
     exit_status(&findings)
 }
 
-fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>) -> Json {
-    let number = |value: u64| Json::Int(i64::try_from(value).unwrap_or(i64::MAX));
+fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>) -> Value {
     let advice = token::advise(measurements, nodes);
     let word = match advice {
         Advice::TooFewMeasurements => "too-few-measurements",
@@ -210,15 +210,14 @@ fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>
         Advice::Raise(_) => "raise",
         Advice::FixDelay => "fix-delay",
     };
-    let optional = |ms: Option<u32>| ms.map_or(Json::Null, |ms| number(ms.into()));
-    Json::Object(vec![
-        ("timeout_ms", number(measurements.timeout_ms)),
-        ("observed_ms", number(measurements.observed_ms)),
-        ("longest_delay_ms", number(token::longest_delay_ms(measurements, nodes))),
-        ("advice", word.into()),
-        ("recommended_ms", optional(advice.timeout())),
-        ("applied_ms", optional(applied_ms)),
-    ])
+    json!({
+        "timeout_ms": measurements.timeout_ms,
+        "observed_ms": measurements.observed_ms,
+        "longest_delay_ms": token::longest_delay_ms(measurements, nodes),
+        "advice": word,
+        "recommended_ms": advice.timeout(),
+        "applied_ms": applied_ms,
+    })
 }
 
 fn exit_status(findings: &[Finding]) -> i32 {

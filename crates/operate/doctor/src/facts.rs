@@ -7,7 +7,7 @@ use cib::invalid::InvalidValue;
 use cib::settings::{
     FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
 };
-use corosync::measurements::Measurements;
+use corosync_client::measurements::Measurements;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
 use status::coverage::Coverage;

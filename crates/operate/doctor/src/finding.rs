@@ -1,6 +1,6 @@
 //! The results of checks, and their text and JSON output.
 
-use base::json::Json;
+use serde_json::{Value, json};
 use std::fmt::Write as _;
 
 /// The severity of a finding.
@@ -99,24 +99,25 @@ pub fn text(findings: &[Finding], verbose: bool) -> String {
 
 /// Builds the `--json` output: `{"format": "quorate-doctor", "version": 1, "node", "findings":
 /// [{"level", "check", "what", "advice"}], "token"}`.
-pub fn json(node: &str, findings: &[Finding], token: Option<Json>) -> Json {
-    let text = |text: &str| Json::from(text);
+pub fn json(node: &str, findings: &[Finding], token: Option<Value>) -> Value {
     let one = |finding: &Finding| {
-        Json::Object(vec![
-            ("level", text(&finding.level.word().to_lowercase())),
-            ("check", text(finding.check)),
-            ("what", text(&finding.what)),
-            ("advice", text(&finding.advice)),
-        ])
+        json!({
+            "level": finding.level.word().to_lowercase(),
+            "check": finding.check,
+            "what": finding.what,
+            "advice": finding.advice,
+        })
     };
-    let mut members = vec![
-        ("format", text("quorate-doctor")),
-        ("version", Json::from(1)),
-        ("node", text(node)),
-        ("findings", Json::List(findings.iter().map(one).collect())),
-    ];
-    members.extend(token.map(|token| ("token", token)));
-    Json::Object(members)
+    let mut document = json!({
+        "format": "quorate-doctor",
+        "version": 1,
+        "node": node,
+        "findings": Value::from_iter(findings.iter().map(one)),
+    });
+    if let Some(token) = token {
+        document["token"] = token;
+    }
+    document
 }
 
 #[cfg(test)]

@@ -10,11 +10,11 @@ use admin::source::{CibLocation, OpenMode};
 use base::{NodeId, paths};
 use cib::fencing::watchdog::Sbd;
 use cib::settings::Values;
-use corosync::daemon::Machine;
-use corosync::measurements::{self, Measurements};
 use corosync_client::CsError;
+use corosync_client::measurements::{self, Measurements};
 use corosync_conf::cmap::Map;
 use corosync_conf::host::Host as _;
+use corosync_conf::machine::Machine;
 use corosync_conf::totem;
 use pacemaker_client::sbd;
 use status::View;
@@ -114,7 +114,7 @@ fn read_config(config: &Path, facts: &mut Facts) {
     if !config.exists() {
         return;
     }
-    facts.config = Some(corosync::daemon::read_config(config).map(|parsed| {
+    facts.config = Some(corosync_conf::machine::read_config(config).map(|parsed| {
         facts.config_warnings = parsed.warnings;
         let mut map = Map::new();
         for (key, value) in parsed.keys {
@@ -298,7 +298,7 @@ fn cluster(running: bool) -> Option<Cluster> {
         Some((xml::parse(&text).ok()?, file.display().to_string()))
     };
     let (document, source) = if running { live().or_else(stored) } else { stored() }?;
-    let votes = running.then(crate::problems::votes).flatten();
+    let votes = running.then(admin::problems::votes).flatten();
     let known = Known { votes, sbd: Some((Machine.nodename(), local_sbd(running))) };
     Some(summarize_cib(&document, source, &known))
 }

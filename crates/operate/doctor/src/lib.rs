@@ -17,7 +17,6 @@ pub mod finding;
 mod gather;
 pub mod packet;
 mod probe;
-pub mod problems;
 #[cfg(test)]
 mod recorded_tests;
 pub mod session;

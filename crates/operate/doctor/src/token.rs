@@ -1,6 +1,6 @@
 //! Chooses a token timeout from the engine's measurements. No I/O.
 
-pub use corosync::measurements::Measurements;
+pub use corosync_client::measurements::Measurements;
 
 use crate::facts::Facts;
 

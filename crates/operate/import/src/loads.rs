@@ -2,7 +2,7 @@
 //! refuse.
 
 use agents::{AgentDirs, AgentName, Class};
-use crm::embedded::{self, Format, Scope};
+use crm_language::embedded::{self, Format, Scope};
 use scheduler::model::Severity;
 use status::Wording;
 use xml::Element;

@@ -35,23 +35,10 @@ pub fn token(silence: u64, nodes: usize) -> (u64, bool) {
     if token < TOKEN_MIN { (TOKEN_MIN, true) } else { (token, false) }
 }
 
-/// Parses a duration into milliseconds. The units are `us`, `ms`, `s` (the default) and `m`.
+/// Parses a duration of up to a year into milliseconds. A number without a unit means seconds.
 pub fn milliseconds(text: &str) -> Option<u64> {
-    let text = text.trim().to_ascii_lowercase();
-    let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
-        Some(at) => (&text[..at], text[at..].trim()),
-        None => (text.as_str(), "s"),
-    };
-    let factor = match unit {
-        "ms" | "msec" => 1.0,
-        "us" | "usec" => 0.001,
-        "s" | "sec" => 1000.0,
-        "m" | "min" => 60_000.0,
-        _ => return None,
-    };
-    let value = number.parse::<f64>().ok()? * factor;
-    // Reject durations over a year.
-    (value.is_finite() && (0.0..3.2e10).contains(&value)).then(|| value.round() as u64)
+    let ms = (base::interval::parse_span(text)?.as_micros() + 500) / 1000;
+    u64::try_from(ms).ok().filter(|ms| *ms < 32_000_000_000)
 }
 
 /// Formats milliseconds as a CIB duration.

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crm::words::quote;
+use crm_language::words::quote;
 
 use crate::model::{Cluster, Condition, Constraint, Container, Primitive, Score, Settings};
 

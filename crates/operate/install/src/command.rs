@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use base::CrmExit;
 use base::options::{self, Opt, flag, value};
 
-use crate::contents::{Content, Entry};
+use crate::contents::{Content, Entry, Product, contents};
 use crate::files::{self, below, with_path};
 use crate::machine::Machine;
 use crate::prefix::Prefix;
 use crate::settings::{self, Selection};
-use crate::{libraries, program};
+use crate::{extras, program};
 
 const INSTALL: &str = "\
 Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--now]]
@@ -21,7 +21,7 @@ Installs this executable with its commands, units, agents, schemas, manual pages
 and creates the user, the group and the folders that a cluster needs. Only the first installation
 creates settings in /etc, and it keeps existing ones. It is safe to run again; a newer executable
 updates the installation. The C libraries are installed if `make` has built them into the folder
-`libraries` next to this executable.
+`libraries` next to this executable, and `quorate-dev` if it is next to it.
 
   --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
   --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
@@ -105,7 +105,12 @@ fn parse(argv: &[String]) -> Result<Args, String> {
 }
 
 /// Parses the options, runs `work`, and maps its error to an exit status.
-fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<()>) -> i32 {
+fn run(
+    argv: &[String],
+    name: &str,
+    usage: &str,
+    work: impl FnOnce(&Args) -> io::Result<()>,
+) -> i32 {
     let args = match parse(&argv[1..]) {
         Ok(args) if args.help => {
             print!("{usage}");
@@ -129,21 +134,23 @@ fn run(argv: &[String], name: &str, usage: &str, work: fn(&Args) -> io::Result<(
     }
 }
 
-pub(crate) fn install(argv: &[String]) -> i32 {
-    run(argv, "install", INSTALL, do_install)
+/// `quorate install`.
+pub fn install(argv: &[String], product: &Product) -> i32 {
+    run(argv, "install", INSTALL, |args| do_install(args, product))
 }
 
-pub(crate) fn uninstall(argv: &[String]) -> i32 {
-    run(argv, "uninstall", UNINSTALL, do_uninstall)
+/// `quorate uninstall`.
+pub fn uninstall(argv: &[String], product: &Product) -> i32 {
+    run(argv, "uninstall", UNINSTALL, |args| do_uninstall(args, product))
 }
 
-fn do_install(args: &Args) -> io::Result<()> {
+fn do_install(args: &Args, product: &Product) -> io::Result<()> {
     fs::create_dir_all(&args.root).map_err(with_path(&args.root))?;
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
     let prefix = args.prefix.clone().unwrap_or_default();
-    let mut entries = crate::all_entries(&prefix);
+    let mut entries = contents(&prefix, product);
     if !args.no_files {
-        entries.extend(libraries::entries(&root, &prefix)?);
+        entries.extend(extras::entries(&root, &prefix)?);
     }
     let machine = Machine::at(&root);
     let services = services(&entries);
@@ -166,7 +173,7 @@ fn do_install(args: &Args) -> io::Result<()> {
     }
     // Replace nothing if the node would be unable to rejoin its cluster with this release.
     if !args.no_files && machine.as_ref().is_some_and(Machine::is_this_host) {
-        match crate::can_join() {
+        match (product.can_join)() {
             Ok(None) => {}
             Ok(Some(text)) => println!("{text}"),
             Err(reason) => return Err(io::Error::other(format!("{reason}. Nothing was replaced"))),
@@ -266,7 +273,7 @@ fn put_files(
     Ok(())
 }
 
-fn do_uninstall(args: &Args) -> io::Result<()> {
+fn do_uninstall(args: &Args, product: &Product) -> io::Result<()> {
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
     let prefix = match &args.prefix {
         Some(prefix) => prefix.clone(),
@@ -282,7 +289,7 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
     if let Some(machine) = &machine {
         require_root(machine)?;
         reject_if_packaged(machine, &root, &prefix, "remove it with the package manager")?;
-        let units = crate::all_entries(&prefix);
+        let units = contents(&prefix, product);
         let units = services(&units);
         let running = machine.running(&units);
         if !running.is_empty() {
@@ -408,7 +415,8 @@ mod tests {
     #[test]
     fn reinstall_advice_names_the_package_manager_of_the_system() {
         for program in ["apt-get", "zypper", "dnf"] {
-            let root = std::env::temp_dir().join(format!("root-{program}-{}", std::process::id()));
+            let temporary = tempfile::tempdir().unwrap();
+            let root = temporary.path().join("root");
             fs::create_dir_all(root.join("usr/bin")).unwrap();
             fs::write(root.join("usr/bin").join(program), "").unwrap();
             let command = reinstall_command(&root);

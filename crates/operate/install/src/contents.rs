@@ -7,9 +7,9 @@ use base::Applet;
 
 use crate::prefix::Prefix;
 
-/// Functions that the executable supplies from crates that this one cannot depend on.
+/// What the executable offers. The caller knows that; this crate only installs it.
 #[derive(Clone, Copy, Debug)]
-pub struct Hooks {
+pub struct Product {
     /// The commands, each of which is installed as a symbolic link.
     pub applets: fn() -> Vec<Applet>,
     /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
@@ -48,15 +48,15 @@ const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.
 const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
 /// Lists all files in installation order: the executable comes before the links to it.
-pub fn contents(prefix: &Prefix, hooks: &Hooks) -> Vec<Entry> {
+pub fn contents(prefix: &Prefix, product: &Product) -> Vec<Entry> {
     let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
-    for applet in (hooks.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
+    for applet in (product.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
         let path = prefix.path(&format!("{}/{}", applet.dir, applet.name));
         let folder = path.parent().unwrap_or(Path::new("/"));
         let content = Content::Link(relative(folder, &prefix.program()));
         all.push(Entry { path, content });
     }
-    for (path, text) in (hooks.share)() {
+    for (path, text) in (product.share)() {
         let content = Content::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
         all.push(Entry { path: prefix.path(&format!("share/{path}")), content });
     }
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     fn sample_entries(prefix: &str) -> Vec<Entry> {
-        let hooks = Hooks {
+        let product = Product {
             applets: || {
                 [("corosync", "sbin"), ("IPaddr", "lib/ocf/resource.d/quorate"), ("demo", "")]
                     .map(|(name, dir)| Applet { name, dir, run: |_| 0 })
@@ -117,7 +117,7 @@ mod tests {
             share: || vec![("man/man8/crm_mon.8".into(), ".TH".into())],
             can_join: || Ok(None),
         };
-        contents(&Prefix::parse(prefix).unwrap(), &hooks)
+        contents(&Prefix::parse(prefix).unwrap(), &product)
     }
 
     fn at<'a>(all: &'a [Entry], path: &str) -> &'a Content {

@@ -347,7 +347,8 @@ mod tests {
 
     #[test]
     fn ids_of_another_root_are_read_from_its_files() {
-        let root = std::env::temp_dir().join(format!("quorate-ids-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         fs::create_dir_all(root.join("etc")).unwrap();
         fs::write(root.join("etc/passwd"), "root:x:0:0::/:/bin/sh\nhacluster:x:189:189:::\n")
             .unwrap();
@@ -355,6 +356,5 @@ mod tests {
         let machine = Machine::at(&root).unwrap();
         assert_eq!((machine.uid(USER).unwrap(), machine.gid(GROUP).unwrap()), (189, 190));
         assert!(machine.uid("alice").unwrap_err().to_string().contains("no user alice"));
-        fs::remove_dir_all(root).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! Entry points of `demo`, `acceptance`, `bench` and `lab`, and of the internal `lab-*` commands.
+//! Entry points of `demo` and `lab`, and of the internal `lab-*` commands.
 //!
 //! A lab is a set of simulated hosts. Its *director* is the process that controls them. Internal
 //! commands take WHAT (the director's task, such as `demo`), TREE (the installation that is
@@ -8,7 +8,7 @@
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use fs_err as fs;
@@ -16,7 +16,7 @@ use rustix::process::Signal;
 
 use crate::lab::wait_until;
 use crate::root::{Plan, become_host};
-use crate::{acceptance, demo, sandbox};
+use crate::{demo, sandbox};
 
 /// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
@@ -28,7 +28,8 @@ fn command_name(task: &str) -> String {
     if task == "up" { "quorate lab up".to_owned() } else { format!("quorate {task}") }
 }
 
-fn report_error(what: &str, error: &io::Error) -> i32 {
+/// Prints why a task failed, and returns the exit status.
+pub fn report_error(what: &str, error: &io::Error) -> i32 {
     eprintln!("{}: {error}", command_name(what));
     1
 }
@@ -36,21 +37,36 @@ fn report_error(what: &str, error: &io::Error) -> i32 {
 /// Placeholder for the tree argument: the director creates its own tree.
 const NO_TREE: &str = "-";
 
-/// The tree that contains this executable as `TREE/usr/bin/quorate` (see `make tree`).
+/// The tree that contains this executable in `TREE/usr/bin` (see `make tree`).
 fn own_tree() -> io::Result<Option<PathBuf>> {
     let exe = fs::read_link("/proc/self/exe")?;
-    let tree = exe.ancestors().nth(3).filter(|tree| exe == tree.join("usr/bin/quorate"));
+    let tree = exe
+        .ancestors()
+        .nth(3)
+        .filter(|tree| exe.with_file_name("quorate") == tree.join("usr/bin/quorate"));
     Ok(tree.filter(|tree| *tree != Path::new("/")).map(Path::to_owned))
 }
 
-/// Installs this executable's embedded files into a tree that is removed with the lab.
+/// The executable `quorate`: this one, or the one next to `quorate-dev`.
+pub fn product() -> io::Result<PathBuf> {
+    let exe = fs::read_link("/proc/self/exe")?;
+    Ok(if exe.ends_with("quorate-dev") { exe.with_file_name("quorate") } else { exe })
+}
+
+/// Installs the files of `quorate` into a tree that is removed with the lab.
 fn fresh_tree() -> io::Result<PathBuf> {
+    let exe = fs::read_link("/proc/self/exe")?;
     let place = match crate::plain::current() {
         Some(current) => current.folder().join("tree"),
-        None => crate::lab::mount_scratch("tree", |_| true)?,
+        None => crate::lab::mount_scratch("tree", |place| !exe.starts_with(place))?,
     };
     fs::create_dir_all(&place)?;
-    install::lay_out(&place)?;
+    let mut install = Command::new(product()?);
+    install.arg0("quorate").arg("install");
+    let status = install.arg("--root").arg(&place).stdout(Stdio::null()).status()?;
+    if !status.success() {
+        return Err(io::Error::other(format!("cannot install the hosts' files: {status}")));
+    }
     Ok(place)
 }
 
@@ -66,7 +82,7 @@ of the active node, and reports the downtime. Needs no other packages and no roo
 ";
 
 /// Help text about plain hosts.
-const PLAIN_HOSTS: &str = "
+pub const PLAIN_HOSTS: &str = "
 Each host normally runs in its own namespaces. If these are unavailable (most containers) or with
 --plain, a host is a folder, a loopback address (127.0.0.1 and up) and ordinary processes. It runs the
 same daemons. Plain hosts have no network interfaces of their own, cannot simulate network failures,
@@ -82,7 +98,7 @@ Usage: quorate lab up [--plain] [N [CONF]] start N hosts (default 3); CONF is th
 ";
 
 /// Whether the first argument is a help option.
-fn asks_for_help(args: &[String]) -> bool {
+pub fn asks_for_help(args: &[String]) -> bool {
     args.get(1).is_some_and(|word| matches!(word.as_str(), "--help" | "-h" | "help"))
 }
 
@@ -101,134 +117,15 @@ pub(crate) fn demo(args: &[String]) -> i32 {
     run_lab("demo", &[], keep, is_plain)
 }
 
-/// `quorate acceptance [--jobs N] [SCENARIO…]`.
-pub(crate) fn acceptance(args: &[String]) -> i32 {
-    if asks_for_help(args) {
-        println!("Usage: quorate acceptance [--plain] [--jobs N] [SCENARIO...]\n");
-        println!(
-            "Runs scenarios on three hosts of this machine: all of them, or those named, up to N at a\n\
-             time (default 1; always 1 on plain hosts)."
-        );
-        println!(
-            "Plain hosts skip the scenarios marked *, which need namespaces, and parts of those \
-             marked +.\n"
-        );
-        for (name, about) in acceptance::scenarios() {
-            let mark = match acceptance::needs(name) {
-                Some(_) => '*',
-                None if acceptance::is_partial(name) => '+',
-                None => ' ',
-            };
-            println!(" {mark}{name:<14} {about}");
-        }
-        print!("{PLAIN_HOSTS}");
-        return 0;
-    }
-    let (is_plain, words) = without_plain(&args[1..]);
-    let mut names: Vec<String> =
-        words.iter().map(|word| acceptance::current_name(word).to_owned()).collect();
-    let mut jobs = 1;
-    if let Some(at) = names.iter().position(|word| word == "--jobs") {
-        let number = names.get(at + 1).and_then(|word| word.parse().ok());
-        let Some(number) = number.filter(|number| (1..=64).contains(number)) else {
-            eprintln!("quorate acceptance: --jobs needs a number from 1 to 64");
-            return base::CrmExit::Usage.code();
-        };
-        jobs = number;
-        names.drain(at..at + 2);
-    }
-    // Plain hosts share the machine's addresses, so their scenarios run one at a time.
-    if jobs == 1 || is_plain || !matches!(sandbox::unavailable_reason(), Ok(None)) {
-        return run_lab("acceptance", &names, false, is_plain);
-    }
-    if names.is_empty() {
-        names.extend(acceptance::scenarios().map(|(name, _)| name.to_owned()));
-    }
-    match acceptance::jobs::run(names, jobs) {
-        Ok(passed) => i32::from(!passed),
-        Err(error) => report_error("acceptance", &error),
-    }
-}
-
-const BENCH_USAGE: &str = "\
-Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
-                                           compare the whole stack with Debian's; the default size
-                                           is 200x3. 0x16: daemons alone, on 16 hosts; 10MBx3:
-                                           a 10 MB CIB that several clients change;
-                                           100remotex3: 100 remote nodes
-       quorate bench commands [ROUNDS]     how long `crm status`, `crm configure property` and
-                                           `crm resource move` take on an idle cluster
-       quorate bench web [RESOURCESxNODES] response time and memory of `quorate web`, and what 100
-                                           open pages cost the daemons; the default size is 1000x16
-       quorate bench engine [full | TRANSPORT:NODES...] [ROUNDS] [ordinary] [latency]
-                                           the engine alone; `full`: all transports, message sizes
-                                           and numbers of nodes; or only the rings named, such as
-                                           udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
-                                           run the clients without real-time priority; `latency`:
-                                           measure only latency
-       quorate bench services [ETCD] [ROUNDS]
-                                           locks and the key-value store, compared with the etcd
-                                           executable at the path ETCD
-       quorate bench cib [ROUNDS]          CIB operations and commands
-       quorate bench tools [ROUNDS]        startup time of each command
-       quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
-";
-
-/// `quorate bench …`.
-pub(crate) fn bench(args: &[String]) -> i32 {
-    match args.get(1).map(String::as_str) {
-        Some("--help" | "-h" | "help") => {
-            print!("{BENCH_USAGE}");
-            return 0;
-        }
-        Some("cib" | "scheduler" | "services" | "tools") => {}
-        Some("engine") => {
-            let is_known = crate::bench_engine::is_known;
-            if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
-                eprintln!(
-                    "quorate bench engine: invalid argument `{bad}`; expected a ring such as knet:3, a number of rounds, `full`, `ordinary` or `latency`"
-                );
-                eprint!("{BENCH_USAGE}");
-                return base::CrmExit::Usage.code();
-            }
-        }
-        _ => {
-            if let Some(bad) = args[1..].iter().find(|word| !crate::bench_cluster::is_known(word)) {
-                eprintln!(
-                    "quorate bench: invalid argument `{bad}`; expected a benchmark, a number of rounds or a size \
-                     such as 200x3 or 10MBx3 (three hosts at least)"
-                );
-                eprint!("{BENCH_USAGE}");
-                return base::CrmExit::Usage.code();
-            }
-        }
-    }
-    // Benchmarks that need no hosts are separate commands.
-    if args.get(1).is_some_and(|what| what == "cib") {
-        let run = sandbox::reexec("bench-cib").args(&args[2..]).status();
-        return match run {
-            Ok(status) => status.code().unwrap_or(1),
-            Err(error) => report_error("bench", &error),
-        };
-    }
-    if args.get(1).is_some_and(|what| what == "tools") {
-        return crate::bench_tools::run(&args[2..]);
-    }
-    if args.get(1).is_some_and(|what| what == "scheduler") {
-        return crate::bench_scheduler::run(&args[2..]);
-    }
-    run_sandboxed("bench", &args[1..])
-}
-
 /// Returns whether `--plain` was given, and the remaining arguments.
-fn without_plain(words: &[String]) -> (bool, Vec<String>) {
+pub fn without_plain(words: &[String]) -> (bool, Vec<String>) {
     let (plain, rest): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| word == "--plain");
     (!plain.is_empty(), rest)
 }
 
 /// Runs a lab. Uses plain hosts if requested or if namespaces are unavailable.
-fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
+pub fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
     let unavailable_reason = if is_plain { Ok(None) } else { sandbox::unavailable_reason() };
     match unavailable_reason {
         Err(error) => report_error(what, &error),
@@ -244,7 +141,7 @@ fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
 }
 
 /// Like [`run_lab`], but requires namespaces.
-fn run_sandboxed(what: &str, args: &[String]) -> i32 {
+pub fn run_sandboxed(what: &str, args: &[String]) -> i32 {
     match sandbox::unavailable_reason() {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
@@ -351,8 +248,16 @@ pub(crate) fn sandbox(args: &[String]) -> i32 {
     }
 }
 
+/// Performs the task WHAT with a tree and arguments. Returns whether it succeeded.
+pub type Task = fn(&str, &Path, &[String]) -> io::Result<bool>;
+
+/// The tasks of `quorate` itself.
+pub(crate) fn own_task(what: &str, tree: &Path, args: &[String]) -> io::Result<bool> {
+    if what == "demo" { demo::run(tree) } else { up(tree, args) }.map(|()| true)
+}
+
 /// `lab-director WHAT TREE keep|end ARGS…`: performs the task WHAT. In a sandbox, it is PID 1.
-pub(crate) fn director(args: &[String]) -> i32 {
+pub fn director(args: &[String], task: Task) -> i32 {
     let [_, what, tree, stay, rest @ ..] = args else {
         return report_error("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
     };
@@ -372,18 +277,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
         Ok(tree) => tree.as_path(),
         Err(error) => return report_error(what, error),
     };
-    let result = match what.as_str() {
-        "demo" => demo::run(tree).map(|()| true),
-        "up" => up(tree, rest).map(|()| true),
-        "bench" if rest.first().is_some_and(|word| word == "engine") => {
-            crate::bench_engine::run(tree, &rest[1..])
-        }
-        "bench" if rest.first().is_some_and(|word| word == "services") => {
-            crate::bench_services::run(tree, &rest[1..]).map(|()| true)
-        }
-        "bench" => crate::bench_cluster::run(tree, rest),
-        _ => acceptance::run(tree, rest),
-    };
+    let result = task(what, tree, rest);
     let code = match &result {
         Ok(passed) => i32::from(!passed),
         Err(error) => report_error(what, error),
@@ -603,28 +497,4 @@ fn find_processes(word: &str) -> Vec<(u32, String)> {
     }
     found.sort();
     found
-}
-
-/// `lab-shown PAGE COMMAND`: checks that standard input matches the output that the documentation
-/// file PAGE shows for COMMAND.
-pub(crate) fn shown(args: &[String]) -> i32 {
-    let [_, page, command] = args else {
-        return report_error("lab-shown", &io::Error::other("expected PAGE COMMAND"));
-    };
-    match compare(page, command) {
-        Ok(()) => 0,
-        Err(error) => report_error("lab-shown", &error),
-    }
-}
-
-fn compare(page: &str, command: &str) -> io::Result<()> {
-    let text = fs::read_to_string(page)?;
-    let example = crate::shown::examples(&text).into_iter().find(|it| it.command == command);
-    let example =
-        example.ok_or_else(|| io::Error::other(format!("{page} has no example of `{command}`")))?;
-    let printed = io::read_to_string(io::stdin())?;
-    match crate::shown::difference(&example.printed, &printed) {
-        Some(difference) => Err(io::Error::other(format!("{page}: `{command}`: {difference}"))),
-        None => Ok(()),
-    }
 }

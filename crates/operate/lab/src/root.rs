@@ -102,7 +102,7 @@ pub(crate) fn write_executable(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// The file on a host's disk that contains the path of an alternative root file system.
-pub(crate) const SYSTEM: &str = "system";
+pub const SYSTEM: &str = "system";
 
 /// The root file system that a host with this disk is based on. The default is the machine's `/`.
 fn system_root(disk: &Path) -> PathBuf {

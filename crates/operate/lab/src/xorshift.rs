@@ -2,10 +2,10 @@
 //! same numbers in every release.
 
 /// The state, which must not be 0.
-pub(crate) struct Xorshift(pub(crate) u64);
+pub struct Xorshift(pub u64);
 
 impl Xorshift {
-    pub(crate) fn next(&mut self) -> u64 {
+    pub fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;

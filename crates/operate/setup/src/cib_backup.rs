@@ -160,7 +160,7 @@ mod tests {
 
     impl TempDir {
         fn new(name: &str) -> TempDir {
-            let root = std::env::temp_dir().join(format!("aside-{name}-{}", std::process::id()));
+            let root = tempfile::TempDir::with_prefix(format!("aside-{name}-")).unwrap().keep();
             fs::create_dir_all(root.join("cib")).unwrap();
             TempDir(root)
         }

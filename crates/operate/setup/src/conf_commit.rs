@@ -65,7 +65,7 @@ pub enum CommitMessage {
     Remove { by: u32, name: String },
     /// Asks all nodes for the corosync statistics from which a token timeout is chosen.
     RequestMeasurements,
-    /// The reply to `RequestMeasurements`: the values of [`corosync::measurements`], by cmap key.
+    /// The reply to `RequestMeasurements`: the values of [`corosync_client::measurements`], by cmap key.
     Measurements(BTreeMap<String, u64>),
 }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, TcpListener};
 
 use base::paths::REMOTE_KEY;
 use corosync_conf::key;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 use doctor::finding::{Finding, Level};
 use install::remote_key;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -64,7 +64,7 @@ pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
 pub fn preflight(conf: &str) -> Result<Vec<Finding>, String> {
     corosync_conf::proxmox::check_change(None)?;
     let mut found = host_findings();
-    let file = TempFile::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
+    let file = temp_file(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
     found.extend(doctor::machine(file.path()));
     Ok(found)

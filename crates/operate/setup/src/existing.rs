@@ -82,9 +82,7 @@ mod tests {
 
     /// The conflict on a host with these files.
     fn reason(files: &[(&str, &str)]) -> Option<String> {
-        let thread = std::thread::current().id();
-        let folder = std::env::temp_dir().join(format!("used-{}-{thread:?}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let folder = tempfile::TempDir::with_prefix("used-").unwrap().keep();
         for (name, text) in files {
             fs::write(folder.join(name), text).unwrap();
         }

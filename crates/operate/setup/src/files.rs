@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use base::os_error::with_remedy;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 
 #[derive(Debug)]
 pub struct NewFile {
@@ -28,7 +28,7 @@ impl NewFile {
 struct Item {
     target: PathBuf,
     /// The staged file, until it is renamed into place.
-    new: Option<TempFile>,
+    new: Option<tempfile::NamedTempFile>,
     /// A hard link to the previous file, for rollback.
     old: Option<PathBuf>,
     is_applied: bool,
@@ -105,7 +105,7 @@ fn stage(file: &NewFile) -> io::Result<Item> {
     let dir = target.parent().unwrap_or(Path::new("/"));
     fs::create_dir_all(dir)?;
     remove_leftovers(dir);
-    let new = TempFile::new(dir, STAGED_PREFIX, &file.bytes)?;
+    let new = temp_file(dir, STAGED_PREFIX, &file.bytes)?;
     let handle = File::open(new.path())?;
     match fs::metadata(&target) {
         Ok(old) => {
@@ -141,8 +141,8 @@ mod tests {
 
     #[test]
     fn a_transaction_commits_or_rolls_back_all_files() {
-        let dir = std::env::temp_dir().join(format!("setup-files-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let (old, new) = (dir.join("old"), dir.join("sub/new"));
         fs::write(&old, "1").unwrap();
         fs::set_permissions(&old, Permissions::from_mode(0o640)).unwrap();
@@ -170,6 +170,5 @@ mod tests {
         FileTransaction::stage(&[file]).unwrap().apply().unwrap().commit();
         assert_eq!(read(&old).as_deref(), Some("3"));
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 2, "nothing is left over");
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

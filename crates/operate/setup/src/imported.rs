@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 
 use crate::create::{CreateOptions, Draft};
 use crate::{layout, machine};
@@ -119,7 +119,7 @@ pub fn empty_cib() -> xml::Element {
 /// Loads definitions into an empty CIB in a temporary file.
 fn try_loading(definitions: &str) -> Result<(), String> {
     let folder = std::env::temp_dir();
-    let file = TempFile::new(&folder, "cib.xml", empty_cib().to_pretty().as_bytes())
+    let file = temp_file(&folder, "cib.xml", empty_cib().to_pretty().as_bytes())
         .map_err(|error| format!("{}: {error}", folder.display()))?;
     load(definitions, Some(file.path()))
 }

@@ -77,7 +77,8 @@ mod tests {
 
     #[test]
     fn guest_bridges_and_tunnels_are_host_only() {
-        let root = std::env::temp_dir().join(format!("setup-net-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         let net = root.join("sys/class/net");
         for dir in [
             "eth0/device",
@@ -99,6 +100,5 @@ mod tests {
         for name in ["eth0", "br0", "br1", "bond0.5", "docker0", "virbr0", "wg0", "nosuch"] {
             assert_eq!(is_host_only(&root, name), inner.contains(&name), "{name}");
         }
-        fs::remove_dir_all(&root).unwrap();
     }
 }

@@ -9,9 +9,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use base::Time;
-use corosync::daemon::Machine;
 use corosync_conf::file;
 use corosync_conf::host::Host as _;
+use corosync_conf::machine::Machine;
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
@@ -72,7 +72,7 @@ pub(crate) fn run() -> Result<(), String> {
     write_code(&code.to_string()).map_err(|error| format!("{CODE_FILE}: {error}"))?;
     let (events, receiver) = channel();
     std::thread::spawn(move || accept(&listener, &config, &events));
-    corosync::daemon::notify_ready();
+    base::systemd::notify_ready();
     join_listener.serve(&receiver)
 }
 

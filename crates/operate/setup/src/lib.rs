@@ -44,6 +44,7 @@ mod unfinished;
 mod units;
 
 use base::Applet;
+pub use doctor::finding;
 
 /// The commands this crate contributes to the `quorate` executable. `doctor` is among them because
 /// its `--apply` changes `corosync.conf` on all nodes.

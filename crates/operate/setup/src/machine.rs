@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use admin::source::CibLocation;
 use base::os_error::with_remedy;
 use base::paths::REMOTE_KEY;
-use corosync::daemon::Machine;
 use corosync_conf::host::{Host as _, LocalAddress};
+use corosync_conf::machine::Machine;
 use corosync_conf::parse::Accounts as _;
 use corosync_conf::text::Conf;
 use corosync_conf::{file, key, parse, proxmox};
@@ -358,7 +358,8 @@ mod tests {
 
     #[test]
     fn only_the_administrators_key_outlives_its_cluster() {
-        let dir = std::env::temp_dir().join(format!("setup-key-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         let path = dir.join("authkey");
         let write = |key: &[u8]| {
             // Only root may give a file to the cluster's group.
@@ -372,6 +373,5 @@ mod tests {
         fs::write(&path, "mine").unwrap();
         assert_eq!(write(b"mine"), Some(b"mine".to_vec()));
         assert_eq!(write(b"of the cluster that this host joins"), None);
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -111,7 +111,7 @@ fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> 
 /// Runs until the connection to corosync is lost.
 pub(crate) fn run() -> Result<(), String> {
     let mut group = Group::join()?;
-    corosync::daemon::notify_ready();
+    base::systemd::notify_ready();
     let own = group.own.node;
     let mut participant = Participant::new(own);
     let mut staged = StagedConf::default();

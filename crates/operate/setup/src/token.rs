@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use base::NodeId;
-use corosync::measurements::Measurements;
+use corosync_client::measurements::Measurements;
 use corosync_conf::file;
 use doctor::apply::{NodeReport, Nodes};
 

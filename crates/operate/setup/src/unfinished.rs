@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn a_killed_command_is_recognized() {
-        let path = std::env::temp_dir().join(format!("unfinished-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let path = temporary.path().join("path");
         let state = |is_running| state(&path, &move |_| is_running);
         assert_eq!(state(true), State::Absent);
         fs::write(&path, "4711").unwrap();
@@ -84,6 +85,5 @@ mod tests {
         // A full disk can leave the marker empty.
         fs::write(&path, "").unwrap();
         assert_eq!(state(true), State::Interrupted);
-        fs::remove_file(&path).unwrap();
     }
 }

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use ais::simulation::{Place, World};
 use base::Time;
 
 use super::engine::Engine;
+use crate::services::{Place, World};
 
 /// The number of client actions around each fault. More would add over 10 % to the time of a run.
 const ACTIVITY: usize = 6;

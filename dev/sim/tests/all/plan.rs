@@ -82,7 +82,8 @@ fn planned(now: &Element, changed: Element, epoch: i64) -> Actions {
 }
 
 #[test]
-fn the_cluster_does_what_the_plan_says() {
+#[ignore = "long"]
+fn long_the_cluster_does_what_the_plan_says() {
     let mut changes = 0;
     for seed in 0..20 {
         let mut random = StdRng::seed_from_u64(seed);

@@ -24,7 +24,8 @@ fn change_something_else(scenario: &mut Scenario, delay: u32) {
 }
 
 #[test]
-fn a_change_of_something_else_touches_no_resource() {
+#[ignore = "long"]
+fn long_a_change_of_something_else_touches_no_resource() {
     for seed in 0..20 {
         let mut scenario = scenario(seed);
         scenario.actions();

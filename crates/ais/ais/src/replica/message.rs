@@ -128,6 +128,6 @@ pub(super) fn split_header(mut bytes: &[u8]) -> Option<(u64, Message)> {
 }
 
 /// Whether a message is the last piece of a snapshot.
-pub(crate) fn ends_transfer(bytes: &[u8]) -> bool {
+pub fn ends_transfer(bytes: &[u8]) -> bool {
     matches!(split_header(bytes), Some((_, Message::Piece { is_last: true, .. })))
 }

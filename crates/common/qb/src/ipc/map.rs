@@ -203,7 +203,8 @@ mod tests {
 
     #[test]
     fn truncation_does_not_crash_the_process() {
-        let path = std::env::temp_dir().join(format!("qb-map-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let path = temporary.path().join("path");
         let file = std::fs::File::options()
             .read(true)
             .write(true)

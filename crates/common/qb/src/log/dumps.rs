@@ -63,8 +63,8 @@ mod tests {
 
     #[test]
     fn files_are_numbered_and_errors_do_not_fill_the_disk() {
-        let dir = std::env::temp_dir().join(format!("quorate-dumps-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let dumps = Dumps::new(dir.join("daemon-7"));
         let recorder = Recorder::default();
         assert_eq!(dumps.write(&recorder).unwrap(), dir.join("daemon-7.1"));
@@ -73,6 +73,5 @@ mod tests {
         }
         assert_eq!(dumps.write(&recorder).unwrap(), dir.join("daemon-7.3"));
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 3);
-        std::fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -236,8 +236,7 @@ mod tests {
     use super::*;
 
     fn listener(name: &str) -> (PathBuf, UnixDatagram) {
-        let path = std::env::temp_dir().join(format!("syslog-{name}-{}", std::process::id()));
-        let _ = std::fs::remove_file(&path);
+        let path = tempfile::NamedTempFile::with_prefix(name).unwrap().path().to_owned();
         let listener = UnixDatagram::bind(&path).unwrap();
         listener.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
         (path, listener)

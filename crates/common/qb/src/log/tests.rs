@@ -77,8 +77,8 @@ fn lines_match_upstream_exactly() {
 
 #[test]
 fn each_subsystem_has_priorities_and_files_of_its_own() {
-    let dir = std::env::temp_dir().join(format!("qb-log-{}", std::process::id()));
-    std::fs::create_dir_all(&dir).unwrap();
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path().to_owned();
     let file = |name: &str, priority| Targets {
         file: Some((dir.join(name), priority)),
         ..Targets::default()
@@ -117,13 +117,13 @@ fn each_subsystem_has_priorities_and_files_of_its_own() {
     let errors =
         logger.configure(Config { targets: file("no/such/dir", Priority::Info), ..config });
     assert_eq!(errors.len(), 1);
-    std::fs::remove_dir_all(&dir).unwrap();
 }
 
 /// Configuring a pipe as the log file must not stall the cluster.
 #[test]
 fn a_pipe_without_a_reader_does_not_block() {
-    let path = std::env::temp_dir().join(format!("qb-log-pipe-{}", std::process::id()));
+    let temporary = tempfile::tempdir().unwrap();
+    let path = temporary.path().join("path");
     let (cwd, fifo) = (rustix::fs::CWD, rustix::fs::FileType::Fifo);
     rustix::fs::mknodat(cwd, &path, fifo, 0o600.into(), 0).unwrap();
     let (done, is_done) = std::sync::mpsc::channel();

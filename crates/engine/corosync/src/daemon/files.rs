@@ -10,32 +10,7 @@ use std::path::{Path, PathBuf};
 use base::text::strerror;
 use base::{NodeId, paths};
 
-use super::host::Machine;
 use super::status;
-use crate::config::parse::{self, Parsed};
-
-/// Reads the configuration file and the `uidgid.d` directory next to it.
-pub fn read_config(path: &Path) -> Result<Parsed, String> {
-    let shown = path.display().to_string();
-    let content =
-        fs::read(path).map_err(|error| format!("Can't read file {shown}: {}", strerror(&error)))?;
-    let mut parsed = Parsed::default();
-    parse::parse(&shown, &content, &Machine, &mut parsed).map_err(|error| error.to_string())?;
-    let dir = path.parent().unwrap_or(Path::new(".")).join("uidgid.d");
-    // Most machines have no such directory, or an empty one.
-    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        let file = entry.path();
-        if !file.is_file() {
-            continue;
-        }
-        let shown = file.display().to_string();
-        let content = fs::read(&file)
-            .map_err(|error| format!("Can't read file {shown}: {}", strerror(&error)))?;
-        parse::parse_uidgid_file(&shown, &content, &Machine, &mut parsed)
-            .map_err(|error| error.to_string())?;
-    }
-    Ok(parsed)
-}
 
 /// The stored number of the last ring; 0 the first time.
 pub(super) fn load_ring_seq(dir: &Path, node: NodeId) -> io::Result<u64> {
@@ -156,8 +131,8 @@ mod tests {
     /// The file must contain a number at all times, even after a power failure.
     #[test]
     fn the_ring_seq_is_overwritten_in_place() {
-        let dir = std::env::temp_dir().join(format!("quorate-ringid-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let node = NodeId(1);
         assert_eq!(load_ring_seq(&dir, node).unwrap(), 0);
         let is_over = AtomicBool::new(false);
@@ -177,6 +152,5 @@ mod tests {
         fs::write(dir.join("ev_tracking"), [9; 20]).unwrap();
         store_barrier(&dir, 7).unwrap();
         assert_eq!(load_barrier(&dir), 7);
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

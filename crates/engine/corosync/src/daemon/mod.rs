@@ -14,7 +14,6 @@ mod descriptors;
 mod event_loop;
 mod files;
 mod flow_control;
-mod host;
 mod ipc;
 mod knet;
 mod logs;
@@ -30,10 +29,6 @@ mod zero_copy;
 
 use base::Applet;
 pub(crate) use process::go_to_background;
-
-pub use files::read_config;
-pub use host::Machine;
-pub use process::notify_ready;
 
 pub const COROSYNC: Applet = Applet { name: "corosync", dir: "sbin", run: start::run };
 

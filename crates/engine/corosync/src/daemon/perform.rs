@@ -9,7 +9,6 @@ use totem::{ConfigKind, QueueLevel};
 
 use super::event_loop::{Daemon, members};
 use super::files;
-use super::host::Machine;
 use super::ipc::Flow;
 use super::stats::addresses;
 use super::{logs, process, status, watchdog};
@@ -21,6 +20,7 @@ use crate::config::totem::{self as config, TotemConfig};
 use crate::engine::{
     Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input, Membership, Output, ServiceId, info,
 };
+use corosync_conf::machine::{Machine, read_config};
 
 /// The request buffer shrinks to this size when the ring is idle.
 const REQUEST_KEPT: usize = 64 * 1024;
@@ -165,7 +165,7 @@ impl Daemon {
             Output::Notify { conn, bytes } => self.ipc.event(conn, bytes),
             Output::SyncComplete => {
                 self.srp.trans_ack(now);
-                process::notify_ready();
+                base::systemd::notify_ready();
             }
             Output::Loaded { service } => self.open_socket(service),
             Output::Log { priority, subsys, text } => base::log!(priority, sub: subsys, "{text}"),
@@ -324,7 +324,7 @@ impl Daemon {
     }
 
     fn reload(&mut self, now: Time) {
-        let read = files::read_config(&self.config_path);
+        let read = read_config(&self.config_path);
         if let Ok(parsed) = &read {
             for warning in &parsed.warnings {
                 base::warning!(sub: "MAIN", "{warning}");

@@ -5,8 +5,6 @@
 
 use std::fs;
 use std::io;
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::Path;
 
 use super::command_line::Scheduling;
@@ -202,23 +200,6 @@ pub(super) fn raise_file_limit() {
     limit.current = limit.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
         base::debug!(sub: "MAIN", "Can't raise the open file limit: {error}");
-    }
-}
-
-/// Reports readiness to systemd if `NOTIFY_SOCKET` is set.
-pub fn notify_ready() {
-    let Some(path) = std::env::var_os("NOTIFY_SOCKET") else { return };
-    let Some(text) = path.to_str() else { return };
-    let address = match text.strip_prefix('@') {
-        Some(name) => SocketAddr::from_abstract_name(name),
-        None => SocketAddr::from_pathname(text),
-    };
-    let sent = UnixDatagram::unbound().and_then(|socket| {
-        let address = address?;
-        socket.send_to_addr(b"READY=1", &address)
-    });
-    if let Err(error) = sent {
-        base::debug!(sub: "MAIN", "systemd could not be notified: {error}");
     }
 }
 

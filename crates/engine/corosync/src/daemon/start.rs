@@ -10,12 +10,12 @@ use base::text::strerror;
 
 use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
-use super::host::Machine;
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
 use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;
+use corosync_conf::machine::{Machine, read_config};
 
 /// The Corosync version that we report to tools.
 const COMPATIBLE: &str = "3.1.7";
@@ -52,7 +52,7 @@ fn log_exit(code: i32, line: u32) -> i32 {
 
 /// Sets up and runs the daemon. Both `Ok` and `Err` hold an exit status.
 fn start(options: &command_line::Options) -> Result<i32, i32> {
-    let parsed = match files::read_config(&options.config) {
+    let parsed = match read_config(&options.config) {
         Ok(parsed) => parsed,
         Err(text) => {
             eprintln!("{text}");

@@ -14,8 +14,8 @@ use super::ipc::Ipc;
 use crate::cmap::Value;
 use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
-use crate::measurements::Measurements;
 use crate::transport::{Link, Transport};
+use corosync_client::measurements::Measurements;
 
 /// A read-only view of the daemon.
 pub(super) struct View<'a> {

@@ -131,8 +131,7 @@ mod tests {
 
     impl Dir {
         fn new(name: &str) -> Dir {
-            let dir = std::env::temp_dir().join(format!("zc-{name}-{}", std::process::id()));
-            fs::create_dir_all(&dir).unwrap();
+            let dir = tempfile::TempDir::with_prefix(format!("zc-{name}-")).unwrap().keep();
             Dir(dir)
         }
 

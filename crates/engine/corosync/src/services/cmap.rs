@@ -15,8 +15,8 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Change, Map, Value, requires_root};
 use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
-use crate::measurements;
 use crate::wire::{CsError, Fields, Message};
+use corosync_client::measurements;
 
 const SUBSYS: &str = "CMAP";
 const VERSION_KEY: &str = "totem.config_version";

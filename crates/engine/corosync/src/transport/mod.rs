@@ -10,7 +10,6 @@
 //! Source: `spec/totem.md` §10.
 
 pub mod ethernet;
-mod interface;
 mod knet;
 mod node_id;
 mod outbox;
@@ -24,9 +23,9 @@ mod udp;
 mod udpu;
 
 pub use self::knet::{Knet, KnetLink, is_for};
-pub use interface::{InterfaceAddr, find_interface, interfaces};
+use corosync_conf::host::LocalAddress;
+use corosync_conf::interfaces::{find_interface, interfaces};
 pub use node_id::node_id_from_address;
-pub(crate) use sys_sctp::is_supported as has_sctp;
 pub use udp::{Udp, UdpConfig};
 pub use udpu::{Udpu, UdpuConfig};
 

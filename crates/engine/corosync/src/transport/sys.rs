@@ -2,10 +2,9 @@
 //! addresses.
 #![allow(unsafe_code)]
 
-use super::{BATCH, InterfaceAddr, MAX_DATAGRAM};
+use super::{BATCH, MAX_DATAGRAM};
 use libc::mmsghdr;
 use socket2::SockAddr;
-use std::ffi::CStr;
 use std::io;
 use std::mem::{MaybeUninit, zeroed};
 use std::net::IpAddr;
@@ -249,41 +248,6 @@ pub(super) fn force_buffers(fd: BorrowedFd<'_>, bytes: usize) {
             );
         }
     }
-}
-
-/// All addresses of all interfaces, in the kernel's order.
-pub(super) fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
-    let mut head = MaybeUninit::<*mut libc::ifaddrs>::uninit();
-    // SAFETY: `head` is valid for writing a pointer.
-    if unsafe { libc::getifaddrs(head.as_mut_ptr()) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
-    // SAFETY: the call succeeded, so the head is written.
-    let head = unsafe { head.assume_init() };
-    let mut found = Vec::new();
-    let mut next = head;
-    while !next.is_null() {
-        // SAFETY: a non-null entry of a list that is freed only below.
-        let entry = unsafe { &*next };
-        next = entry.ifa_next;
-        if entry.ifa_name.is_null() {
-            continue;
-        }
-        // SAFETY: the name is a C string owned by the list.
-        let name = unsafe { CStr::from_ptr(entry.ifa_name) };
-        // SAFETY: the pointers are null or socket addresses owned by the list.
-        let (addr, netmask) = unsafe { (ip_at(entry.ifa_addr), ip_at(entry.ifa_netmask)) };
-        if let (Some(addr), Some(netmask)) = (addr, netmask) {
-            // SAFETY: the name is a valid C string.
-            let index = unsafe { libc::if_nametoindex(name.as_ptr()) };
-            let up = entry.ifa_flags & libc::IFF_UP as libc::c_uint != 0;
-            let name = name.to_string_lossy().into_owned();
-            found.push(InterfaceAddr { name, index, addr, netmask, up });
-        }
-    }
-    // SAFETY: the list came from getifaddrs and nothing refers to it any more.
-    unsafe { libc::freeifaddrs(head) };
-    Ok(found)
 }
 
 /// # Safety

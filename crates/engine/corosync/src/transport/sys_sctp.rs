@@ -24,11 +24,6 @@ const SCTP_UNORDERED: u16 = 1;
 /// minute would delay recovery after an outage.
 const RTO_MS: u32 = 1000;
 
-/// Whether the kernel supports SCTP. This may load the kernel module.
-pub(crate) fn is_supported() -> bool {
-    Socket::new(Domain::IPV4, Type::STREAM.cloexec(), Some(Protocol::SCTP)).is_ok()
-}
-
 /// A nonblocking socket with large buffers and high priority. Its address need not exist yet.
 pub(super) fn socket(local: SocketAddr) -> io::Result<Socket> {
     let kind = Type::STREAM.nonblocking().cloexec();

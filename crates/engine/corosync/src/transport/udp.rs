@@ -12,7 +12,7 @@ use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
 use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{InterfaceAddr, Link, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
+use super::{Link, LocalAddress, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -92,15 +92,15 @@ impl Udp {
         Ok(udp)
     }
 
-    fn open(&self, found: &InterfaceAddr) -> io::Result<Sockets> {
+    fn open(&self, found: &LocalAddress) -> io::Result<Sockets> {
         let (port, dscp) = (self.config.port, self.config.dscp);
         let index = found.index;
         let group = socket_addr(self.config.mcastaddr, port, index);
         let mcast_recv = udp_socket(&group, true, dscp)?;
-        let send_addr = socket_addr(found.addr, port.wrapping_sub(1), index);
+        let send_addr = socket_addr(found.ip, port.wrapping_sub(1), index);
         let send = udp_socket(&send_addr, true, dscp)?;
-        let token = udp_socket(&socket_addr(found.addr, port, index), true, dscp)?;
-        match (self.config.mcastaddr, found.addr) {
+        let token = udp_socket(&socket_addr(found.ip, port, index), true, dscp)?;
+        match (self.config.mcastaddr, found.ip) {
             (IpAddr::V4(group), _) if group == Ipv4Addr::BROADCAST => {
                 mcast_recv.set_broadcast(true)?;
                 send.set_broadcast(true)?;
@@ -130,8 +130,8 @@ impl Udp {
 
     pub(super) fn check_interface(&mut self) -> io::Result<Option<Link>> {
         let list = interfaces()?;
-        let found = find_interface(&list, self.config.bindnet).filter(|i| i.up);
-        let link = found.map_or(Link::Down, |i| Link::Up(i.addr));
+        let found = find_interface(&list, self.config.bindnet).filter(|i| i.is_up);
+        let link = found.map_or(Link::Down, |i| Link::Up(i.ip));
         // A recreated interface has a new index, and the group must be joined again.
         let index = self.sockets.as_ref().map(|sockets| sockets.index);
         if link == self.link && index == found.map(|i| i.index) {
@@ -153,7 +153,7 @@ impl Udp {
     pub(super) fn has_lost_group(&self) -> bool {
         let (Some(sockets), Ok(list)) = (&self.sockets, interfaces()) else { return false };
         find_interface(&list, self.config.bindnet)
-            .is_some_and(|found| found.up && found.index != sockets.index)
+            .is_some_and(|found| found.is_up && found.index != sockets.index)
     }
 
     pub(super) fn set_members(&mut self, members: &[Member], block_unlisted_ips: bool) {

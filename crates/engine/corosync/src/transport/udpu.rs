@@ -68,8 +68,8 @@ impl Udpu {
 
     pub(super) fn check_interface(&mut self) -> io::Result<Option<Link>> {
         let list = interfaces()?;
-        let found = find_interface(&list, self.config.bindnet).filter(|i| i.up);
-        let link = found.map_or(Link::Down, |i| Link::Up(i.addr));
+        let found = find_interface(&list, self.config.bindnet).filter(|i| i.is_up);
+        let link = found.map_or(Link::Down, |i| Link::Up(i.ip));
         // Link-local peer addresses depend on the interface index.
         if link == self.link && found.is_none_or(|i| i.index == self.index) {
             return Ok(None);
@@ -80,7 +80,7 @@ impl Udpu {
         self.link = Link::Down;
         if let Some(found) = found {
             self.index = found.index;
-            let local = socket_addr(found.addr, self.config.port, found.index);
+            let local = socket_addr(found.ip, self.config.port, found.index);
             let socket = udp_socket(&local, false, self.config.dscp)?;
             self.socket = Some(socket);
             self.link = link;

@@ -18,9 +18,9 @@ use crate::live;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
 use crate::programs;
-use crate::session::Scope;
 use crate::shell::{Options, Shell};
-use crate::text;
+use crm_language::session::Scope;
+use crm_language::text;
 
 /// The agent that runs booth in a cluster.
 const AGENT: &str = "ocf:pacemaker:booth-site";
@@ -296,7 +296,7 @@ fn sync_files(location: &CibLocation, files: &Files) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ra::InstalledAgents;
+    use crm_language::InstalledAgents;
 
     #[test]
     fn local_cluster_must_be_one_of_the_sites() {

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use admin::source::CibLocation;
-use doctor::finding::{self, Level};
 use setup::create::{self, Draft};
+use setup::finding::{self, Level};
 use setup::sbd;
 
 use super::options::Args;
@@ -12,8 +12,8 @@ use crate::console;
 use crate::nodes;
 use crate::outcome::Outcome;
 use crate::programs;
-use crate::ra::InstalledAgents;
 use crate::shell::{Options, Shell};
+use crm_language::InstalledAgents;
 
 const DEFAULT_NAME: &str = "hacluster";
 
@@ -238,8 +238,7 @@ fn join_over_ssh(node: &str) -> Result<(), String> {
     let code = create::new_code()?;
     console::info(&format!("Adding {node} to the cluster over ssh"));
     let line = format!("quorate cluster join --yes -- {} {code}", create::own_address());
-    let mut command = Command::new("ssh");
-    command.args(nodes::SSH_OPTIONS).args([node, "--", &line]);
+    let command = admin::ssh::Ssh::new(false).run(node, &line);
     let output = programs::decode("ssh", programs::capture(command, None));
     if output.is_ok() {
         return Ok(());

@@ -12,7 +12,7 @@ use setup::remove::Progress;
 use super::init;
 use super::options::Args;
 use crate::console;
-use crate::nodes::{self, SSH_OPTIONS};
+use crate::nodes::{self};
 use crate::outcome::Outcome;
 use crate::programs::{self, Output};
 use crate::shell::{Options, Shell};
@@ -50,14 +50,7 @@ pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
 
 /// Builds an ssh command. It may prompt for a password if stdin is a terminal.
 pub(super) fn command(host: &str, line: &str) -> Command {
-    let mut command = Command::new("ssh");
-    let may_prompt = std::io::stdin().is_terminal();
-    command.args(SSH_OPTIONS.iter().map(|word| match *word {
-        "BatchMode=yes" if may_prompt => "BatchMode=no",
-        word => word,
-    }));
-    command.args([host, "--", line]);
-    command
+    admin::ssh::Ssh::new(std::io::stdin().is_terminal()).run(host, line)
 }
 
 fn ssh(host: &str, line: &str) -> Output {
@@ -117,7 +110,8 @@ fn remove_all(here: &str, args: &Args) -> Result<(), String> {
     let done = |node: &str| console::info(&format!("{node} was removed from the cluster"));
     if let Some(host) = &args.host {
         let force = if args.force { "--force " } else { "" };
-        let words: Vec<String> = args.words.iter().map(|node| nodes::quoted(node)).collect();
+        let words: Vec<String> =
+            args.words.iter().map(|node| base::text::shell_word(node)).collect();
         let output =
             ssh(host, &format!("quorate cluster remove --yes {force}-- {}", words.join(" ")));
         if !output.is_ok() {

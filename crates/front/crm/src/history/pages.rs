@@ -16,11 +16,11 @@ use crate::console;
 use crate::graph;
 use crate::live;
 use crate::programs;
-use crate::ra::InstalledAgents;
-use crate::secrets;
-use crate::session::Session;
-use crate::show as language;
 use crate::simulate::{self, Depth};
+use crm_language::InstalledAgents;
+use crm_language::secrets;
+use crm_language::session::Session;
+use crm_language::show as language;
 
 /// Selects the log lines to print with a transition.
 type LineFilter<'a> = &'a dyn Fn(&Line) -> bool;
@@ -283,7 +283,7 @@ fn document(data: &HistoryData, word: &str) -> Result<Element, String> {
 /// Formats a configuration like `configure show`.
 fn configuration(document: &Element) -> Result<String, String> {
     let session = Session::new(document.clone());
-    let session = secrets::masked(&session, &secrets::patterns(&[]));
+    let session = secrets::masked(&session, &crate::preferences::secret_patterns(&[]));
     language::render(&session, &[], &InstalledAgents::system()).map_err(|error| error.to_string())
 }
 

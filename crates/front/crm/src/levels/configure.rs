@@ -5,7 +5,7 @@ use super::Completion::{
 };
 use super::{Command, Completion, Level, command};
 use crate::commands::{Action, ConfigureCmd};
-use crate::grammar::Keyword;
+use crm_language::grammar::Keyword;
 
 /// A `configure` command that defines an object.
 const fn definition(

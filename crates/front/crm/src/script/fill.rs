@@ -288,7 +288,11 @@ impl Values<'_> {
 
 /// Quotes a value even if it needs no quotes, to match the established output of `script verify`.
 fn quoted(value: &str) -> String {
-    if value.contains(['"', '\\']) { crate::words::quote(value) } else { format!("\"{value}\"") }
+    if value.contains(['"', '\\']) {
+        crm_language::words::quote(value)
+    } else {
+        format!("\"{value}\"")
+    }
 }
 
 /// Separates definitions with empty lines and indents their continuation lines with a tab.

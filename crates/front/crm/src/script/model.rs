@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::ra::InstalledAgents;
+use crm_language::InstalledAgents;
 
 /// Maximum nesting of includes. It breaks cycles.
 const MAX_DEPTH: usize = 8;

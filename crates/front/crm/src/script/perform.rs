@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use admin::source::CibLocation;
-use corosync_conf::scratch::TempFile;
+use corosync_conf::scratch::temp_file;
 
 use super::fill::{self, FilledScript, PlannedAction};
 use super::model::ActionKind;
 use crate::live;
-use crate::nodes::{self, Nodes, quoted};
+use crate::nodes::{self, Nodes};
 
 /// Runs a crm command and returns whether it succeeded.
 pub type Crm<'a> = &'a mut dyn FnMut(&[String]) -> bool;
@@ -67,7 +67,7 @@ fn run_action(
 ) -> Result<String, String> {
     match &action.kind {
         ActionKind::Cib(text) => {
-            let file = TempFile::new(
+            let file = temp_file(
                 &std::env::temp_dir(),
                 "crm-script",
                 with_continuations(text).as_bytes(),
@@ -88,7 +88,7 @@ fn run_action(
             }
         }
         ActionKind::Crm(line) => {
-            let words = crate::words::split(line).map_err(|error| error.to_string())?;
+            let words = crm_language::words::split(line).map_err(|error| error.to_string())?;
             if crm(&words) {
                 Ok(String::new())
             } else {
@@ -97,7 +97,7 @@ fn run_action(
         }
         ActionKind::Call(text) => on_nodes(location, action, text, None),
         ActionKind::Install(names) => {
-            let names: Vec<String> = names.split_whitespace().map(quoted).collect();
+            let names: Vec<String> = names.split_whitespace().map(base::text::shell_word).collect();
             on_nodes(
                 location,
                 action,
@@ -106,9 +106,13 @@ fn run_action(
             )
         }
         ActionKind::Service(all) => {
-            let lines = all
-                .iter()
-                .map(|(name, verb)| format!("systemctl {} {}", quoted(verb), quoted(name)));
+            let lines = all.iter().map(|(name, verb)| {
+                format!(
+                    "systemctl {} {}",
+                    base::text::shell_word(verb),
+                    base::text::shell_word(name)
+                )
+            });
             on_nodes(location, action, &lines.collect::<Vec<_>>().join(" && "), None)
         }
         ActionKind::Copy { from, to, template } => {
@@ -128,7 +132,12 @@ fn run_action(
                 })?;
                 content = fill::fill_file(text, &filled.values).into_bytes();
             }
-            on_nodes(location, action, &format!("cat > {}", quoted(to)), Some(&content))
+            on_nodes(
+                location,
+                action,
+                &format!("cat > {}", base::text::shell_word(to)),
+                Some(&content),
+            )
         }
         ActionKind::Agent { .. } | ActionKind::Program(_) => Ok(String::new()),
     }
@@ -201,8 +210,8 @@ mod tests {
 
     #[test]
     fn local_actions_run_locally() {
-        let dir = std::env::temp_dir().join(format!("crm-perform-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         std::fs::write(dir.join("web.conf"), "port {{port}}\n").unwrap();
         let mut filled = FilledScript::default();
         filled.values.insert("port".into(), "80".into());
@@ -222,6 +231,5 @@ mod tests {
         let failed = done(ActionKind::Call("echo why >&2; exit 3".into())).unwrap_err();
         assert!(failed.contains("error code 3") && failed.contains("why"), "{failed}");
         assert!(done(ActionKind::Crm("resource stop a".into())).is_err());
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

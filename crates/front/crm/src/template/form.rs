@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::words::quote;
+use crm_language::words::quote;
 
 const HEAD: &str = "\
 # Enter a value after the name on each line that begins with %%. Change nothing else.

@@ -1,5 +1,6 @@
 //! Finds the other nodes, runs commands on them and copies files to them.
 
+use admin::ssh::Ssh;
 use base::CrmExit;
 
 use super::system::System;
@@ -92,7 +93,7 @@ impl Peers {
             ),
             RemoteShell::Pdsh => system.command(&[&["pdsh", "-w", &commas, "--"], words].concat()),
             RemoteShell::Ssh => self
-                .each(|name| system.command(&[&["ssh", "-o", OPTION, name, "--"], words].concat())),
+                .each(|name| system.command(&Ssh::with_settings(&[OPTION]).run_words(name, words))),
         }
     }
 
@@ -109,7 +110,7 @@ impl Peers {
             }
             RemoteShell::Ssh => self.each(|name| {
                 let target = format!("{name}:{dir}");
-                system.command(&[&["scp", "-pqr", "-o", OPTION], files, &[&target]].concat())
+                system.command(&Ssh::with_settings(&[OPTION]).copy_words("-pqr", files, &target))
             }),
         }
     }

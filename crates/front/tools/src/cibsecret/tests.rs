@@ -113,8 +113,7 @@ struct Scratch(PathBuf);
 
 impl Scratch {
     fn new(name: &str) -> Scratch {
-        let dir = std::env::temp_dir().join(format!("cibsecret-{name}-{}", std::process::id()));
-        drop(fs::remove_dir_all(&dir));
+        let dir = tempfile::TempDir::with_prefix(format!("cibsecret-{name}-")).unwrap().keep();
         Scratch(dir)
     }
 
@@ -166,7 +165,7 @@ fn command_lines_and_their_exit_codes() {
         assert_eq!(scratch.run(&mut system, words), want, "{words:?}");
         assert_eq!(system.ran, [""; 0], "{words:?}");
     }
-    assert!(!scratch.0.exists(), "nothing was written");
+    assert_eq!(fs::read_dir(&scratch.0).unwrap().count(), 0, "nothing was written");
     let mut system = FakeSystem::new();
     system.programs.remove("ssh");
     assert_eq!(scratch.run(&mut system, &["sync"]), 5);

@@ -3,9 +3,10 @@
 
 use std::io;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use admin::history::archive;
+use admin::ssh::Ssh;
 
 /// How to run commands on other nodes.
 pub(super) struct RemoteShell<'a> {
@@ -16,30 +17,21 @@ pub(super) struct RemoteShell<'a> {
     pub(super) user: &'a str,
 }
 
-/// Quotes a word for the remote shell.
-fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:=@%+,".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', "'\\''"))
-    }
-}
-
 /// The `crm_report` command line with the arguments `words`, quoted for the remote shell.
 fn line(words: &[String]) -> String {
-    let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+    let words: Vec<String> = words.iter().map(|word| base::text::shell_word(word)).collect();
     // A non-login shell may not have the sbin directories in its PATH.
     format!("PATH=$PATH:/usr/sbin:/sbin crm_report {}", words.join(" "))
 }
 
-/// The local command that starts the remote shell.
-fn command(remote: &RemoteShell<'_>, node: &str, words: &[String]) -> Vec<String> {
-    let mut all: Vec<String> = remote.shell.split_whitespace().map(str::to_owned).collect();
-    all.extend(remote.options.iter().flat_map(|text| text.split_whitespace()).map(str::to_owned));
-    all.extend(["-l", remote.user, node, "--"].map(str::to_owned));
-    all.push(line(words));
-    all
+impl RemoteShell<'_> {
+    fn ssh(&self) -> Option<Ssh> {
+        let options = self.options.iter().flat_map(|text| text.split_whitespace());
+        let mut words = self.shell.split_whitespace();
+        let program = words.next()?.to_owned();
+        let options = words.chain(options).chain(["-l", self.user]);
+        Some(Ssh { program, options: options.map(str::to_owned).collect() })
+    }
 }
 
 /// Fetches a node's data into `dest`. The error is a message for the user.
@@ -52,16 +44,13 @@ pub(super) fn fetch(
     if node.starts_with('-') || node.contains('/') || matches!(node, "." | "..") {
         return Err("invalid node name".into());
     }
-    let all = command(remote, node, words);
-    let Some((program, rest)) = all.split_first() else {
-        return Err("the remote shell command (-e) is empty".into());
-    };
-    let child = Command::new(program)
-        .args(rest)
+    let ssh = remote.ssh().ok_or("the remote shell command (-e) is empty")?;
+    let child = ssh
+        .run(node, &line(words))
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(|error| format!("cannot run the remote shell {program}: {error}"))?;
+        .map_err(|error| format!("cannot run the remote shell {}: {error}", ssh.program))?;
     unpack(child, node, dest)
 }
 
@@ -91,22 +80,22 @@ mod tests {
     fn command_lines() {
         let remote = RemoteShell { shell: "ssh -T", options: &["-p 22".to_owned()], user: "root" };
         let words = ["-p".to_owned(), "a'b c".to_owned()];
-        let all = command(&remote, "n2", &words);
+        let (ssh, line) = (remote.ssh().unwrap(), line(&words));
+        let all = ssh.run_words("n2", &[&line]);
         assert_eq!(all[..8], ["ssh", "-T", "-p", "22", "-l", "root", "n2", "--"]);
         assert_eq!(all[8], r"PATH=$PATH:/usr/sbin:/sbin crm_report -p 'a'\''b c'");
-        assert_eq!(quoted(""), "''");
+        assert_eq!(base::text::shell_word(""), "''");
         assert!(fetch(&remote, "-oProxyCommand=x", &words, Path::new("/nonexistent")).is_err());
     }
 
     #[test]
     fn remote_failures_are_reported() {
-        let dir = std::env::temp_dir().join(format!("report-peers-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         for shell in ["false", "true", "echo text", "/nonexistent/ssh", ""] {
             let remote = RemoteShell { shell, options: &[], user: "root" };
             assert!(fetch(&remote, "n2", &[], &dir).is_err(), "{shell}");
         }
         assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
-        std::fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -1,10 +1,11 @@
 //! `quorate explain`: explains a resource's placement, the reason for an action, or a node's state.
 
 use admin::source::CibLocation;
+use base::CrmExit;
 use base::options::{Parsed, Table, value};
-use base::{CrmExit, Json};
 use scheduler::explain::{Subject, json, text};
 use scheduler::{Input, PlanOptions};
+use serde_json::Value;
 
 use super::{FILE, JSON, State, node_named};
 use crate::output::{self, Fail, Out};
@@ -48,7 +49,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let on = parsed.value("on").map(|word| node_named(sched, word)).transpose()?;
     let detail = parsed.has("verbose");
     let notes = sched.cluster_notes();
-    let mut reports: Vec<(&'static str, Json)> = Vec::new();
+    let mut reports: Vec<Value> = Vec::new();
     let mut texts = Vec::new();
     for word in &parsed.rest {
         let Some(subject) = plan.subject(word, on) else {
@@ -62,25 +63,23 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             Subject::Resource(rsc) => {
                 let report = scheduler::explain::explain_resource(&plan, rsc, on);
                 texts.push(text::resource(&report, detail));
-                reports.push(("resource", Json::from(&report)));
+                reports.push(Value::from_iter([("resource", &report)]));
             }
             Subject::Node(node) => {
                 let report = scheduler::explain::explain_node(&plan, node);
                 texts.push(text::node(&report));
-                reports.push(("node", Json::from(&report)));
+                reports.push(Value::from_iter([("node", &report)]));
             }
             Subject::Action(action) => {
                 let report = scheduler::explain::explain_action(&plan, action);
                 texts.push(text::action(&report));
-                reports.push(("action", Json::from(&report)));
+                reports.push(Value::from_iter([("action", &report)]));
             }
         }
     }
     if parsed.has("json") {
-        let reports: Vec<Json> =
-            reports.into_iter().map(|report| Json::Object(vec![report])).collect();
-        let contents = vec![("reports", Json::List(reports))];
-        out.line(&json::document("explain", notes, contents).to_string());
+        let contents = serde_json::json!({ "reports": reports });
+        out.line(&base::json::pretty(&json::document("explain", notes, contents)));
     } else {
         if !notes.is_empty() {
             out.line(&format!("{}\n", notes.join("\n")));

@@ -71,7 +71,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     if parsed.has("json") {
-        out.line(&survival_json(&baseline, failures, &verdicts).to_string());
+        out.line(&base::json::pretty(&survival_json(&baseline, failures, &verdicts)));
     } else {
         out.text(&as_text(&baseline, &verdicts, parsed.has("verbose")));
     }

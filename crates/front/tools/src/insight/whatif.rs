@@ -133,7 +133,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let descriptions = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
     let report = Report::new(descriptions, &before, &state.cib, state.input(), &op_fail);
     if parsed.has("json") {
-        out.line(&report.json().to_string());
+        out.line(&base::json::pretty(&report.json()));
     } else {
         out.text(&text(&report, parsed.has("all")));
     }

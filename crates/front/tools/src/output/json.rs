@@ -1,7 +1,8 @@
 //! Converts the XML result document for `--output-as=json`. `docs/reference.md` describes the
 //! format.
 
-use base::{CrmExit, Json};
+use base::CrmExit;
+use serde_json::{Value, json};
 use xml::{Element, Node};
 
 /// Incremented for incompatible changes to the format.
@@ -13,29 +14,27 @@ pub(super) fn text(
     exit: CrmExit,
     messages: &[String],
 ) -> String {
-    let errors: Vec<Json> = messages.iter().map(|message| Json::from(message.as_str())).collect();
-    let status = Json::Object(vec![
-        ("code", Json::from(exit.code())),
-        ("name", Json::from(exit.symbol())),
-        ("message", Json::from(exit.description())),
-        ("errors", Json::List(errors)),
-    ]);
-    let document = Json::Object(vec![
-        ("version", Json::from(VERSION)),
-        ("request", Json::from(request)),
-        ("result", Json::List(elements.iter().map(value).collect())),
-        ("status", status),
-    ]);
-    format!("{document}\n")
+    let status = json!({
+        "code": exit.code(),
+        "name": exit.symbol(),
+        "message": exit.description(),
+        "errors": messages,
+    });
+    let document = json!({
+        "version": VERSION,
+        "request": request,
+        "result": Value::from_iter(elements.iter().map(value)),
+        "status": status,
+    });
+    base::json::pretty(&document) + "\n"
 }
 
-fn value(element: &Element) -> Json {
-    let mut members = vec![("element", Json::from(element.name()))];
+fn value(element: &Element) -> Value {
+    let mut object = json!({ "element": element.name() });
     if element.attrs().len() > 0 {
-        let attributes = element.attrs().map(|(name, value)| (name.to_owned(), Json::from(value)));
-        members.push(("attributes", Json::Map(attributes.collect())));
+        object["attributes"] = element.attrs().collect();
     }
-    let children: Vec<Json> = element
+    let children: Vec<Value> = element
         .nodes()
         .iter()
         .filter_map(|node| match node {
@@ -45,12 +44,12 @@ fn value(element: &Element) -> Json {
         .collect();
     let text = element.text();
     if children.is_empty() && !text.is_empty() {
-        members.push(("text", Json::from(text.as_str())));
+        object["text"] = text.as_str().into();
     }
     if !children.is_empty() {
-        members.push(("children", Json::List(children)));
+        object["children"] = children.into();
     }
-    Json::Object(members)
+    object
 }
 
 #[cfg(test)]

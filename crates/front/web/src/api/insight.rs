@@ -11,8 +11,8 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::services::insight::{self, Events};
 use crate::state::AppState;
 
-fn respond(json: &base::Json) -> Response {
-    ([(CONTENT_TYPE, JSON)], json.to_string()).into_response()
+fn respond(json: &serde_json::Value) -> Response {
+    ([(CONTENT_TYPE, JSON)], base::json::pretty(json)).into_response()
 }
 
 /// Why a resource runs where it does, why a node is in its state, or why an action is needed.

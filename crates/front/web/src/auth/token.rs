@@ -82,11 +82,9 @@ pub(super) fn check_name(name: &str) -> Result<(), AuthError> {
 /// # Errors
 /// The text is not a number with a unit.
 pub fn parse_lifetime(text: &str) -> Result<Duration, AuthError> {
-    let units = [("s", 1), ("min", 60), ("h", 3600), ("d", DAY), ("w", 7 * DAY), ("y", 365 * DAY)];
-    let seconds = units.into_iter().find_map(|(unit, seconds)| {
-        text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(seconds)
-    });
-    seconds.map(Duration::from_secs).ok_or_else(|| {
+    // A bare number could mean days, and `m` months.
+    let is_clear = !text.ends_with(|c: char| c.is_ascii_digit() || matches!(c, 'm' | 'M'));
+    base::interval::parse_span(text).filter(|_| is_clear).ok_or_else(|| {
         AuthError::Invalid(
             "Invalid lifetime: use a number with s, min, h, d, w or y, such as 90d.".into(),
         )
@@ -127,7 +125,7 @@ mod tests {
         }
         assert_eq!(parse_lifetime("90d"), Ok(Duration::from_secs(90 * DAY)));
         assert_eq!(parse_lifetime("5min"), Ok(Duration::from_secs(300)));
-        for text in ["", "90", "d", "-1d", "3m", "1.5h", "99999999999999999y"] {
+        for text in ["", "90", "d", "-1d", "3m", "99999999999999999y"] {
             assert!(parse_lifetime(text).is_err(), "{text}");
         }
     }

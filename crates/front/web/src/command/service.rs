@@ -69,7 +69,7 @@ pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
              run"
         )
     })?;
-    corosync::daemon::notify_ready();
+    base::systemd::notify_ready();
     let logins = Semaphore::new(LOGINS_MAX);
     let service = Arc::new(Service { cluster_uid, logins, issued: Mutex::default() });
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));

@@ -12,7 +12,7 @@ pub(super) fn command(op: &Op, secrets: &Secrets) -> String {
     let mut words: Vec<String> = Vec::new();
     let mut add = |fixed: &str, values: &[Option<&String>]| {
         words.extend(fixed.split_whitespace().map(str::to_owned));
-        words.extend(values.iter().flatten().map(|value| quote(value)));
+        words.extend(values.iter().flatten().map(|value| base::text::shell_word(value)));
     };
     match op {
         Op::Start { resource } => add("crm resource start", &[Some(resource)]),
@@ -77,13 +77,4 @@ pub(super) fn command(op: &Op, secrets: &Secrets) -> String {
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),
     }
     words.join(" ")
-}
-
-/// Quotes a word for a POSIX shell.
-fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.,:/=+@%".contains(c);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
 }

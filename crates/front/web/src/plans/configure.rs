@@ -10,7 +10,7 @@ use admin::undo::{self, UndoError};
 use agents::class::{AgentName, Class};
 use agents::find::AgentDirs;
 use cib::merge::{self, Conflict};
-use crm::embedded::{self, Format, Scope};
+use crm_language::embedded::{self, Format, Scope};
 use scheduler::model::Severity;
 use status::Wording;
 use xml::Element;

@@ -8,8 +8,8 @@ use admin::nvpairs::{self, AttributeError, Selector};
 use admin::params::{self, Kind, Parameter};
 use admin::source::Source;
 use admin::{nodes, restart};
-use crm::embedded::{Format, Scope};
-use crm::session::Session;
+use crm_language::embedded::{Format, Scope};
+use crm_language::session::Session;
 use xml::Element;
 
 use super::{access, commands, configure, simulate};
@@ -82,8 +82,9 @@ impl Draft<'_> {
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
         let ids = || {
             let all = resources.clone().flat_map(Element::descendants);
-            let is_resource =
-                |it: &&Element| crm::show::is_resource(it.name()) && it.name() != "template";
+            let is_resource = |it: &&Element| {
+                crm_language::show::is_resource(it.name()) && it.name() != "template"
+            };
             all.filter(is_resource).filter_map(Element::id)
         };
         if let Some(id) = resource.filter(|id| !ids().any(|known| known == *id)) {

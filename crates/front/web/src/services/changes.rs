@@ -156,7 +156,7 @@ pub(crate) fn changed_objects(before: &Element, after: &Element) -> Vec<String> 
         all.filter_map(|it| Some((it.get("uname").or(it.id())?, it))).collect()
     }
     fn is_resource(element: &Element) -> bool {
-        crm::show::is_resource(element.name())
+        crm_language::show::is_resource(element.name())
     }
     let is_same_part = |(a, b): (&Element, &Element)| match is_resource(a) {
         true => a.id() == b.id(),

@@ -13,7 +13,7 @@ use crate::model::{Agent, AgentAction, AgentParameter, Operation, build};
 use crate::snapshot::Visible;
 use crate::state::AppState;
 
-pub use crm::embedded::Format;
+pub use crm_language::embedded::Format;
 
 pub(crate) fn cib_of(visible: &Visible) -> Result<Arc<Element>> {
     let none = || Error::new(ErrorKind::ClusterDown, "This node has no configuration yet.");
@@ -31,7 +31,7 @@ pub async fn show(
     let cib = cib_of(&visible)?;
     let work = move |_: &AppState, _: &_| {
         let masked = visible.secrets.mask(&without_status(&cib));
-        crm::embedded::show(masked, &objects, format).map_err(|missing| {
+        crm_language::embedded::show(masked, &objects, format).map_err(|missing| {
             let known = missing.known.iter().map(String::as_str);
             Error::unknown("object", &missing.name, known)
         })

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use admin::insight::{self, Report};
-use base::Json;
 use scheduler::explain::{ActionReport, NodeReport, ResourceReport, Subject};
 use scheduler::survive::{Baseline, Quorum};
 use scheduler::whatif::{self, EventError};
 use scheduler::{Input, PlanOptions, explain};
+use serde_json::{Value, json};
 use xml::Element;
 
 use super::configuration::cib_of;
@@ -33,14 +33,14 @@ pub struct Explanation {
 
 impl Explanation {
     /// What `quorate explain --json` prints.
-    pub fn json(&self) -> Json {
+    pub fn json(&self) -> Value {
         let report = match &self.report {
-            Explained::Resource(report) => ("resource", Json::from(report)),
-            Explained::Node(report) => ("node", Json::from(report)),
-            Explained::Action(report) => ("action", Json::from(report)),
+            Explained::Resource(report) => ("resource", Value::from(report)),
+            Explained::Node(report) => ("node", Value::from(report)),
+            Explained::Action(report) => ("action", Value::from(report)),
         };
-        let reports = Json::List(vec![Json::Object(vec![report])]);
-        explain::json::document("explain", self.notes.clone(), vec![("reports", reports)])
+        let contents = json!({ "reports": [Value::from_iter([report])] });
+        explain::json::document("explain", self.notes.clone(), contents)
     }
 }
 
@@ -118,7 +118,7 @@ fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<E
 pub struct WhatIf {
     pub forecast: Forecast,
     /// What `quorate whatif --json` prints.
-    pub json: Json,
+    pub json: Value,
 }
 
 /// Simulates events.
@@ -142,7 +142,7 @@ pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result
 }
 
 /// What `quorate survive --json` prints. `Readings::survival` has the result for one failure.
-pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Json> {
+pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Value> {
     let visible = state.visible(caller).await?;
     let work = move |_: &AppState, cancelled: &Cancelled| {
         let (cib, input) = current_input(&visible)?;

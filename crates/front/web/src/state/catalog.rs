@@ -18,7 +18,7 @@ impl Catalog {
     /// Reads an agent's metadata; `None` if it is not installed. Blocks.
     pub fn read(&self, agent: &AgentName) -> Option<Result<Metadata, String>> {
         let places = AgentDirs::system();
-        if !crm::embedded::is_plain_agent(agent) || !places.exists(agent) {
+        if !crm_language::embedded::is_plain_agent(agent) || !places.exists(agent) {
             return None;
         }
         let metadata = agents::run::metadata(agent, &places).map_err(|error| error.to_string());

@@ -8,13 +8,13 @@ use std::time::{Duration, SystemTime};
 use base::paths;
 use base64::Engine;
 use corosync_conf::text::Conf;
+use p256::elliptic_curve::sec1::ToSec1Point;
+use p256::{NistP256, NonZeroScalar, PublicKey};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PublicKeyData, SignatureAlgorithm, SigningKey, date_time_ymd,
 };
-use ring::hmac;
-use ring::rand::SecureRandom;
-use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING as P256, EcdsaKeyPair, KeyPair as _};
+use ring::{digest, hmac};
 
 use crate::auth::protocol::Identity;
 
@@ -114,11 +114,8 @@ impl ClusterSecret {
 
     fn signer(&self) -> Result<Signer, rcgen::Error> {
         let [scalar, nonce_key] = [&b"authority key"[..], b"nonces"].map(|use_| mac(&self.0, use_));
-        let document = EcdsaKeyPair::generate_pkcs8(&P256, &fixed(&scalar))
-            .map_err(|_| rcgen::Error::RingUnspecified)?;
-        let pair = EcdsaKeyPair::from_pkcs8(&P256, document.as_ref(), &fixed(&nonce_key))
-            .map_err(|_| rcgen::Error::RingUnspecified)?;
-        Ok(Signer { pair, nonce_key })
+        let public_key = PublicKey::from_secret_scalar(&to_scalar(&scalar)?).to_sec1_point(false);
+        Ok(Signer { scalar, public_key: public_key.as_bytes().to_vec(), nonce_key })
     }
 }
 
@@ -137,23 +134,18 @@ fn read_key(path: &std::path::Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Makes the crate `ring` use derived bytes where it would use random ones. Browsers accept no
-/// Ed25519 certificates, and ring has no other way to derive an ECDSA key.
-#[allow(deprecated, reason = "ring 0.17 keeps it; a test detects a change of the result")]
-fn fixed(bytes: &[u8; 32]) -> impl SecureRandom {
-    ring::test::rand::FixedSliceRandom { bytes }
-}
-
 /// Signs deterministically, so that the authority's certificate has one fingerprint on all nodes.
-/// As in RFC 6979, each nonce depends on a secret and on the message.
+/// As in RFC 6979, each nonce depends on a secret and on the message. Another formula for it
+/// would change the certificates of existing clusters.
 struct Signer {
-    pair: EcdsaKeyPair,
+    scalar: [u8; 32],
+    public_key: Vec<u8>,
     nonce_key: [u8; 32],
 }
 
 impl PublicKeyData for Signer {
     fn der_bytes(&self) -> &[u8] {
-        self.pair.public_key().as_ref()
+        &self.public_key
     }
 
     fn algorithm(&self) -> &'static SignatureAlgorithm {
@@ -163,9 +155,22 @@ impl PublicKeyData for Signer {
 
 impl SigningKey for Signer {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rcgen::Error> {
-        let signature = self.pair.sign(&fixed(&mac(&self.nonce_key, message)), message);
-        Ok(signature.map_err(|_| rcgen::Error::RingUnspecified)?.as_ref().to_vec())
+        let (hash, secret) = (sha256(&[message]), sha256(&[&self.nonce_key, &self.scalar]));
+        let nonce = to_scalar(&sha256(&[&secret, &mac(&self.nonce_key, message), &hash]))?;
+        let signed =
+            ecdsa::hazmat::sign_prehashed::<NistP256>(&to_scalar(&self.scalar)?, &nonce, &hash);
+        let (signature, _) = signed.map_err(|_| rcgen::Error::RemoteKeyError)?;
+        Ok(signature.to_der().as_bytes().to_vec())
     }
+}
+
+fn sha256(parts: &[&[u8]]) -> Vec<u8> {
+    digest::digest(&digest::SHA256, &parts.concat()).as_ref().to_vec()
+}
+
+/// Fails for one value in four billion, which is not below the order of the curve.
+fn to_scalar(bytes: &[u8]) -> Result<NonZeroScalar, rcgen::Error> {
+    NonZeroScalar::try_from(bytes).map_err(|_| rcgen::Error::CouldNotParseKeyPair)
 }
 
 fn pem(label: &str, der: &[u8]) -> String {

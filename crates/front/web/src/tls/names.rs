@@ -12,7 +12,7 @@ pub fn of_this_host() -> Vec<String> {
     let read = |path| std::fs::read(path).unwrap_or_default();
     let text = |path| String::from_utf8_lossy(&read(path)).into_owned();
     let nodes = Conf::parse(&read(&paths::COROSYNC_CONF)).map(|conf| conf.nodes());
-    let addresses = corosync::daemon::Machine.addresses();
+    let addresses = corosync_conf::machine::Machine.addresses();
     let addresses: Vec<IpAddr> = addresses.iter().map(|address| address.ip).collect();
     let (hosts, listed) = (text(&paths::HOSTS), text(&paths::WEB_NAMES));
     collect(&paths::host_name(), &addresses, &nodes.unwrap_or_default(), &hosts, &listed)

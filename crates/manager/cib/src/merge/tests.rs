@@ -300,7 +300,7 @@ fn edit(cib: &mut Element, rng: &mut StdRng) {
 
 #[test]
 fn nothing_that_either_side_did_is_lost() {
-    let read = crate::sample::document(6, 1);
+    let read = generate::sample::document(6, 1);
     let (mut merged, mut disputed) = (0, 0);
     for seed in 1..250_u64 {
         let mut rng = StdRng::seed_from_u64(seed);

@@ -131,7 +131,7 @@ impl<'a> Change<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sample;
+    use generate::sample;
 
     /// Makes a change and compares incremental with full validation. `quick` is true if the
     /// incremental check alone must accept the change.

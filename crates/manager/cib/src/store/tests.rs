@@ -10,9 +10,7 @@ struct Dir(PathBuf);
 
 impl Dir {
     fn new(name: &str) -> Dir {
-        let dir = std::env::temp_dir().join(format!("cib-store-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&dir);
-        fs::create_dir_all(&dir).unwrap();
+        let dir = tempfile::TempDir::with_prefix(format!("cib-store-{name}-")).unwrap().keep();
         Dir(dir)
     }
 }

@@ -9,6 +9,7 @@ use std::io::{self, Read, Seek};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bzip2::Compression;
 use bzip2::read::{BzDecoder, BzEncoder};
 use xml::Element;
@@ -104,7 +105,7 @@ impl Question {
                 let mut packed = Vec::new();
                 BzEncoder::new(file.take(PART), Compression::fast()).read_to_end(&mut packed)?;
                 let mut part = Element::new("kept");
-                part.push_text(to_base64(&packed));
+                part.push_text(BASE64_STANDARD.encode(&packed));
                 Ok(part)
             }
         }
@@ -131,7 +132,8 @@ pub fn read_list(xml: &Element) -> Vec<File> {
 /// # Errors
 /// The data is corrupt.
 pub fn read_part(xml: &Element) -> io::Result<Part> {
-    let packed = from_base64(&xml.text()).ok_or(io::ErrorKind::InvalidData)?;
+    let packed =
+        BASE64_STANDARD.decode(xml.text().trim()).map_err(|_| io::ErrorKind::InvalidData)?;
     let mut bytes = Vec::new();
     BzDecoder::new(packed.as_slice()).take(PART).read_to_end(&mut bytes)?;
     Ok(Part { bytes })
@@ -173,44 +175,14 @@ fn files(root: &Path, log: Option<&Path>) -> Vec<(File, PathBuf)> {
     found
 }
 
-const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-fn to_base64(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for three in bytes.chunks(3) {
-        let byte = |at: usize| u32::from(three.get(at).copied().unwrap_or(0));
-        let bits = byte(0) << 16 | byte(1) << 8 | byte(2);
-        for at in 0..4 {
-            let digit = DIGITS[(bits >> (18 - 6 * at) & 63) as usize];
-            text.push(if at > three.len() { '=' } else { char::from(digit) });
-        }
-    }
-    text
-}
-
-fn from_base64(text: &str) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(text.len() / 4 * 3);
-    let (mut bits, mut count) = (0u32, 0);
-    for digit in text.bytes().filter(|byte| !byte.is_ascii_whitespace() && *byte != b'=') {
-        let value = DIGITS.iter().position(|known| *known == digit)?;
-        bits = bits << 6 | u32::try_from(value).ok()?;
-        count += 6;
-        if count >= 8 {
-            count -= 8;
-            bytes.push((bits >> count) as u8);
-            bits &= (1 << count) - 1;
-        }
-    }
-    Some(bytes)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn files_are_transferred_in_parts() {
-        let root = std::env::temp_dir().join(format!("quorate-kept-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         let (inputs, logs) = (root.join(INPUTS), root.join("var/log/pacemaker"));
         fs::create_dir_all(&inputs).unwrap();
         fs::create_dir_all(&logs).unwrap();
@@ -238,18 +210,10 @@ mod tests {
         for name in ["other", "../pacemaker/other", "pe-input.last", "/etc/passwd", ""] {
             assert!(ask(Question::Part { name: name.to_owned(), from: 0 }).is_err(), "{name}");
         }
-        fs::remove_dir_all(root).unwrap();
     }
 
     #[test]
-    fn base64_round_trips() {
-        for length in 0..9u8 {
-            let bytes: Vec<u8> = (0..length).map(|n| n.wrapping_mul(83)).collect();
-            assert_eq!(from_base64(&to_base64(&bytes)), Some(bytes));
-        }
-        assert_eq!(to_base64(b"any"), "YW55");
-        assert_eq!(to_base64(b"an"), "YW4=");
-        assert_eq!(from_base64("a!"), None);
+    fn a_reply_without_a_part_is_an_error() {
         assert!(read_part(&Element::new("kept")).is_err());
     }
 

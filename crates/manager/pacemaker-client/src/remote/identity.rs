@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn certificates_are_used_if_all_three_files_are_named() {
-        let key = std::env::temp_dir().join(format!("quorate-identity-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let key = temporary.path().join("key");
         std::fs::write(&key, "key").unwrap();
         let find = |files: &[&str]| {
             Identity::find(|name| match name {
@@ -91,6 +92,5 @@ mod tests {
         assert_eq!(find(&all).unwrap(), Identity::Certificate(files));
         assert_eq!(find(&[]).unwrap(), of_key);
         assert_eq!(find(&all[..2]).unwrap(), of_key);
-        std::fs::remove_file(&key).unwrap();
     }
 }

@@ -90,8 +90,8 @@ mod tests {
 
     #[test]
     fn the_first_valid_key_file_is_used() {
-        let directory = std::env::temp_dir().join(format!("quorate-key-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path().to_owned();
         let path = |name: &str| directory.join(name).display().to_string();
         let (missing, empty, good, other) =
             (path("missing"), path("empty"), path("good"), path("other"));
@@ -106,7 +106,6 @@ mod tests {
         }
         let get = |name: &str| (name == "PCMK_authkey_location").then(|| other.clone());
         assert_eq!(Key::find(get).unwrap().bytes(), b"other");
-        std::fs::remove_dir_all(&directory).unwrap();
     }
 
     #[test]

@@ -219,8 +219,8 @@ mod tests {
 
     #[test]
     fn writes_are_coalesced_and_flushed_on_drop() {
-        let dir = std::env::temp_dir().join(format!("quorate-disk-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let document = |epoch: u32| {
             let mut document = cib::empty(epoch);
             for at in 0..2000 {
@@ -244,6 +244,5 @@ mod tests {
         assert!(journal.covers_epoch_of(&loaded.document));
         // The first version added the nodes; later ones only raised the version number.
         assert_eq!(journal.changes().map(|change| change.version.epoch).collect::<Vec<_>>(), [1]);
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -163,7 +163,8 @@ mod tests {
 
     #[test]
     fn steps_run_in_order_and_the_main_one_sets_the_outcome() {
-        let file = std::env::temp_dir().join(format!("execd-job-{}/deep/file", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let file = temporary.path().join("file/deep/file");
         let cat = format!("cat {}; exit 7", file.display());
         let plan = Plan::Steps(
             vec![

@@ -90,7 +90,8 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced_only_with_a_matching_signature() {
-        let dir = std::env::temp_dir().join(format!("execd-secrets-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         fs::create_dir_all(dir.join("R")).unwrap();
         fs::write(dir.join("R/passwd"), "hello \n").unwrap();
         fs::write(dir.join("R/passwd.sign"), "5d41402abc4b2a76b9719d911017c592\n").unwrap();
@@ -111,6 +112,5 @@ mod tests {
         assert!(substitute(&dir, "..", &mut params("passwd")).is_err());
         fs::write(dir.join("R/passwd"), "changed\n").unwrap();
         assert!(substitute(&dir, "R", &mut params("passwd")).is_err());
-        fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -140,7 +140,8 @@ mod tests {
 
     #[test]
     fn missing_directories_are_made_and_others_keep_their_mode() {
-        let root = std::env::temp_dir().join(format!("quorate-dirs-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         let (fresh, known) = (root.join("fresh"), root.join("known"));
         fs::create_dir_all(&known).unwrap();
         fs::set_permissions(&known, fs::Permissions::from_mode(0o711)).unwrap();
@@ -149,6 +150,5 @@ mod tests {
         }
         let mode = |dir: &Path| fs::metadata(dir).unwrap().mode() & 0o7777;
         assert_eq!((mode(&fresh), mode(&known)), (0o770, 0o711));
-        fs::remove_dir_all(root).unwrap();
     }
 }

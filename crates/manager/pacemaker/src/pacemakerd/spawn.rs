@@ -61,11 +61,11 @@ mod tests {
         let standard = Path::new("/usr/lib/pacemaker/pacemaker-based");
         assert_eq!(path_of(Daemon::Based, None), standard);
         assert_eq!(path_of(Daemon::Based, Some(Path::new("/no/such/bin/quorate"))), standard);
-        let root = std::env::temp_dir().join(format!("pacemakerd-spawn-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let root = temporary.path().join("root");
         std::fs::create_dir_all(root.join("lib/pacemaker")).unwrap();
         std::fs::write(root.join("lib/pacemaker/pacemaker-based"), "").unwrap();
         let ours = path_of(Daemon::Based, Some(&root.join("bin/quorate")));
         assert_eq!(ours, root.join("lib/pacemaker/pacemaker-based"));
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -330,8 +330,7 @@ mod tests {
     use qb::mainloop::now;
 
     fn open(name: &str) -> (ControllerConnections, u16) {
-        let file = format!("quorate-lines-{name}-{}", std::process::id());
-        let file = std::env::temp_dir().join(file);
+        let (_, file) = tempfile::NamedTempFile::with_prefix(name).unwrap().keep().unwrap();
         std::fs::write(&file, "the key").unwrap();
         let key = Some(file.display().to_string());
         let address = Some("127.0.0.1".to_owned());
@@ -444,8 +443,8 @@ mod tests {
         if !needs::check(gnutls::available().is_ok(), "GnuTLS") || !needs::program("openssl") {
             return;
         }
-        let folder = std::env::temp_dir().join(format!("quorate-lines-tls-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = temporary.path().to_owned();
         let (ours, theirs) = (certificate(&folder, "ours"), certificate(&folder, "theirs"));
         let (mut connections, port) = listen_with(Options {
             address: Some("127.0.0.1".to_owned()),
@@ -457,7 +456,6 @@ mod tests {
         assert!(refused.unwrap_err().to_string().contains("PCMK_ca_file"));
         // A server with certificates does not accept the key.
         assert!(matches!(connect(&mut connections, port, "the key").1, Err(Failure::Tls { .. })));
-        std::fs::remove_dir_all(&folder).unwrap();
     }
 
     #[test]

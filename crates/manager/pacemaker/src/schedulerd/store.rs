@@ -64,8 +64,8 @@ mod tests {
 
     #[test]
     fn series_numbers_wrap() {
-        let dir = std::env::temp_dir().join(format!("quorate-pengine-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let cib = Element::new("cib");
         let names: Vec<String> = (0..3)
             .map(|n| {
@@ -82,6 +82,5 @@ mod tests {
             .unwrap();
         assert_eq!(text, "<cib execution-date=\"2\"/>\n");
         assert_eq!(fs::read_to_string(dir.join("pe-warn.last")).unwrap(), "1");
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

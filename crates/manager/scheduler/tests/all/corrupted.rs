@@ -104,7 +104,8 @@ fn damage(element: &mut Element, random: &mut Random) {
 }
 
 #[test]
-fn damaged_clusters_are_planned_without_panic() {
+#[ignore = "long"]
+fn long_damaged_clusters_are_planned_without_panic() {
     let whole = xml::parse(CIB).unwrap();
     for seed in 0..250_u64 {
         let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));

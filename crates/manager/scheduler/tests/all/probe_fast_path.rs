@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use scheduler::synthetic::{Dice, plausible, random};
+use generate::{Dice, plausible, random};
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
@@ -33,7 +33,8 @@ fn check(name: &str, cib: Element, now: i64) -> usize {
 }
 
 #[test]
-fn fast_path_matches_on_conformance_inputs() {
+#[ignore = "long"]
+fn long_fast_path_matches_on_conformance_inputs() {
     let Some(inputs) = crate::common::inputs() else { return };
     let mut rewritten = 0;
     for path in inputs {

@@ -1,12 +1,12 @@
-//! Property tests on clusters from `scheduler::synthetic`.
+//! Property tests on clusters from the crate `generate`.
 //!
 //! A failure prints its seed. To rerun that case and print its CIB:
 //! `QUORATE_SEED=N cargo test -p scheduler --test all properties`
 
 use std::sync::Arc;
 
+use generate::{Dice, healthy, plausible, random};
 use scheduler::simulate::execute;
-use scheduler::synthetic::{Dice, healthy, plausible, random};
 use scheduler::{Input, Plan, PlanOptions};
 use xml::{Element, Node};
 

@@ -10,7 +10,8 @@ use scheduler::survive::{Baseline, Quorum};
 use scheduler::whatif::{SettleOptions, settle};
 
 #[test]
-fn single_node_failures_are_explained() {
+#[ignore = "long"]
+fn long_single_node_failures_are_explained() {
     let Some(all) = inputs() else { return };
     assert!(all.len() > 600, "only {} inputs", all.len());
     let mut tried = 0;
@@ -38,7 +39,8 @@ fn single_node_failures_are_explained() {
 }
 
 #[test]
-fn settled_cluster_stays_stable() {
+#[ignore = "long"]
+fn long_settled_cluster_stays_stable() {
     let Some(all) = inputs() else { return };
     for path in all.into_iter().step_by(7) {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();

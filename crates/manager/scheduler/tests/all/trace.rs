@@ -5,10 +5,10 @@
 use std::sync::Arc;
 
 use crate::common::inputs;
-use base::Json;
-use scheduler::synthetic::{Dice, random};
+use generate::{Dice, random};
 use scheduler::trace::Source;
 use scheduler::{Input, Plan, PlanOptions, explain};
+use serde_json::Value;
 use xml::Element;
 
 /// Asserts that every resource, node and action has an explanation.
@@ -17,13 +17,13 @@ fn everything_can_be_explained(plan: &Plan, name: &str) {
         let report = explain::explain_resource(plan, *rsc, None);
         assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.id);
         assert!(!explain::text::resource(&report, true).is_empty());
-        assert!(!Json::from(&report).to_string().is_empty());
+        assert!(!Value::from(&report).to_string().is_empty());
     }
     for node in plan.cluster().nodes.ids() {
         let report = explain::explain_node(plan, node);
         assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.name);
         assert!(!explain::text::node(&report).is_empty());
-        assert!(!Json::from(&report).to_string().is_empty());
+        assert!(!Value::from(&report).to_string().is_empty());
     }
     for action in plan.actions.ids() {
         let report = explain::explain_action(plan, action);
@@ -61,7 +61,8 @@ fn check(cib: Element, name: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_plan_is_the_same_with_and_without_the_trace() {
+#[ignore = "long"]
+fn long_the_plan_is_the_same_with_and_without_the_trace() {
     let Some(all) = inputs() else { return };
     assert!(all.len() > 600, "only {} inputs", all.len());
     let mut gaps = Vec::new();

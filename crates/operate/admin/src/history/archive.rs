@@ -134,7 +134,8 @@ mod tests {
 
     #[test]
     fn archives_round_trip() {
-        let dir = std::env::temp_dir().join(format!("report-tar-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         fs::create_dir_all(dir.join("in/sub")).unwrap();
         fs::create_dir_all(dir.join("out")).unwrap();
         let long = format!("sub/{}", "f".repeat(240));
@@ -152,7 +153,6 @@ mod tests {
         assert!(unpack(packed.as_slice(), "n1", &dir.join("out")).is_err());
         assert!(unpack(packed.as_slice(), "n2", &dir.join("out")).is_err());
         assert!(unpack(&packed[..packed.len() / 2], "n1", &dir.join("in")).is_err());
-        fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]
@@ -165,8 +165,8 @@ mod tests {
 
     #[test]
     fn links_and_devices_are_refused() {
-        let dir = std::env::temp_dir().join(format!("report-link-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         for kind in [EntryType::Symlink, EntryType::Link, EntryType::Char, EntryType::Fifo] {
             let mut builder =
                 Builder::new(bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast()));
@@ -177,13 +177,12 @@ mod tests {
             let packed = builder.into_inner().unwrap().finish().unwrap();
             assert!(unpack(packed.as_slice(), "n1", &dir).is_err(), "{kind:?}");
         }
-        fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]
     fn an_impossible_modification_time_is_ignored() {
-        let dir = std::env::temp_dir().join(format!("report-time-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let mut builder =
             Builder::new(bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast()));
         let mut header = Header::new_gnu();
@@ -192,6 +191,5 @@ mod tests {
         builder.append_data(&mut header, "n1", io::empty()).unwrap();
         let packed = builder.into_inner().unwrap().finish().unwrap();
         assert_eq!(unpack(packed.as_slice(), "n1", &dir).unwrap(), 1);
-        fs::remove_dir_all(dir).unwrap();
     }
 }

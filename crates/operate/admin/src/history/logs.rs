@@ -191,7 +191,8 @@ mod tests {
 
     #[test]
     fn rotated_and_packed_logs_are_read() {
-        let dir = std::env::temp_dir().join(format!("report-logs-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         fs::create_dir_all(dir.join("etc/corosync")).unwrap();
         fs::create_dir_all(dir.join("etc/default")).unwrap();
         fs::create_dir_all(dir.join("var/log")).unwrap();
@@ -220,13 +221,12 @@ mod tests {
         let texts: Vec<String> =
             with_rotated(&log, 1_500).iter().map(|path| read(path).unwrap()).collect();
         assert_eq!(texts, ["oldest\n", "older\n", "new\n"]);
-        fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]
     fn truncation_is_reported_if_it_affects_the_time_span() {
-        let dir = std::env::temp_dir().join(format!("truncated-logs-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         // One line of 1 KiB per second, twice as many as are read.
         let log = (0..2048).map(|time| format!("{time:<1023}\n")).collect::<Vec<_>>().concat();
         fs::write(dir.join("small"), &log[..4096]).unwrap();
@@ -241,6 +241,5 @@ mod tests {
         assert_eq!(warning("small", (0, 2048)), None);
         assert_eq!(warning("log", (1500, 2048)), None);
         assert_eq!(warning("log.zst", (0, 500)), None);
-        fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn reports_of_other_tools_are_read() {
-        let dir = std::env::temp_dir().join(format!("history-kept-{}", std::process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().join("dir");
         let node = dir.join("report/n1");
         std::fs::create_dir_all(node.join("pengine")).unwrap();
         let line = |second: i64, text: &str| format!("Nov 21 08:00:{second:02} n1 x: {text}\n");
@@ -219,6 +220,5 @@ mod tests {
         let messages: Vec<&str> = lines.iter().map(|line| &line.text[22..]).collect();
         assert_eq!(messages, ["a\n more", "ring", "b"]);
         assert!(nodes_of_report(&node.join("pengine")).is_err());
-        std::fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -53,19 +53,10 @@ pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
     stamp(date.to_datetime(time), zone).map(Timestamp::as_second)
 }
 
-/// Converts a duration to seconds: `12H`, `5d`, `2w`, `90M` (minutes) or `30S`.
+/// Converts a duration with a unit to seconds: `12H`, `5d`, `2w`, `90M` (minutes) or `30S`.
 fn seconds_of(text: &str) -> Option<i64> {
-    let unit = text.chars().next_back()?;
-    let seconds = match unit.to_ascii_lowercase() {
-        's' => 1,
-        'm' => 60,
-        'h' => 3600,
-        'd' => 86_400,
-        'w' => 7 * 86_400,
-        _ => return None,
-    };
-    let number: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;
-    Some(i64::from(number) * seconds)
+    let span = base::interval::parse_span(text).filter(|_| text.ends_with(char::is_alphabetic))?;
+    span.as_secs().try_into().ok()
 }
 
 /// Parses `H:M`, `H:M:S` with an optional fraction, or a 12-hour time such as `2:30pm`.

@@ -148,8 +148,8 @@ mod tests {
 
     #[test]
     fn logs_and_inputs_give_transitions() {
-        let dir = std::env::temp_dir().join(format!("history-moves-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let log = dir.join("pacemaker.log");
         let line = |second: u32, text: &str| {
             format!("Nov 21 08:00:{second:02}.500 n1 pacemaker-controld[1] notice: {text}\n")
@@ -210,6 +210,5 @@ mod tests {
             let found = named(&all, word).map(|t| t.name.as_str()).map_err(|e| e.to_string());
             assert_eq!(found, name.map_err(str::to_owned), "{word}");
         }
-        std::fs::remove_dir_all(dir).unwrap();
     }
 }

@@ -168,9 +168,7 @@ struct Dir(PathBuf);
 
 impl Dir {
     fn new(name: &str) -> Dir {
-        let dir = std::env::temp_dir().join(format!("in-place-{name}-{}", std::process::id()));
-        let _ = std::fs::remove_dir_all(&dir);
-        std::fs::create_dir_all(&dir).unwrap();
+        let dir = tempfile::TempDir::with_prefix(format!("in-place-{name}-")).unwrap().keep();
         Dir(dir)
     }
 }

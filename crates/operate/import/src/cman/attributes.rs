@@ -37,14 +37,6 @@ pub(super) fn is_on(element: &Element, name: &str) -> bool {
     element.get(name).and_then(rules::boolean) == Some(true)
 }
 
-/// Parses one of rgmanager's durations, which may also be in hours or days.
-pub(super) fn milliseconds(text: &str) -> Option<u64> {
-    let scaled = |unit: [char; 2], seconds: u64| {
-        text.strip_suffix(unit)?.parse::<u16>().ok().map(|count| u64::from(count) * seconds * 1000)
-    };
-    scaled(['h', 'H'], 3600).or(scaled(['d', 'D'], 86_400)).or(rules::milliseconds(text))
-}
-
 /// What an attribute's value should be, if it is something else.
 fn expected(name: &str, value: &str) -> Option<&'static str> {
     let is_one_of = |words: &[&str]| words.contains(&value);
@@ -53,7 +45,7 @@ fn expected(name: &str, value: &str) -> Option<&'static str> {
         _ if COUNTS.contains(&name) => (value.parse::<u32>().is_ok(), "a number, 0 or more"),
         "post_join_delay" => (value == "-1" || value.parse::<u32>().is_ok(), "seconds, or -1"),
         "restart_expire_time" | "__restart_expire_time" => {
-            (milliseconds(value).is_some(), "seconds")
+            (rules::milliseconds(value).is_some(), "seconds")
         }
         "__independent_subtree" => (is_one_of(&["0", "1", "2"]), "0, 1 or 2"),
         "depend_mode" => (is_one_of(&["hard", "soft"]), "hard or soft"),

@@ -2,10 +2,10 @@
 
 use xml::Element;
 
-use super::attributes::milliseconds;
 use super::branch::Reader;
 use crate::ledger::Risk;
 use crate::model::{Primitive, Settings, pair};
+use crate::rules::milliseconds;
 use crate::{rules, storage};
 
 /// The timeout that the import gives to operations, in milliseconds.

@@ -2,11 +2,12 @@
 
 use xml::Element;
 
-use super::attributes::{Attributes, milliseconds};
+use super::attributes::Attributes;
 use crate::draft::Draft;
 use crate::ledger::Risk;
 use crate::model::{Condition, Primitive, Score};
 use crate::rules;
+use crate::rules::milliseconds;
 
 pub(super) fn import(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     for disk in root.children_named("quorumd") {

@@ -1,10 +1,10 @@
 //! Converts what rgmanager did at the start of the cluster and after a failure.
 
-use super::attributes::milliseconds;
 use super::branch::Reader;
 use crate::ledger::Risk;
 use crate::model::{Cluster, Primitive, Settings, pair};
 use crate::rules;
+use crate::rules::milliseconds;
 
 /// Converts the policy of a service, and returns its meta attributes. `fails_back` is true if the
 /// service returns to a node that it prefers.

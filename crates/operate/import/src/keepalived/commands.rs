@@ -46,7 +46,7 @@ impl Command {
 
     /// The words, quoted so that a shell passes them on unchanged.
     pub(super) fn line(&self) -> String {
-        self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+        self.words.iter().map(|word| base::text::shell_word(word)).collect::<Vec<_>>().join(" ")
     }
 
     /// The first argument that a shell would take for an operator, such as `||`.
@@ -73,14 +73,6 @@ impl Command {
             word.ends_with(".sh") || word.starts_with('/') && !is_packaged
         };
         words.iter().flat_map(|word| word.split_whitespace()).filter(is_script).collect()
-    }
-}
-
-pub(super) fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.,:/=+@%".contains(c);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
     }
 }
 

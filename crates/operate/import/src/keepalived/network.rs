@@ -3,13 +3,13 @@
 use std::net::IpAddr;
 
 use super::Host;
-use super::commands::quote;
 use super::context::Context;
 use super::grammar::Statement;
 use super::instance::{ADDRESS_LISTS, Group, Instance};
 use crate::input::ImportError;
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::{Primitive, Settings, pair};
+use base::text::shell_word;
 
 /// An address or a route in one node's file.
 struct Entry<'a> {
@@ -300,7 +300,7 @@ fn route_commands(params: &Settings) -> Settings {
             }
             other => other,
         };
-        route.push_str(&format!(" {word} {}", quote(value)));
+        route.push_str(&format!(" {word} {}", shell_word(value)));
     }
     let remove = format!("{program} route del{route} 2>/dev/null");
     // keepalived also puts its route before others to the same destination.

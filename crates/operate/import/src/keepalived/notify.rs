@@ -1,6 +1,6 @@
 //! Converts notify scripts to the two resources of the agent `Notify`.
 
-use super::commands::{self, Command, Purpose, quote};
+use super::commands::{self, Command, Purpose};
 use super::context::{Context, Side};
 use super::grammar::Statement;
 use super::placement::Candidate;
@@ -108,9 +108,9 @@ fn lines(
                     let group = if group.is_empty() {
                         String::new()
                     } else {
-                        format!(" -g {}", quote(group))
+                        format!(" -g {}", base::text::shell_word(group))
                     };
-                    prefix = format!("runuser -u {}{group} -- ", quote(user));
+                    prefix = format!("runuser -u {}{group} -- ", base::text::shell_word(user));
                 }
                 if !std::ptr::eq(setting, line) {
                     setting.carry(ledger, 2, "the user of scripts");

@@ -3,9 +3,9 @@
 
 use base::limits::NODES_MAX;
 use cib::upgrade::Level;
-use crm::grammar::AgentResolver;
-use crm::session::Session;
-use crm::show;
+use crm_language::grammar::AgentResolver;
+use crm_language::session::Session;
+use crm_language::show;
 use xml::Element;
 
 use super::outcome::{GENERATED_OPTIONS, record_outcome, script_words};

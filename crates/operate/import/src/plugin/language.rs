@@ -1,8 +1,8 @@
 //! Reads a resource configuration in crm shell syntax.
 
-use crm::grammar::{self, Definition};
-use crm::session::{Scope, Session};
-use crm::words;
+use crm_language::grammar::{self, Definition};
+use crm_language::session::{Scope, Session};
+use crm_language::words;
 
 use super::Configuration;
 use super::cib::{NoResolver, check_placeholder, nodes};

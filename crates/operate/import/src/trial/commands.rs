@@ -15,7 +15,7 @@ const OPENERS: &[&str] =
 
 /// Checks each program that `command` names.
 pub fn check(command: &str) -> Vec<Finding> {
-    let Ok(words) = crm::words::split(command) else {
+    let Ok(words) = crm_language::words::split(command) else {
         return vec![(Verdict::Unchecked, format!("the programs of `{command}`"))];
     };
     let mut found = Vec::new();

@@ -8,9 +8,7 @@ pub(crate) struct Root(pub PathBuf);
 
 impl Root {
     pub(crate) fn new(name: &str) -> Root {
-        let root = std::env::temp_dir().join(format!("quorate-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&root);
-        fs::create_dir_all(&root).unwrap();
+        let root = tempfile::TempDir::with_prefix(format!("quorate-{name}-")).unwrap().keep();
         fs::write(root.join("program"), "the program").unwrap();
         Root(root)
     }

@@ -102,14 +102,12 @@ impl Request {
     fn check(&self, meta: &Metadata, cib: &Element) -> Result<(), DeviceError> {
         let known = |name: &str| name.starts_with("pcmk_") || meta.parameter(name).is_some();
         if let Some(name) = self.params.keys().find(|name| !known(name)) {
-            let near = meta.parameters.iter().map(|parameter| &parameter.name);
-            let near = near.map(|near| (strsim::jaro_winkler(near, name), near));
-            let near =
-                near.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(similarity, _)| *similarity > 0.8);
+            let names = meta.parameters.iter().map(|parameter| parameter.name.as_str());
+            let near = base::spelling::nearest(name, names);
             return Err(DeviceError::UnknownParameter {
                 agent: self.agent.clone(),
                 name: name.clone(),
-                hint: near.map_or(String::new(), |(_, near)| format!("; did you mean `{near}`?")),
+                hint: near.map_or(String::new(), |near| format!("; did you mean `{near}`?")),
             });
         }
         let all = node_names(cib);

@@ -8,7 +8,7 @@ struct Tree(PathBuf);
 impl Tree {
     /// Creates the files. A name ending in `/` is a folder; `a -> b` is a symbolic link.
     fn new(name: &str, files: &[(&str, &str)]) -> Tree {
-        let root = std::env::temp_dir().join(format!("setup-host-{name}-{}", std::process::id()));
+        let root = tempfile::TempDir::with_prefix(format!("setup-host-{name}-")).unwrap().keep();
         for (path, content) in files {
             if let Some((link, target)) = path.split_once(" -> ") {
                 let link = root.join(link);

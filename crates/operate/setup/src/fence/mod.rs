@@ -105,7 +105,7 @@ pub fn add(
     }
     let devices = request.devices(&meta, &before).map_err(|error| error.to_string())?;
     devices.iter().try_for_each(|device| test(device, agent, &program, progress))?;
-    let known = Known { votes: doctor::problems::votes(), sbd: None };
+    let known = Known { votes: admin::problems::votes(), sbd: None };
     let (after, added) = added::add(&before, devices, &known);
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     Ok(added)

@@ -1,6 +1,6 @@
 //! Tests which problems are reported for a cluster state, with their levels and texts.
 
-use scheduler::synthetic::{self, State};
+use generate::State;
 
 use super::*;
 use crate::{FenceEvent, FenceState};
@@ -443,7 +443,7 @@ fn an_exit_reason_cannot_control_the_terminal() {
 #[test]
 fn a_large_cluster_is_summarized() {
     let found = |state| {
-        let mut cib = xml::parse(&synthetic::big(16, 200, state)).unwrap();
+        let mut cib = xml::parse(&generate::big(16, 200, state)).unwrap();
         cib.set("dc-uuid", "2");
         problems(Some(&View::new(cib, NOW, None)), &Observed::default())
     };
@@ -458,7 +458,7 @@ fn a_large_cluster_is_summarized() {
 #[test]
 fn random_clusters_give_complete_sentences() {
     for seed in 0..150 {
-        let mut cib = synthetic::plausible(&mut synthetic::Dice::new(seed));
+        let mut cib = generate::plausible(&mut generate::Dice::new(seed));
         cib.set("dc-uuid", "1");
         for problem in problems(Some(&View::new(cib, NOW, None)), &Observed::default()) {
             assert!(problem.text.ends_with('.') && problem.help.ends_with('.'), "{problem:?}");

@@ -61,12 +61,12 @@ pub(super) struct Firewall(Child);
 impl Firewall {
     /// Builds the script for [`Firewall::block`] from `corosync.conf`.
     pub(super) fn plan() -> Result<String, String> {
-        let parsed = corosync::daemon::read_config(conf_file::PATH.path())?;
+        let parsed = corosync_conf::machine::read_config(conf_file::PATH.path())?;
         let mut map = Map::new();
         for (key, value) in parsed.keys {
             map.put(&key, value);
         }
-        let config = totem::read(&mut map, &corosync::daemon::Machine, &mut Vec::new())?;
+        let config = totem::read(&mut map, &corosync_conf::machine::Machine, &mut Vec::new())?;
         let ring_ports = ring_ports(&config);
         Ok(block_script(&ring_ports))
     }
@@ -109,8 +109,8 @@ mod tests {
 
     #[test]
     fn rules_are_always_removed() {
-        let dir = std::env::temp_dir().join(format!("crm-wall-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path().to_owned();
         let (log, program) = (dir.join("log"), dir.join("iptables"));
         let ring_port = |port| RingPort { is_v6: false, protocol: "udp", port };
         // Only the fake iptables is on the PATH, so the host's firewall is never changed.
@@ -141,6 +141,5 @@ mod tests {
         let why = Firewall::block(line(&[5405, 1])).unwrap_err();
         assert!(why.starts_with("the ring's ports could not be blocked"), "{why}");
         assert!(output().contains(&rules("-D")));
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

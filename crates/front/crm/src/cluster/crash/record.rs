@@ -1,6 +1,6 @@
 //! Formats the report of a crash test as text and JSON, in crmsh's format.
 
-use base::json::Json;
+use serde_json::Value;
 
 use super::{Cluster, expected, title};
 use crate::cluster::options::Fault;
@@ -12,16 +12,16 @@ pub(super) struct Record {
     started: String,
     messages: Vec<String>,
     /// Additional fields, which depend on the fault.
-    fields: Vec<(&'static str, Json)>,
+    fields: Vec<(&'static str, Value)>,
 }
 
 impl Record {
     /// `started` is a timestamp in crmsh's format.
     pub(super) fn new(fault: &Fault, kill_loop: bool, cluster: &Cluster, started: &str) -> Record {
         let fencing = [
-            ("Fence action", Json::from(cluster.action.as_str())),
+            ("Fence action", Value::from(cluster.action.as_str())),
             // crmsh writes this number as a string.
-            ("Fence timeout", Json::from(cluster.timeout.as_secs().to_string())),
+            ("Fence timeout", Value::from(cluster.timeout.as_secs().to_string())),
         ];
         let fields = match fault {
             Fault::Kill(_) => {
@@ -49,8 +49,8 @@ impl Record {
         let mut text = format!("\n{}\n{:<19}{}\n", "=".repeat(46), "Testcase:", self.title);
         for (name, value) in &self.fields {
             let value = match value {
-                Json::Text(value) => value.clone(),
-                Json::Bool(true) => "True".into(),
+                Value::String(value) => value.clone(),
+                Value::Bool(true) => "True".into(),
                 _ => "False".into(),
             };
             text.push_str(&format!("{:<19}{value}\n", format!("{name}:")));
@@ -62,12 +62,12 @@ impl Record {
     /// The contents of the report file: a list with this test as its only entry.
     pub(super) fn json(&self) -> String {
         let mut members = vec![
-            ("Timestamp", Json::from(self.started.as_str())),
-            ("Description", Json::from(self.title.as_str())),
-            ("Messages", Json::from(self.messages.clone())),
+            ("Timestamp", Value::from(self.started.as_str())),
+            ("Description", Value::from(self.title.as_str())),
+            ("Messages", Value::from(self.messages.clone())),
         ];
         members.extend(self.fields.iter().cloned());
-        format!("{}\n", Json::List(vec![Json::Object(members)]))
+        base::json::pretty(&Value::Array(vec![Value::from_iter(members)])) + "\n"
     }
 }
 

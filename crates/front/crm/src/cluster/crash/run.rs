@@ -128,7 +128,7 @@ impl TestLog {
         let write = || {
             std::fs::create_dir_all(dir)?;
             let scratch =
-                corosync_conf::scratch::TempFile::new(dir, ".new", self.record.json().as_bytes())?;
+                corosync_conf::scratch::temp_file(dir, ".new", self.record.json().as_bytes())?;
             std::fs::rename(scratch.path(), self.path)?;
             std::fs::File::open(dir)?.sync_all()
         };

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use admin::source::CibLocation;
 use axum::Router;
@@ -75,12 +74,8 @@ fn settled(cib: Element) -> Element {
 
 impl Cluster {
     pub fn new() -> Cluster {
-        use crm::embedded::{Format, Scope, load};
-        static SERIAL: AtomicU32 = AtomicU32::new(0);
-        let name =
-            format!("web-api-{}-{}", std::process::id(), SERIAL.fetch_add(1, Ordering::Relaxed));
-        let folder = std::env::temp_dir().join(name);
-        std::fs::create_dir_all(&folder).unwrap();
+        use crm_language::embedded::{Format, Scope, load};
+        let folder = tempfile::tempdir().unwrap().keep();
         let empty = admin::source::empty_cib(Some("pacemaker-3.9")).unwrap();
         let empty = empty.with("have-quorum", "1").with("dc-uuid", "1");
         let (mut cib, _) = load(empty, CONFIGURATION, Format::Text, Scope::All).unwrap();

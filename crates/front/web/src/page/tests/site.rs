@@ -1,7 +1,6 @@
 //! The fixture of the web page's tests: builds a CIB and serves the page for it, without a cluster.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use admin::source::CibLocation;
 use axum::body::Body;
@@ -146,10 +145,7 @@ pub struct Site {
 
 impl Site {
     pub fn new(readings: Readings) -> Site {
-        static SERIAL: AtomicU32 = AtomicU32::new(0);
-        let serial = SERIAL.fetch_add(1, Ordering::Relaxed);
-        let folder = std::env::temp_dir().join(format!("page-{}-{serial}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let folder = tempfile::TempDir::with_prefix("page-").unwrap().keep();
         let file = folder.join("cib.xml");
         let text = readings.cib.as_ref().map(|cib| cib.to_string()).unwrap_or_default();
         std::fs::write(&file, text).unwrap();

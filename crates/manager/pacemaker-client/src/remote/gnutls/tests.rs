@@ -121,8 +121,8 @@ fn only_certificates_signed_by_the_ca_are_accepted() {
     if !needs::check(available().is_ok(), "GnuTLS") || !needs::program("openssl") {
         return;
     }
-    let directory = std::env::temp_dir().join(format!("quorate-tls-{}", std::process::id()));
-    std::fs::create_dir_all(&directory).unwrap();
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path().to_owned();
     let ours = self_signed(&directory, "ours");
     let theirs = self_signed(&directory, "theirs");
     let session = |side, stream, files: &Files| {
@@ -142,7 +142,6 @@ fn only_certificates_signed_by_the_ca_are_accepted() {
     assert!(run_handshake(&mut client, &mut server).is_err());
     let missing = Files { ca: "/nowhere/ca.pem".into(), ..ours };
     assert!(Credentials::certificate(&missing).unwrap_err().to_string().contains("/nowhere"));
-    std::fs::remove_dir_all(&directory).unwrap();
 }
 
 #[test]

@@ -1,0 +1,158 @@
+//! Runs Pacemaker's `crm_simulate` and ours, and brings their outputs into a comparable form.
+
+use std::fs;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use md5::{Digest, Md5};
+use xml::Element;
+
+pub const PARTS: [&str; 4] = ["scores", "graph", "dot", "summary"];
+
+/// Separates the parts in a stored result.
+const SEPARATOR: &str = "========\n";
+
+pub struct Outputs {
+    /// False if the command rejected the input or crashed.
+    pub has_plan: bool,
+    /// In the order of [`PARTS`].
+    pub parts: Vec<String>,
+}
+
+impl Outputs {
+    fn new(parts: Vec<String>) -> Outputs {
+        Outputs { has_plan: !parts[1].is_empty(), parts }
+    }
+
+    pub fn parse(text: &str) -> Outputs {
+        Outputs::new(text.split(SEPARATOR).map(str::to_owned).collect())
+    }
+
+    pub fn text(&self) -> String {
+        self.parts.join(SEPARATOR)
+    }
+
+    /// A digest of each part, without white space.
+    pub fn digests(&self) -> Vec<String> {
+        self.parts.iter().map(|part| digest(&part.replace([' ', '\t'], ""))).collect()
+    }
+
+    /// The indexes of the parts that differ in more than white space.
+    pub fn differences(&self, other: &Outputs) -> Vec<usize> {
+        let squeezed = |text: &str| text.replace([' ', '\t'], "");
+        (0..PARTS.len())
+            .filter(|at| squeezed(&self.parts[*at]) != squeezed(&other.parts[*at]))
+            .collect()
+    }
+}
+
+pub struct Simulators {
+    /// The root folder of Debian unstable.
+    root: PathBuf,
+    /// The dynamic loader (`ld-linux`) below `root`.
+    loader: PathBuf,
+    cache: PathBuf,
+    pub scratch: PathBuf,
+}
+
+impl Simulators {
+    /// Returns `None`, and reports the test as skipped, if Pacemaker is missing.
+    pub fn find(folder: &Path) -> Option<Simulators> {
+        let usual = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/systems");
+        let root =
+            std::env::var_os("QUORATE_SYSTEMS").map_or_else(usual, PathBuf::from).join("sid");
+        let libraries = root.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH));
+        let mut files = fs::read_dir(libraries).into_iter().flatten().flatten();
+        let loader = files.find(|file| file.file_name().to_string_lossy().starts_with("ld-linux"));
+        let program = fs::read(root.join("usr/sbin/crm_simulate")).ok();
+        let is_there = loader.is_some() && program.is_some();
+        if !needs::check(is_there, "Pacemaker of Debian unstable (run tests/releases/systems sid)")
+        {
+            return None;
+        }
+        let (cache, scratch) = (folder.join(hash(&program)), folder.join("scratch"));
+        for folder in [&cache, &scratch] {
+            fs::create_dir_all(folder).unwrap();
+        }
+        Some(Simulators { root, loader: loader?.path(), cache, scratch })
+    }
+
+    /// Pacemaker's outputs. They are cached by input.
+    pub fn pacemaker(&self, cib: &Element) -> Outputs {
+        let text = cib.to_pretty();
+        let cached = self.cache.join(hash(&text));
+        if let Ok(known) = fs::read_to_string(&cached) {
+            return Outputs::parse(&known);
+        }
+        let outputs = run(&self.scratch, &text, |arguments| {
+            // With its own loader, the program runs without root and without a chroot.
+            let mut command = Command::new(&self.loader);
+            command.arg("--library-path").arg(self.loader.parent().unwrap());
+            command.arg(self.root.join("usr/sbin/crm_simulate")).args(arguments);
+            command.env("PCMK_schema_directory", self.root.join("usr/share/pacemaker"));
+            command.env("CIB_shadow_dir", &self.scratch).output().unwrap().status.code()
+        });
+        fs::write(cached, outputs.text()).unwrap();
+        outputs
+    }
+}
+
+pub fn ours(scratch: &Path, cib: &Element) -> Outputs {
+    run(scratch, &cib.to_pretty(), |arguments| {
+        let line = [&["crm_simulate".to_owned()], arguments].concat();
+        Some(tools::crm_simulate::main(&admin::source::CibLocation::local(), &line))
+    })
+}
+
+fn run(scratch: &Path, cib: &str, simulate: impl FnOnce(&[String]) -> Option<i32>) -> Outputs {
+    let file = |name: &str| scratch.join(name).display().to_string();
+    fs::write(file("input"), cib).unwrap();
+    let files = [
+        ("xml-file", "input"),
+        ("output-to", "text"),
+        ("save-graph", "graph"),
+        ("save-dotfile", "dot"),
+    ];
+    let mut arguments = vec!["-sS".to_owned()];
+    arguments.extend(files.map(|(option, name)| format!("--{option}={}", file(name))));
+    let exit = simulate(&arguments);
+    let [text, graph, dot] = ["text", "graph", "dot"].map(|name| {
+        let text = fs::read_to_string(file(name)).unwrap_or_default();
+        let _ = fs::remove_file(file(name));
+        text
+    });
+    let is_score =
+        |line: &&str| line.contains(" allocation score ") || line.contains(" promotion score ");
+    let (mut scores, mut summary): (Vec<&str>, Vec<&str>) = text.lines().partition(is_score);
+    let status = format!("exit status {exit:?}");
+    summary.push(&status);
+    scores.sort_unstable();
+    let mut dot: Vec<&str> = dot.lines().collect();
+    dot.sort_unstable();
+    dot.dedup();
+    let graph = without_attribute(&without_attribute(&graph, "crm_feature_set"), "batch-limit");
+    Outputs::new([scores, graph.lines().collect(), dot, summary].map(joined).into())
+}
+
+/// Unlike [`hash`], it is the same with every compiler.
+pub fn digest(text: &str) -> String {
+    Md5::digest(text)[..5].iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn hash(value: &impl Hash) -> String {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+fn joined(lines: Vec<&str>) -> String {
+    lines.into_iter().filter(|line| !line.trim().is_empty()).flat_map(|line| [line, "\n"]).collect()
+}
+
+fn without_attribute(text: &str, name: &str) -> String {
+    let start = format!(" {name}=\"");
+    let mut pieces = text.split(&start);
+    let first = pieces.next();
+    first.into_iter().chain(pieces.map(|piece| piece.split_once('"').unwrap().1)).collect()
+}

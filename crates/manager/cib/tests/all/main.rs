@@ -1,0 +1,7 @@
+//! The integration tests. They are one executable, because each one takes time to link.
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
+
+mod common;
+mod properties;
+mod relaxng;
+mod schema_cases;

@@ -1,0 +1,152 @@
+//! Shows, loads and checks `crm configure` text for callers without a shell, such as the web server.
+//!
+//! Text is parsed as definitions only, so it cannot reach a command of the shell. The only programs
+//! that run are installed agents, for their metadata.
+
+use admin::cluster::Cluster;
+use agents::class::{AgentName, Class};
+use xml::Element;
+
+use crate::InstalledAgents;
+use crate::grammar::AgentResolver;
+use crate::session::Session;
+use crate::{Note, as_xml, checks, running, show, text};
+
+pub use crate::session::Scope;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// The syntax of `crm configure`.
+    Text,
+    Xml,
+}
+
+/// An object that is not in the configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Missing {
+    pub name: String,
+    /// The ids of the objects that do exist.
+    pub known: Vec<String>,
+}
+
+/// Whether an agent's name is safe to use in a path: it cannot lead out of the agent directories.
+pub fn is_plain_agent(agent: &AgentName) -> bool {
+    let is_nested = agent.kind.contains('/') && agent.class != Class::Stonith;
+    !is_nested
+        && agent.kind.split('/').all(is_file_name)
+        && agent.provider.as_deref().is_none_or(is_file_name)
+}
+
+fn is_file_name(name: &str) -> bool {
+    !name.is_empty() && !name.starts_with(['.', '-']) && !name.contains(['/', '\0'])
+}
+
+/// Resolves installed agents, but never searches for a name that is a path.
+struct PlainAgents(InstalledAgents);
+
+impl AgentResolver for PlainAgents {
+    fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
+        let is_lookup = agent.split(':').count() < 3 && !agent.starts_with("stonith:");
+        if is_lookup && !agent.split(':').all(is_file_name) {
+            return None;
+        }
+        self.0.resolve_agent(agent)
+    }
+}
+
+/// Renders the named objects (default: all). Passwords are not masked.
+pub fn show(mut cib: Element, objects: &[String], format: Format) -> Result<String, Missing> {
+    cib.child_or_new("configuration");
+    let session = Session::new(cib);
+    if let Some(name) = objects.iter().find(|name| !session.has(name)) {
+        return Err(Missing { name: name.clone(), known: session.object_ids() });
+    }
+    Ok(match format {
+        Format::Xml => as_xml::xml_text(&session, objects),
+        // Rendering fails only without a configuration section.
+        Format::Text => {
+            show::render(&session, objects, &InstalledAgents::system()).unwrap_or_default()
+        }
+    })
+}
+
+/// Loads definitions into a CIB, as `crm configure load` does. XML replaces the configuration if
+/// `scope` is `All`, and updates it otherwise. Returns the new CIB and messages for the user.
+///
+/// # Errors
+/// One message per error.
+pub fn load(
+    cib: Element,
+    content: &str,
+    format: Format,
+    scope: Scope<'_>,
+) -> Result<(Element, Vec<String>), Vec<String>> {
+    let mut session = Session::new(cib);
+    let loaded = match format {
+        Format::Xml => xml::parse(content.trim_start_matches('\u{feff}'))
+            .map_err(|error| error.to_string())
+            .and_then(|xml| as_xml::load_xml(&mut session, xml, !matches!(scope, Scope::All))),
+        Format::Text => text::definitions(content, &PlainAgents(InstalledAgents::system()))
+            .and_then(|all| session.load(scope, all).map_err(|error| error.to_string())),
+    };
+    loaded.map_err(|errors| errors.lines().map(str::to_owned).collect::<Vec<_>>())?;
+    session.resolve_all_shared();
+    let notes = session.take_notes().into_iter().map(Note::into_text);
+    Ok((session.cib().clone(), notes.collect()))
+}
+
+/// Checks the objects that differ between two CIBs against their agents and each other, as
+/// `crm configure commit` does. Returns the warnings.
+///
+/// # Errors
+/// One message per error.
+pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<String>> {
+    let known = agents_with_paths(before);
+    let paths = agents_with_paths(after).into_iter().filter(|agent| !known.contains(agent));
+    let refused: Vec<String> = paths
+        .map(|(id, agent)| {
+            format!("{id}: invalid agent `{agent}`; use CLASS:[PROVIDER:]TYPE, not a path")
+        })
+        .collect();
+    if !refused.is_empty() {
+        return Err(refused);
+    }
+    let mut session = Session::new(before.clone());
+    *session.cib_mut() = after.clone();
+    let agents = InstalledAgents::system();
+    let state = || Cluster::of_document(before.clone().into(), "crm").ok();
+    let mut errors = running::unintended_stops(state, &session, &agents);
+    let findings = checks::semantic(&session, &agents);
+    let is_valid = findings.is_valid && errors.is_empty();
+    let mut warnings = Vec::new();
+    for note in findings.notes {
+        match note {
+            Note::Error(text) => errors.push(text),
+            Note::Warning(text) => warnings.push(text),
+            Note::Info(_) => {}
+        }
+    }
+    if !is_valid {
+        // A violation of a parameter's uniqueness fails the check, but is worded as a warning.
+        return Err(if errors.is_empty() { warnings } else { errors });
+    }
+    warnings.append(&mut errors);
+    Ok(warnings)
+}
+
+/// The resources whose agent name could lead out of the agent directories, as `(id, agent)`.
+fn agents_with_paths(cib: &Element) -> Vec<(&str, String)> {
+    let resources = cib.at(&["configuration", "resources"]).into_iter();
+    let with_path = |element: &Element| {
+        let name = checks::agent_of(element)?;
+        // The semantic checks split this name at colons, even those inside `type`. So check each
+        // part of the name rather than each XML attribute.
+        let is_plain = |part: &str| match element.get("class") {
+            Some("stonith") => part.split('/').all(is_file_name),
+            _ => is_file_name(part),
+        };
+        (!name.split(':').all(is_plain)).then_some(name)
+    };
+    let all = resources.flat_map(Element::descendants);
+    all.filter_map(|element| Some((element.id()?, with_path(element)?))).collect()
+}

@@ -1,0 +1,16 @@
+//! Messages for the user. This crate prints nothing: it returns them.
+
+/// A message about a check, or about a side effect of an edit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Note {
+    Info(String),
+    Warning(String),
+    Error(String),
+}
+
+impl Note {
+    pub fn into_text(self) -> String {
+        let (Note::Info(text) | Note::Warning(text) | Note::Error(text)) = self;
+        text
+    }
+}

@@ -1,0 +1,28 @@
+//! The commands that run the second executable, `quorate-dev`.
+
+use std::io::ErrorKind;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use base::{Applet, CrmExit};
+
+pub fn applets() -> Vec<Applet> {
+    let names = ["acceptance", "bench", "sim", "bare-ring", "cpg-load", "ipc-storm"];
+    names.map(|name| Applet { name, dir: "", run }).to_vec()
+}
+
+fn run(args: &[String]) -> i32 {
+    let own = std::env::current_exe().unwrap_or_default();
+    let program = own.with_file_name(install::DEV_PROGRAM);
+    let error = Command::new(&program).args(args).exec();
+    let (name, program) = (&args[0], program.display());
+    if error.kind() == ErrorKind::NotFound {
+        eprintln!(
+            "quorate {name}: this command needs {program}, which is missing. Install the package \
+             quorate-tests, or build both executables with `make`."
+        );
+    } else {
+        eprintln!("quorate {name}: cannot run {program}: {error}");
+    }
+    CrmExit::NotInstalled.code()
+}

@@ -1,0 +1,190 @@
+//! Runs the built-in agents that start users' commands, as the executor does.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+const NOT_RUNNING: i32 = 7;
+
+/// A node's root folder, which is also the working directory of the commands.
+struct Node(PathBuf);
+
+impl Node {
+    fn new(name: &str) -> Node {
+        let root = tempfile::TempDir::with_prefix(format!("agents-{name}-")).unwrap().keep();
+        fs::create_dir_all(root.join("run")).unwrap();
+        Node(root)
+    }
+
+    /// An operation of the resource `r`.
+    fn command(&self, agent: &str, action: &str, params: &[(&str, &str)]) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        command.arg0(agent).arg(action).current_dir(&self.0).process_group(0).stderr(Stdio::null());
+        command.env("QUORATE_ROOT", &self.0).env("OCF_RESOURCE_INSTANCE", "r");
+        command.env("OCF_RESKEY_CRM_meta_timeout", "60000");
+        command
+            .env("OCF_RESKEY_CRM_meta_interval", if action == "monitor" { "30000" } else { "0" });
+        command.envs(params.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)));
+        command
+    }
+
+    fn run(&self, agent: &str, action: &str, params: &[(&str, &str)]) -> i32 {
+        self.command(agent, action, params).status().unwrap().code().unwrap()
+    }
+
+    /// Runs an operation of `Check`, and returns the attribute's value.
+    fn check(&self, action: &str, params: &[(&str, &str)]) -> String {
+        assert_eq!(self.run("Check", action, params), 0);
+        self.read("run/quorate-Check-r").split(' ').next().unwrap().to_owned()
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.join(file)).unwrap_or_default()
+    }
+
+    /// Those processes that [`FAMILY`] started and that still exist.
+    fn family(&self) -> Vec<String> {
+        let exists = |pid: &&str| Path::new("/proc").join(pid).exists();
+        self.read("pids").lines().filter(exists).map(str::to_owned).collect()
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+fn wait_until(what: &str, done: impl Fn() -> bool) {
+    let begun = Instant::now();
+    while !done() {
+        assert!(begun.elapsed() < Duration::from_secs(60), "timeout: {what}");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// A command that hangs with four processes: itself, a child, a daemon, and that daemon's child.
+const FAMILY: &str = "echo $$ >>pids; sleep 100 & echo $! >>pids; \
+                      (setsid sh -c 'echo $$ >>pids; sleep 100 & echo $! >>pids; wait' &); wait";
+
+#[test]
+fn a_killed_start_is_gone_with_all_descendants_before_the_stop_runs() {
+    let node = Node::new("killed");
+    let stop = "for pid in $(cat pids); do test ! -e /proc/$pid || exit 1; done";
+    let params = [("start", FAMILY), ("stop", stop)];
+    let mut agent = node.command("Script", "start", &params).spawn().unwrap();
+    wait_until("the command starts", || node.family().len() == 4);
+    agent.kill().unwrap();
+    agent.wait().unwrap();
+    assert_eq!(node.run("Script", "stop", &params), 0);
+    assert_eq!(node.family(), [""; 0]);
+}
+
+#[test]
+fn killed_operations_of_all_kinds_leave_nothing() {
+    let script =
+        |says| vec![("start", "true"), ("stop", "true"), ("status", FAMILY), ("says", says)];
+    for (agent, action, params) in [
+        ("Script", "monitor", script("exit")),
+        ("Script", "monitor", script("text")),
+        ("Check", "start", vec![("command", FAMILY)]),
+        ("Notify", "start", vec![("name", "n"), ("master", FAMILY)]),
+    ] {
+        let node = Node::new("kinds");
+        let mut process = node.command(agent, action, &params).spawn().unwrap();
+        wait_until("the command starts", || node.family().len() == 4);
+        process.kill().unwrap();
+        process.wait().unwrap();
+        wait_until(agent, || node.family().is_empty());
+    }
+}
+
+#[test]
+fn a_check_that_times_out_fails_and_leaves_nothing() {
+    let node = Node::new("slow");
+    assert_eq!(node.check("start", &[("command", FAMILY), ("timeout", "3s")]), "0");
+    assert_ne!(node.read("pids"), "");
+    wait_until("the command is killed", || node.family().is_empty());
+}
+
+#[test]
+fn the_daemon_of_a_successful_start_lives_on() {
+    let node = Node::new("daemon");
+    // The daemon answers after the start has ended, and keeps the agent's output open till then.
+    let start = "timeout 60 sh -c 'until test -e ask; do sleep 0.1; done; echo alive >answer' &";
+    assert_eq!(node.run("Script", "start", &[("start", start), ("stop", "true")]), 0);
+    fs::write(node.0.join("ask"), "").unwrap();
+    wait_until("the daemon answers", || node.read("answer") == "alive\n");
+}
+
+#[test]
+fn a_script_is_active_between_start_and_stop() {
+    let node = Node::new("script");
+    let params = [("start", "echo up >>log"), ("stop", "echo down >>log")];
+    for (action, code) in
+        [("stop", 0), ("start", 0), ("start", 0), ("monitor", 0), ("stop", 0), ("monitor", 7)]
+    {
+        assert_eq!(node.run("Script", action, &params), code, "{action}");
+    }
+    // The stop command also runs after a failed start.
+    assert_eq!(node.run("Script", "start", &[("start", "exit 3"), params[1]]), 1);
+    assert_eq!(node.run("Script", "stop", &params), 0);
+    assert_eq!(node.read("log"), "up\ndown\ndown\n");
+    let status = [params[0], params[1], ("status", "echo It is RUNNING >&2; exit 1")];
+    assert_eq!(node.run("Script", "monitor", &status), NOT_RUNNING);
+    assert_eq!(node.run("Script", "monitor", &[&status[..], &[("says", "text")]].concat()), 0);
+}
+
+#[test]
+fn the_first_result_of_a_check_counts_at_once() {
+    let node = Node::new("first");
+    let params = [("command", "test -e ready"), ("fall", "10"), ("rise", "2")];
+    assert_eq!(node.check("start", &params), "0");
+    fs::write(node.0.join("ready"), "").unwrap();
+    assert_eq!(node.check("monitor", &params), "0");
+    assert_eq!(node.check("monitor", &params), "1");
+    assert_eq!(node.check("start", &[params[0], ("init_fail", "true")]), "0");
+}
+
+#[test]
+fn a_check_is_off_while_its_program_was_never_installed() {
+    let node = Node::new("needs");
+    let params = [("command", "exec ./check"), ("needs", "./check")];
+    assert_eq!(node.check("start", &params), "off");
+    let program = node.0.join("check");
+    fs::write(&program, "#!/bin/sh\n").unwrap();
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    wait_until("the check passes", || node.check("monitor", &params) == "1");
+    fs::remove_file(&program).unwrap();
+    assert_eq!(node.check("monitor", &params), "0");
+}
+
+#[test]
+fn a_check_reads_links_and_files() {
+    let node = Node::new("files");
+    assert_eq!(node.check("start", &[("link", "no-such-card")]), "0");
+    assert_eq!(node.check("start", &[("file", "f")]), "1");
+    assert_eq!(node.check("start", &[("file", "f"), ("initial", "5")]), "0");
+    let scaled = [("file", "f"), ("initial", "7"), ("multiplier", "-100"), ("limit", "600")];
+    assert_eq!(node.check("start", &scaled), "-500");
+    assert_eq!(node.check("start", &[&scaled[..], &[("overwrite", "true")]].concat()), "-600");
+    assert_eq!(node.run("Check", "validate-all", &[("file", "f"), ("link", "eth0")]), 6);
+}
+
+#[test]
+fn a_check_counts_processes() {
+    let node = Node::new("processes");
+    let seconds = format!("100.{}", std::process::id());
+    let mut sleep = Command::new("sleep").arg(&seconds).spawn().unwrap();
+    let params = [("process", "sleep"), ("arguments", &seconds), ("match", "exact")];
+    let with = |more| node.check("start", &[&params[..], &[more]].concat());
+    wait_until("the process runs", || node.check("start", &params) == "1");
+    assert_eq!(node.check("start", &[("process", "sleep")]), "1");
+    assert_eq!((with(("min", "2")), with(("max", "0"))), ("0".to_owned(), "0".to_owned()));
+    sleep.kill().unwrap();
+    sleep.wait().unwrap();
+    assert_eq!(node.check("start", &params), "0");
+}

@@ -1,0 +1,278 @@
+//! Runs the documentation's commands and compares their output with the pages.
+
+use std::io;
+
+use super::changes::slow_shell;
+use super::{MODERN_CONF, Runner};
+use crate::shown::{Example, difference, examples};
+
+macro_rules! page {
+    ($name:literal) => {
+        ($name, include_str!(concat!("../../../../docs/", $name)))
+    };
+}
+
+/// The name and text of each page with examples, that is, commands shown with their output.
+const PAGES: &[(&str, &str)] = &[
+    ("README.md", include_str!("../../../../README.md")),
+    page!("changes.md"),
+    page!("troubleshooting.md"),
+    page!("explain.md"),
+    page!("first-cluster.md"),
+    page!("history.md"),
+    page!("import.md"),
+    page!("reference.md"),
+    page!("remote-nodes.md"),
+    page!("services.md"),
+    page!("testing.md"),
+];
+
+/// Pages whose configuration commands must succeed, in order, on a copy of the CIB.
+const RECIPES: &[(&str, &str)] =
+    &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
+
+/// Pages whose commands run in order on the live cluster.
+const PROCEDURES: &[(&str, &str)] = &[page!("maintenance.md"), page!("backup.md")];
+
+/// Pages with read-only commands whose output they do not show.
+const QUERIES: &[(&str, &str)] = &[
+    ("README.md", include_str!("../../../../README.md")),
+    page!("troubleshooting.md"),
+    page!("reference.md"),
+];
+
+/// Where an example is tested.
+enum Tested {
+    /// In this scenario. The function prepares the cluster and returns the command line.
+    Here(fn(&mut Runner, &Example) -> io::Result<String>),
+    /// By another test, which has this path in the repository.
+    By(&'static str),
+}
+
+/// The page, the beginning of an example's command, and where it is tested.
+const TESTED: &[(&str, &str, Tested)] = &[
+    ("README.md", "make demo", Tested::By(".ci/steps")),
+    ("README.md", "quorate cluster", Tested::By("tests/machines/first-cluster")),
+    ("first-cluster.md", "", Tested::By("tests/machines/first-cluster")),
+    ("explain.md", "quorate", Tested::By("crates/quorate/tests/all/insight.rs")),
+    ("changes.md", "crm configure", Tested::Here(conflict)),
+    ("changes.md", "crm --plan resource move", Tested::Here(as_shown)),
+    ("changes.md", "quorate changes", Tested::Here(two_changes)),
+    ("changes.md", "quorate undo", Tested::Here(last_but_one)),
+    ("troubleshooting.md", "quorate doctor", Tested::Here(without_devices)),
+    ("history.md", "crm history", Tested::By("dev/quorate-dev/src/acceptance/history.rs")),
+    ("history.md", "quorate timeline", Tested::By("dev/quorate-dev/src/acceptance/timeline.rs")),
+    ("import.md", "quorate import", Tested::By("dev/quorate-dev/src/acceptance/import.rs")),
+    ("reference.md", "cibadmin --replace", Tested::Here(oversized)),
+    ("remote-nodes.md", "crm configure primitive", Tested::Here(as_shown)),
+    ("services.md", "quorate", Tested::By("dev/quorate-dev/src/acceptance/services.rs")),
+    ("testing.md", "quorate sim", Tested::Here(as_shown)),
+];
+
+fn tested(page: &str, command: &str) -> Option<&'static Tested> {
+    let row = TESTED.iter().find(|(of, begin, _)| *of == page && command.starts_with(begin));
+    row.map(|(.., tested)| tested)
+}
+
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
+    runner.start_all()?;
+    let line = "crm configure property stonith-enabled=false && \
+                crm configure primitive web ocf:pacemaker:Dummy && \
+                crm configure location at-home web 10: pacemaker01 && crm_resource --wait";
+    runner.step("a resource is started", 1, line).check();
+    for (page, text) in PAGES {
+        for example in examples(text) {
+            let prepare = match tested(page, &example.command) {
+                Some(Tested::Here(prepare)) => prepare,
+                Some(Tested::By(file)) => {
+                    println!("     {page}: {} is tested by {file}", example.command);
+                    continue;
+                }
+                None => {
+                    runner.verdict(
+                        &example.command,
+                        Err(format!(
+                            "{page}: no test covers this example; add a row to TESTED in {}",
+                            file!()
+                        )),
+                    );
+                    continue;
+                }
+            };
+            let line = prepare(runner, &example)?;
+            let output = runner.lab.sh(1, &in_lab(&line))?;
+            let shown: Vec<String> = example.printed.iter().map(|line| in_lab(line)).collect();
+            let result = difference(&shown, &output.text).map_or(Ok(()), |difference| {
+                Err(format!("# {line}\n{difference}\nFull output:\n{}", output.text))
+            });
+            runner.verdict(&format!("{page}: {}", example.command), result);
+        }
+    }
+    queries(runner);
+    recipes(runner);
+    procedures(runner);
+    Ok(())
+}
+
+fn procedures(runner: &mut Runner) {
+    for (page, text) in PROCEDURES {
+        let lines = text.lines().filter_map(|line| line.strip_prefix("    "));
+        // `crm cluster` needs systemd; the scenario `shell` tests it.
+        for line in lines.filter(|line| !line.starts_with("crm cluster")) {
+            runner
+                .step(&format!("{page}: {line}"), 1, &format!("cd /tmp && {}", in_lab(line)))
+                .check();
+        }
+    }
+}
+
+fn queries(runner: &mut Runner) {
+    let line = "crm configure primitive web ocf:pacemaker:Dummy && crm_resource --wait";
+    runner.step("resources for the queries are configured", 1, line).check();
+    for (page, text) in QUERIES {
+        for line in queries_of(text) {
+            // The doctor exits with 1 if it finds a problem.
+            let line = line
+                .replace("NAME", "web")
+                .replace("quorate doctor", "quorate doctor || [ $? = 1 ]");
+            runner.step(&format!("{page}: {line}"), 1, &in_lab(&line)).check();
+        }
+    }
+}
+
+/// The read-only commands of a page, without trailing comments and pipes.
+fn queries_of(page: &str) -> Vec<String> {
+    const WORDS: [&str; 5] =
+        ["quorate doctor", "quorate explain", "quorate whatif", "crm status", "crm_mon"];
+    let code = page.lines().filter_map(|line| line.strip_prefix("    "));
+    let commands = code.map(|line| line.split(['#', '|']).next().unwrap_or(line).trim());
+    commands
+        .filter(|line| {
+            line.starts_with("crm --plan") || WORDS.iter().any(|word| line.starts_with(word))
+        })
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Uses a copy of the CIB: the examples' devices do not exist, which would stop a live cluster. In
+/// the copy, every node runs sbd.
+fn recipes(runner: &mut Runner) {
+    let copy = "export CIB_file=/tmp/copy.xml";
+    let line = format!(
+        "cibadmin --query | sed '/name=\"#sbd\"/s/absent/5s/' >/tmp/copy.xml && {copy} && \
+         crm configure primitive rack stonith:fence_watchdog"
+    );
+    runner.step("a copy of the CIB gets a second fence device", 1, &line).check();
+    for (page, text) in RECIPES {
+        for line in recipe(text) {
+            let name = format!("{page}: {line}");
+            runner.step(&name, 1, &format!("{copy}; {}", in_lab(&line))).check();
+        }
+    }
+}
+
+/// Replaces the node names of the pages with those of the lab's hosts.
+fn in_lab(text: &str) -> String {
+    text.replace("node1", "pacemaker01")
+        .replace("node2", "pacemaker02")
+        .replace("node3", "pacemaker03")
+}
+
+/// The configuration commands that a page shows without a prompt. A line that is indented further
+/// continues the previous one.
+fn recipe(page: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for code in page.lines().filter_map(|line| line.strip_prefix("    ")) {
+        match (code.strip_prefix("    "), lines.last_mut()) {
+            (Some(rest), Some(line)) => {
+                let begun = line.trim_end_matches('\\').trim_end().to_owned();
+                *line = format!("{begun} {}", rest.trim());
+            }
+            _ => lines.push(code.to_owned()),
+        }
+    }
+    lines.retain(|line| line.starts_with("crm configure") || line.starts_with("crm_attribute"));
+    lines
+}
+
+fn as_shown(_: &mut Runner, example: &Example) -> io::Result<String> {
+    Ok(example.command.clone())
+}
+
+/// Another administrator commits a different value first.
+fn conflict(runner: &mut Runner, example: &Example) -> io::Result<String> {
+    runner.lab.sh(1, "crm_attribute -n cluster-delay -v 60s")?;
+    let [change, _commit] = example.typed.as_slice() else {
+        return Err(io::Error::other("expected two lines at the prompt: a change, and commit"));
+    };
+    Ok(slow_shell(change, "crm_attribute -n cluster-delay -v 80s"))
+}
+
+fn two_changes(runner: &mut Runner, example: &Example) -> io::Result<String> {
+    runner.lab.sh(1, "crm configure delete --force web; crm_attribute -n batch-limit -v 20")?;
+    runner.lab.sh(2, "crm configure primitive web ocf:pacemaker:Dummy")?;
+    runner.lab.sh(1, "crm_resource --wait; crm_attribute -n batch-limit -v 10")?;
+    Ok(example.command.clone())
+}
+
+/// Looks up the change's number, which differs from the page's.
+fn last_but_one(runner: &mut Runner, _: &Example) -> io::Result<String> {
+    let output = runner.lab.sh(1, "quorate changes -n 2")?;
+    let numbers = output.text.lines().filter(|line| line.starts_with(|c: char| c.is_ascii_digit()));
+    let number = numbers.filter_map(|line| line.split_whitespace().next()).nth(1);
+    number
+        .map(|number| format!("quorate undo {number}"))
+        .ok_or_else(|| io::Error::other(format!("expected two changes, found:\n{}", output.text)))
+}
+
+fn without_devices(_: &mut Runner, example: &Example) -> io::Result<String> {
+    let option = "crm_attribute -n stonith-enabled -v";
+    Ok(format!("{option} true; {}; {option} false", example.command))
+}
+
+/// Creates a document that exceeds the IPC limit even when compressed.
+fn oversized(runner: &mut Runner, example: &Example) -> io::Result<String> {
+    let line = "cd /tmp && cibadmin --query >small.xml && \
+                { sed '/<\\/crm_config>/,$d' small.xml; \
+                  echo '<cluster_property_set id=\"oversized\"><nvpair id=\"oversized-1\" name=\"oversized\" value=\"'; \
+                  head -c 1500000 /dev/urandom | base64 -w0; echo '\"/></cluster_property_set>'; \
+                  sed -n '/<\\/crm_config>/,$p' small.xml; } >big.xml";
+    runner.lab.sh(1, line)?;
+    Ok(format!("cd /tmp && {}", example.command))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_example_is_tested() {
+        let top = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+        let docs = fs_err::read_dir(format!("{top}/docs")).expect("the pages");
+        let mut count = 0;
+        let paths = docs.map(|entry| entry.expect("a page").path());
+        for path in paths.filter(|path| path.extension().is_some_and(|kind| kind == "md")) {
+            let name = path.file_name().expect("a name").to_string_lossy().into_owned();
+            for example in examples(&fs_err::read_to_string(&path).expect("a page")) {
+                let command = &example.command;
+                assert!(PAGES.iter().any(|(page, _)| *page == name), "{name} is not in PAGES");
+                match tested(&name, command) {
+                    Some(Tested::By(file)) => {
+                        assert!(fs_err::exists(format!("{top}/{file}")).expect("a look"), "{file}");
+                    }
+                    Some(Tested::Here(_)) => {}
+                    None => panic!("{name}: `{command}` is tested nowhere: add it to TESTED"),
+                }
+                count += 1;
+            }
+        }
+        assert!(count > 20, "only {count} examples were found");
+    }
+
+    #[test]
+    fn commands_may_continue_on_the_next_line() {
+        let page = "Text.\n\n    crm configure primitive a b \\\n        params c=d\n    other\n    crm configure x\n";
+        assert_eq!(recipe(page), ["crm configure primitive a b params c=d", "crm configure x"]);
+    }
+}
