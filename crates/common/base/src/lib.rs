@@ -16,6 +16,7 @@ pub mod os_error;
 pub mod paths;
 pub mod processes;
 pub mod score;
+pub mod secrets;
 pub mod spelling;
 pub mod systemd;
 pub mod text;

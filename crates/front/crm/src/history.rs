@@ -152,7 +152,11 @@ impl Evidence for HistoryData {
             user: step.change.user.clone(),
             client: step.change.client.clone(),
             origin: step.change.origin.clone(),
-            what: undo::summarize(&step.before, &step.after),
+            what: admin::describe::summarize(
+                &step.before,
+                &step.after,
+                &admin::secrets::of(&[&step.before, &step.after]),
+            ),
         })
     }
 

@@ -4,10 +4,12 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use admin::change::CommitError;
+use admin::describe::{describe, summarize};
 use admin::error::AdminError;
 use admin::plan;
+use admin::secrets;
 use admin::source::{CibLocation, OpenMode, Source};
-use admin::undo::{UndoError, describe, last_manual_change, number, summarize, undo, version_of};
+use admin::undo::{UndoError, last_manual_change, number, undo, version_of};
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
 use cib::journal::{Journal, Walk};
@@ -142,9 +144,9 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let (journal, now) = journal(&mut open(location, OpenMode::ReadOnly)?)?;
     let mut all = Vec::new();
     for step in steps(&journal, &now)?.take(limit) {
-        let change = step.change;
+        let (change, secrets) = (step.change, secrets::of(&[&step.before, &step.after]));
         if parsed.has("json") {
-            let what = describe(&step.before, &step.after);
+            let what = describe(&step.before, &step.after, &secrets);
             all.push(json!({
                 "change": number(change.version),
                 "written": change.written.as_str(),
@@ -163,7 +165,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             change.user,
             change.origin
         ));
-        let what = summarize(&step.before, &step.after);
+        let what = summarize(&step.before, &step.after, &secrets);
         what.iter().for_each(|line| out.line(&format!("    {line}")));
     }
     if parsed.has("json") {
@@ -222,7 +224,11 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
             Fail::new(exit, message)
         })?;
     out.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
-    let lines = step.map(|step| summarize(&step.after, &step.before)).unwrap_or_default();
+    let lines = step
+        .map(|step| {
+            summarize(&step.after, &step.before, &secrets::of(&[&step.before, &step.after]))
+        })
+        .unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
 }

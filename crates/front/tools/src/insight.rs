@@ -78,6 +78,9 @@ impl State {
 
     fn new(mut cib: Element, live: bool) -> State {
         cib.child_or_new("status");
+        if cib.descendants().any(|it| it.get("exit-reason").is_some_and(|text| !text.is_empty())) {
+            cib = admin::secrets::of(&[&cib]).mask_for_scheduler(&cib);
+        }
         if live && source::hides_root(&cib) {
             eprintln!(
                 "Your ACL role hides the quorum state, so quorum is assumed. To see it, the role \

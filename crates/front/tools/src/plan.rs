@@ -1,9 +1,9 @@
 //! `--plan`: what a command would change, and what the cluster would do about it.
 
+use admin::describe::describe;
 use admin::plan::{DryRun, Outcome};
 use admin::review::Review;
 use admin::source::{CibCommand, CibLocation};
-use admin::undo::describe;
 use base::CrmExit;
 
 use crate::insight::whatif;
@@ -117,7 +117,11 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
 }
 
 fn report(outcome: Outcome) -> String {
-    let lines = describe(&outcome.before, &outcome.after);
+    let lines = describe(
+        &outcome.before,
+        &outcome.after,
+        &admin::secrets::of(&[&outcome.before, &outcome.after]),
+    );
     if lines.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }

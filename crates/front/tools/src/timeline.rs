@@ -86,7 +86,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
              without CIB_file, CIB_shadow and CIB_server",
         ));
     }
-    let timeline = timeline::read(&filter).map_err(|why| Fail::new(CrmExit::Noinput, why))?;
+    let timeline =
+        timeline::read_masked(&filter).map_err(|why| Fail::new(CrmExit::Noinput, why))?;
     if parsed.has("json") {
         out.value(&to_json(&timeline));
         return Ok(CrmExit::Ok);

@@ -1,22 +1,18 @@
 //! The state of the cluster at one time, as this node sees it.
 
-mod readings;
-
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use scheduler::{Plan, PlanOptions};
 use status::View;
 use status::problems::{self, FirstSeen, Problem};
 use xml::Element;
 
 use crate::auth::{Account, Caller};
-use crate::model::build::{self, Context};
-use crate::model::secrets::Secrets;
 use crate::model::{Model, Time};
+use status::secrets::Secrets;
 
-pub use readings::{Engine, Member, Readings, Source, Survival};
+pub use status::readings::{Engine, Member, Readings, Source, Survival};
 
 /// Immutable, and shared by all requests.
 pub struct Snapshot {
@@ -64,7 +60,7 @@ impl Snapshot {
         let secrets = cib.map(|cib| Secrets::new(cib, readings.private_parameters.clone()));
         let secrets = Arc::new(secrets.unwrap_or_default());
         let stamp = |list: &mut [Problem]| first_seen.stamp(list, Time::now().s());
-        let (model, problems) = evaluate(cib, &readings, &secrets, stamp);
+        let (model, problems) = readings.evaluate(cib, &secrets, stamp);
         Snapshot {
             serial: SERIAL.fetch_add(1, Ordering::Relaxed),
             live: model.status.live,
@@ -80,7 +76,7 @@ impl Snapshot {
     /// large cluster, so cache what you derive from it by `serial`. It contains secrets.
     pub fn view(&self) -> Option<View> {
         let cib = self.readings.cib.as_deref().filter(|_| self.readings.is_running())?;
-        Some(view_of(cib, &self.readings))
+        Some(self.readings.view_of(cib))
     }
 
     /// The result of [`visible`](Self::visible), if that needs no computation.
@@ -127,7 +123,7 @@ impl Snapshot {
                 cib.set(name, value);
             }
         }
-        let (mut model, _) = evaluate(Some(&cib), &self.readings, &self.secrets, |_| {});
+        let (mut model, _) = self.readings.evaluate(Some(&cib), &self.secrets, |_| {});
         // A problem that only the partial view has is caused by the ACLs, not by the cluster.
         let real: BTreeMap<&str, Option<Time>> =
             self.model.problems.iter().map(|it| (it.id.as_str(), it.since)).collect();
@@ -148,53 +144,4 @@ impl Snapshot {
         let (cib, secrets) = (Some(Arc::new(cib)), self.secrets.clone());
         Visible { model: Arc::new(model), is_complete: false, cib, secrets }
     }
-}
-
-fn view_of(cib: &Element, readings: &Readings) -> View {
-    let live = status::Live {
-        pacemakerd: None,
-        node: Some(readings.node.clone()),
-        fencing: Ok(readings.observed.fencing.clone()),
-        retry_notice: readings.retry_notice.clone(),
-        retry_reason: readings.retry_reason.clone(),
-    };
-    View::new(cib.clone(), readings.as_of.s(), Some(live))
-}
-
-/// Runs the scheduler, and derives the model and the problems. `stamp` sets their start times.
-fn evaluate(
-    cib: Option<&Element>,
-    readings: &Readings,
-    secrets: &Secrets,
-    stamp: impl FnOnce(&mut [Problem]),
-) -> (Model, Vec<Problem>) {
-    let cluster: Option<(View, Plan)> = cib.map(|cib| {
-        let view = view_of(cib, readings);
-        let input = build::input(cib, view.now);
-        let plan = scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() });
-        (view, plan)
-    });
-    let cluster = cluster.as_ref().map(|(view, plan)| (view, plan));
-    let running = cluster.filter(|_| readings.is_running());
-    let observed = &readings.observed;
-    let mut problems = match running {
-        Some((view, plan)) => problems::problems_with_plan(view, plan, observed),
-        None => problems::problems(None, observed),
-    };
-    stamp(&mut problems);
-    let is_quorate = |view: &View| observed.votes.map_or(view.sched.quorate, |votes| votes.quorate);
-    let no_addresses = BTreeMap::new();
-    let context = Context {
-        node: &readings.node,
-        live: running.is_some_and(|(view, _)| is_quorate(view)),
-        as_of: readings.as_of,
-        has_status: readings.source != Source::Disk,
-        observed,
-        addresses: readings.engine.as_ref().map_or(&no_addresses, |engine| &engine.addresses),
-        problems: &problems,
-        secrets,
-    };
-    let mut model = build::model(cluster, &context);
-    model.status.cursor = Some(readings.cursor.to_string());
-    (model, problems)
 }

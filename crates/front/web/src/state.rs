@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use admin::secrets::Catalog;
 use admin::source::CibLocation;
 use events::{Event, Journal};
 use tokio::sync::{Semaphore, broadcast, watch};
@@ -14,9 +15,7 @@ use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
 use crate::snapshot::{Snapshot, Visible};
 
-mod catalog;
 mod plans;
-pub(crate) use catalog::Catalog;
 pub(crate) use plans::{Effect, Entry, PlanStore, Progress, Proposal};
 
 /// How long a request waits for a free worker in [`AppState::compute`].

@@ -1,8 +1,6 @@
 //! The threads that keep the snapshot current. HTTP clients read the snapshot, so their number does
 //! not affect the load on the daemons.
 
-mod corosync;
-mod daemons;
 mod heap;
 mod problem_events;
 mod survival;
@@ -20,7 +18,7 @@ use xml::Element;
 use crate::model::Time;
 use crate::snapshot::{Readings, Snapshot, Source};
 use crate::state::{AppState, Backend, LiveEvent};
-use daemons::Daemons;
+use admin::daemons::Daemons;
 use problem_events::ProblemEvents;
 use survival::Simulator;
 

@@ -135,6 +135,21 @@ impl fmt::Display for AgentName {
     }
 }
 
+impl AgentName {
+    /// Whether the name is safe to use in a path: it cannot lead out of the agent directories.
+    pub fn is_plain(&self) -> bool {
+        let is_nested = self.kind.contains('/') && self.class != Class::Stonith;
+        !is_nested
+            && self.kind.split('/').all(is_file_name)
+            && self.provider.as_deref().is_none_or(is_file_name)
+    }
+}
+
+/// Whether a part of an agent's name is a plain file name.
+pub fn is_file_name(name: &str) -> bool {
+    !name.is_empty() && !name.starts_with(['.', '-']) && !name.contains(['/', '\0'])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

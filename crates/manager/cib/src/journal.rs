@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use base::secrets::{HIDDEN, is_secret};
 use xml::Element;
 
 use crate::version::CibVersion;
@@ -13,9 +14,6 @@ use crate::{diff, digest, patch};
 const CHANGES_MAX: usize = 500;
 /// The limit on the total size of the patches, in bytes. The oldest are dropped first.
 const TEXT_MAX: usize = 4 << 20;
-
-/// The placeholder for a password.
-pub const HIDDEN: &str = "******";
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
@@ -93,12 +91,6 @@ fn unversioned(cib: &Element) -> Element {
 
 fn same_epoch(one: CibVersion, other: CibVersion) -> bool {
     (one.admin_epoch, one.epoch) == (other.admin_epoch, other.epoch)
-}
-
-/// Whether a parameter of that name is a password.
-pub fn is_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    name.contains("passw") || name.contains("secret")
 }
 
 /// Replaces passwords with [`HIDDEN`].

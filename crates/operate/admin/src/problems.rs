@@ -3,14 +3,12 @@
 
 use std::time::Duration;
 
-use base::NodeId;
 use cib::ResultCode;
-use corosync_client::cfg::Cfg;
-use corosync_client::votequorum::{FLAG_QUORATE, Votequorum};
 use pacemaker_client::client::Client;
 use status::View;
-use status::problems::{Link, Observed, Problem, Votes, problems};
+use status::problems::{Observed, Problem, Votes, problems};
 
+use crate::daemons::Corosync;
 use crate::source::CibLocation;
 
 /// The daemons to check, with their IPC services. The CIB manager and pacemakerd are not listed,
@@ -37,50 +35,33 @@ pub fn read(
     Ok((view, found))
 }
 
-/// Lists the problems in `view`. For the running local cluster, this also queries the daemons.
+/// Lists the problems in `view`, without secrets. For the running local cluster, this also queries
+/// the daemons.
 pub fn of(view: &View) -> Vec<Problem> {
+    let mut observed = Observed::default();
     // A remote node has neither corosync nor daemons of its own.
-    let observed = match view.live.as_ref().filter(|live| live.pacemakerd.is_some()) {
-        None => Observed::default(),
-        Some(_) => Observed {
-            votes: votes(),
-            links: links(view).unwrap_or_default(),
-            daemons_down: daemons_down(),
-            ..Observed::default()
-        },
-    };
-    problems(Some(view), &observed)
+    if view.live.as_ref().is_some_and(|live| live.pacemakerd.is_some()) {
+        // The CIB identifies a cluster node by its corosync id.
+        let name = |id: u32| {
+            let node = view.sched.nodes.iter().find(|node| node.id == id.to_string())?;
+            Some(node.name.to_string())
+        };
+        if let Ok(report) = Corosync::connect().and_then(|mut it| it.report(name)) {
+            (observed.votes, observed.links) = (Some(report.votes), report.links);
+        }
+        observed.daemons_down = daemons_down();
+    }
+    let mut found = problems(Some(view), &observed);
+    if found.iter().any(|problem| problem.reason.is_some()) {
+        let secrets = crate::secrets::of(&[&view.cib]);
+        found.iter_mut().for_each(|problem| secrets.redact_problem(problem));
+    }
+    found
 }
 
 /// The state of the local votequorum, if it responds.
 pub fn votes() -> Option<Votes> {
-    // Node id 0 selects the local node.
-    let info = Votequorum::connect().ok()?.info(NodeId(0)).ok()?;
-    Some(Votes {
-        quorate: info.flags & FLAG_QUORATE != 0,
-        total: info.total_votes,
-        expected: info.expected_votes,
-        highest_expected: info.highest_expected,
-        needed: info.quorum,
-    })
-}
-
-fn links(view: &View) -> Option<Vec<Link>> {
-    let mut cfg = Cfg::connect().ok()?;
-    let local = cfg.local_get().ok()?;
-    let mut links = Vec::new();
-    for node in view.sched.nodes.iter().filter(|node| node.online) {
-        // The CIB identifies a cluster node by its corosync id.
-        let id = node.id.parse().ok().map(NodeId).filter(|id| *id != local);
-        let Some(status) = id.and_then(|id| cfg.node_status(id).ok()) else { continue };
-        let enabled = (0..).zip(&status.links).filter(|(_, link)| link.enabled);
-        links.extend(enabled.map(|(number, link)| Link {
-            peer: node.name.to_string(),
-            number,
-            up: link.connected,
-        }));
-    }
-    Some(links)
+    Corosync::connect().ok()?.votes().ok()
 }
 
 fn daemons_down() -> Vec<String> {

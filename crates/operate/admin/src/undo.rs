@@ -1,8 +1,8 @@
-//! Describes and undoes configuration changes recorded in the change journal ([`cib::journal`]).
+//! Undoes configuration changes recorded in the change journal ([`cib::journal`]).
 
+use base::secrets::HIDDEN;
 use cib::CibVersion;
-use cib::journal::{HIDDEN, Journal, LookupError, is_secret};
-use cib::patch;
+use cib::journal::{Journal, LookupError};
 use xml::Element;
 
 use crate::change::{self, CibStore, CommitError};
@@ -89,7 +89,7 @@ pub fn undo(
 fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<String>) {
     before.retain_children(|pair| {
         let is_lost = pair.name() == "nvpair" && pair.get("value") == Some(HIDDEN);
-        let is_there = || with_id(after, pair.id().unwrap_or_default()).is_some();
+        let is_there = || after.find_id(pair.id().unwrap_or_default()).is_some();
         let is_dropped = is_lost && !is_there();
         if is_dropped {
             let name = pair.get("name").unwrap_or_default();
@@ -115,134 +115,14 @@ fn keep_passwords(before: &mut Element, after: &Element, not_restored: &mut Vec<
     }
 }
 
-/// Longer values are truncated to this many characters.
-const SHOWN_MAX: usize = 200;
-
-/// Like [`describe`], but for a terminal: line breaks are escaped and long values truncated.
-pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
-    let mut all = describe(&truncated(before), &truncated(after));
-    for line in &mut all {
-        *line = base::text::escape_line(line).into_owned();
-    }
-    all
-}
-
-/// A copy of the CIB with long values truncated. A digest is appended, so values that differ only
-/// in the removed part remain distinct.
-fn truncated(cib: &Element) -> Element {
-    let mut truncated = cib.clone();
-    let is_long = |value: &str| value.len() > SHOWN_MAX && value.chars().count() > SHOWN_MAX;
-    if cib.descendants().any(|one| one.get("value").is_some_and(is_long)) {
-        truncated.for_each_mut(&mut |one| {
-            let Some(value) = one.get("value").filter(|value| is_long(value)) else { return };
-            let start: String = value.chars().take(SHOWN_MAX).collect();
-            let digest = cib::digest::md5_hex(value);
-            let length = value.chars().count();
-            one.set("value", format!("{start}… ({length} characters, MD5 {})", &digest[..8]));
-        });
-    }
-    truncated
-}
-
-/// Describes a change, one line per object.
-pub fn describe(before: &Element, after: &Element) -> Vec<String> {
-    let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
-    patch::changes(&patch)
-        .filter_map(|change| {
-            let owner = owner(change.path);
-            let former = || last_id(change.path).and_then(|id| with_id(before, id));
-            Some(match change.operation {
-                "create" => format!("+ {}", object(change.element?, owner)),
-                "delete" => format!("- {}", object(former()?, owner)),
-                "move" => format!("  {} was reordered", last_id(change.path)?),
-                _ => {
-                    let now = change.element?;
-                    if now.name() == "cib" {
-                        let (was, is) = (before.get("validate-with"), now.get("validate-with"));
-                        return (was != is).then(|| format!("  schema {}", is.unwrap_or("none")));
-                    }
-                    let was = former();
-                    let differs = |name: &str| was.and_then(|was| was.get(name)) != now.get(name);
-                    if now.name() == "nvpair" && differs("value") {
-                        let was = was.map(|was| shown(was, "value")).unwrap_or_default();
-                        format!("  {} (was {was})", object(now, owner))
-                    } else {
-                        let new_values = now.attrs().filter(|(name, _)| differs(name));
-                        let new_values: Vec<String> =
-                            new_values.map(|(name, value)| format!("{name}={value}")).collect();
-                        format!("  {}: {}", object(now, owner), new_values.join(" "))
-                    }
-                }
-            })
-        })
-        .collect()
-}
-
-/// The value of the XML attribute `name`, masked if the element holds a password.
-fn shown(element: &Element, name: &str) -> String {
-    let is_hidden = element.get("name").is_some_and(is_secret);
-    if is_hidden { HIDDEN.to_owned() } else { element.get(name).unwrap_or_default().to_owned() }
-}
-
-/// How an element is named in a description.
-fn object(element: &Element, owner: Option<&str>) -> String {
-    let own = element.id().unwrap_or_default();
-    let of = match owner {
-        Some(owner) if owner != own => format!("{owner}: "),
-        _ => String::new(),
-    };
-    let pair = |pair: &Element| {
-        format!("{}={}", pair.get("name").unwrap_or_default(), shown(pair, "value"))
-    };
-    if element.name() == "nvpair" {
-        return of + &pair(element);
-    }
-    let is_set = element.name().ends_with("_attributes") || element.name().ends_with("_set");
-    let pairs: Vec<String> = element.children_named("nvpair").map(pair).collect();
-    if is_set && !pairs.is_empty() {
-        format!("{of}{}", pairs.join(" "))
-    } else {
-        format!("{of}{} {own}", element.name()).trim_end().to_owned()
-    }
-}
-
-fn with_id<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
-    cib.descendants().find(|element| element.id() == Some(id))
-}
-
-/// The ids in a patch's XPath, outermost first.
-fn ids(path: &str) -> impl Iterator<Item = &str> {
-    path.split("[@id='").skip(1).filter_map(|rest| rest.split('\'').next())
-}
-
-fn last_id(path: &str) -> Option<&str> {
-    ids(path).last()
-}
-
-/// The id of the object that contains a patch's target: the primitive, or else the outermost
-/// resource, node, constraint or option set.
-fn owner(path: &str) -> Option<&str> {
-    let primitive =
-        path.split_once("/primitive[@id='").and_then(|(_, rest)| rest.split_once("']/"));
-    primitive.map(|(id, _)| id).or_else(|| ids(path).next())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::change::PatchError;
+    use cib::patch;
 
-    #[test]
-    fn a_parameter_of_a_group_member_is_described_under_the_member() {
-        let cib = |port: u16| {
-            let text = format!(
-                "<cib><configuration><resources><group id='web'><primitive id='server'>\
-                 <instance_attributes id='s'><nvpair id='p' name='port' value='{port}'/>\
-                 </instance_attributes></primitive></group></resources></configuration></cib>"
-            );
-            xml::parse(&text).unwrap()
-        };
-        assert_eq!(describe(&cib(80), &cib(81)), ["  server: port=81 (was 80)"]);
+    fn describe(before: &Element, after: &Element) -> Vec<String> {
+        crate::describe::describe(before, after, &status::secrets::Secrets::default())
     }
 
     struct MemoryStore {
@@ -353,7 +233,13 @@ mod tests {
             .collect();
         assert_eq!(
             descriptions,
-            [vec!["- primitive a"], vec!["  a: fake=2 (was 1)", "+ primitive b"]]
+            [
+                vec!["- primitive a"],
+                vec![
+                    "  a: fake=2 (was 1)",
+                    "+ primitive b ocf:heartbeat:Dummy fake=1 password=******"
+                ]
+            ]
         );
         cluster.change(&dummy("b", "2"));
         let step = cluster.journal.walk(&cluster.cib).unwrap().next().unwrap();
@@ -382,7 +268,11 @@ mod tests {
             cluster.change(&dummy("a", value).replace('\n', "&#10;"));
         }
         for step in cluster.journal.walk(&cluster.cib).unwrap() {
-            let summary = summarize(&step.before, &step.after);
+            let summary = crate::describe::summarize(
+                &step.before,
+                &step.after,
+                &status::secrets::Secrets::default(),
+            );
             assert!(summary.iter().any(|line| line.contains("a: fake=")), "{summary:?}");
             assert!(
                 summary.iter().all(|line| !line.contains('\n') && line.len() < 1000),

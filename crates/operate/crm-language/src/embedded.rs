@@ -4,7 +4,7 @@
 //! that run are installed agents, for their metadata.
 
 use admin::cluster::Cluster;
-use agents::class::{AgentName, Class};
+use agents::class::is_file_name;
 use xml::Element;
 
 use crate::InstalledAgents;
@@ -27,18 +27,6 @@ pub struct Missing {
     pub name: String,
     /// The ids of the objects that do exist.
     pub known: Vec<String>,
-}
-
-/// Whether an agent's name is safe to use in a path: it cannot lead out of the agent directories.
-pub fn is_plain_agent(agent: &AgentName) -> bool {
-    let is_nested = agent.kind.contains('/') && agent.class != Class::Stonith;
-    !is_nested
-        && agent.kind.split('/').all(is_file_name)
-        && agent.provider.as_deref().is_none_or(is_file_name)
-}
-
-fn is_file_name(name: &str) -> bool {
-    !name.is_empty() && !name.starts_with(['.', '-']) && !name.contains(['/', '\0'])
 }
 
 /// Resolves installed agents, but never searches for a name that is a path.

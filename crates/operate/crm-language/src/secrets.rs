@@ -1,12 +1,12 @@
 //! Masks secret values. `configure show` prints `******` for them, while `save` and `edit` use the
 //! real values. Loading a masked value keeps the existing one (`spec/crmsh.md` §6).
 
+use base::secrets::HIDDEN;
 use xml::Element;
 
 use crate::session::{EditError, Session, section_of};
 use crate::show::is_resource;
 
-const MASK: &str = "******";
 /// Whether a name matches a pattern with the wildcards `*` and `?`.
 pub fn glob_matches(pattern: &str, name: &str) -> bool {
     let mut rest = pattern.chars();
@@ -38,7 +38,7 @@ pub fn masked(session: &Session, patterns: &[String]) -> Session {
     {
         configuration.for_each_mut(&mut |element| {
             if is_secret(element) {
-                element.set("value", MASK);
+                element.set("value", HIDDEN);
             }
         });
     }
@@ -47,7 +47,7 @@ pub fn masked(session: &Session, patterns: &[String]) -> Session {
 
 /// Replaces each mask with the existing value from `session`. Fails if there is none.
 pub fn restore(element: &mut Element, session: &Session) -> Result<(), EditError> {
-    let has_mask = |element: &Element| element.get("value") == Some(MASK);
+    let has_mask = |element: &Element| element.get("value") == Some(HIDDEN);
     if !element.descendants().any(has_mask) {
         return Ok(());
     }
@@ -59,7 +59,7 @@ pub fn restore(element: &mut Element, session: &Session) -> Result<(), EditError
 fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Result<(), EditError> {
     let scope = scope_of(element);
     for child in element.children_mut() {
-        if child.name() == "nvpair" && child.get("value") == Some(MASK) {
+        if child.name() == "nvpair" && child.get("value") == Some(HIDDEN) {
             let value = existing_value(session, owner, child.get("name").unwrap_or(""), &scope)?;
             child.set("value", value);
             continue;
@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(Some(&back), session.object("g"));
         let mut other = Element::new("primitive").with("id", "new").with_child(
             Element::new("instance_attributes")
-                .with_child(Element::new("nvpair").with("name", "password").with("value", MASK)),
+                .with_child(Element::new("nvpair").with("name", "password").with("value", HIDDEN)),
         );
         let error = restore(&mut other, &session).unwrap_err();
         assert!(error.to_string().contains("new") && error.to_string().contains("password"));

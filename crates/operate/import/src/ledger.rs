@@ -261,12 +261,7 @@ pub struct File<'a> {
 
 /// Returns the value for the report: asterisks if `name` suggests a secret.
 pub fn mask_secret<'a>(name: &str, value: &'a str) -> &'a str {
-    let name = name.to_ascii_lowercase();
-    let is_secret = ["pass", "secret", "community", "auth_key", "snmp_priv"]
-        .iter()
-        .any(|word| name.contains(word))
-        && !name.contains("script");
-    if is_secret && !value.is_empty() { "******" } else { value }
+    if base::secrets::is_secret(name) && !value.is_empty() { base::secrets::HIDDEN } else { value }
 }
 
 #[cfg(test)]
@@ -291,7 +286,7 @@ mod tests {
     #[test]
     fn secrets_are_hidden() {
         assert_eq!(mask_secret("passwd", "x"), "******");
-        assert_eq!(mask_secret("passwd_script", "/x"), "/x");
+        assert_eq!(mask_secret("login", "x"), "x");
         assert_eq!(mask_secret("ip", "x"), "x");
     }
 }

@@ -1,6 +1,7 @@
 //! Masks secrets in reports, which are often sent to third parties.
 //!
-//! The value of every variable whose name matches `passw.*` or a `-p` pattern becomes `******`, in
+//! The value of every variable whose name matches `passw.*` or a `-p` pattern, and of every secret
+//! parameter, becomes `******`, in
 //! any notation: `name="passwd" value="x"`, `passwd=x` or `passwd: x`. Values masked in the
 //! configuration are also masked wherever else they occur, such as in an agent's log lines. Masking
 //! too much is harmless, so patterns are unanchored and ignore case.
@@ -9,8 +10,9 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use regex_lite::Regex;
+use status::secrets::Secrets;
 
-pub const MASK: &str = "******";
+pub use base::secrets::HIDDEN as MASK;
 
 /// The minimum length of a remembered secret, in bytes. Shorter values are not searched for in
 /// other texts, where they would match ordinary words.
@@ -66,6 +68,8 @@ pub struct Masker {
     commands: [Regex; 2],
     /// Secret values to mask wherever they occur.
     known: BTreeSet<String>,
+    /// Those of the first CIB that was learned.
+    secrets: Option<Secrets>,
 }
 
 impl Masker {
@@ -85,6 +89,7 @@ impl Masker {
                 build(r"cibsecret(?:\s+-\S+)*\s+set\s+\S+\s+(\S+)\s+(\S.*)")?,
             ],
             known: BTreeSet::new(),
+            secrets: None,
         })
     }
 
@@ -102,7 +107,7 @@ impl Masker {
             Some(found) => found.get(2),
             None => parameter
                 .captures(segment)
-                .filter(|found| self.is_secret(&found[1]))
+                .filter(|found| self.is_secret_parameter(&found[1]))
                 .and_then(|found| found.get(2)),
         };
         match found {
@@ -120,13 +125,27 @@ impl Masker {
         self.names.iter().any(|known| known.pattern.is_match(name))
     }
 
+    /// The wider rule, for names of parameters. In other text it would match `token: 3000` and
+    /// `transition-key`.
+    fn is_secret_parameter(&self, name: &str) -> bool {
+        self.is_secret(name)
+            || base::secrets::is_secret(name)
+            || self.secrets.as_ref().is_some_and(|secrets| secrets.is_secret(name))
+    }
+
     /// A fast check that may give false positives.
     fn may_hold_secret(&self, segment: &str) -> bool {
-        self.names.iter().any(|name| name.may_be_in(segment)) || segment.contains("cibsecret")
+        self.names.iter().any(|name| name.may_be_in(segment))
+            || ["cibsecret", "<nvpair", "crm_resource"].iter().any(|word| segment.contains(word))
     }
 
     /// Records the secrets in a text, so that they are also masked elsewhere.
     pub fn learn(&mut self, text: &str) {
+        if self.secrets.is_none() && text.trim_start().starts_with("<cib ") {
+            self.secrets = xml::parse(text).ok().map(|cib| admin::secrets::of(&[&cib]));
+            let values = self.secrets.iter().flat_map(Secrets::values).cloned();
+            self.known.extend(values.filter(|it| it.len() >= REMEMBERED_MIN && it != "lrm://"));
+        }
         let mut found = BTreeSet::new();
         drop(self.mask_segments(text, &mut |value| {
             let value = unquoted(value);
@@ -183,10 +202,10 @@ impl Masker {
 
     /// Masks the values of secret keys. If `name` or `id` names a secret, also masks `value`.
     fn mask_pairs(&self, segment: &str, found: &mut dyn FnMut(&str)) -> String {
-        let named = self
-            .pairs
-            .captures_iter(segment)
-            .any(|pair| matches!(&pair[1], "name" | "id") && self.is_secret(unquoted(&pair[3])));
+        let named = self.pairs.captures_iter(segment).any(|pair| match &pair[1] {
+            "name" => self.is_secret_parameter(unquoted(&pair[3])),
+            key => key == "id" && self.is_secret(unquoted(&pair[3])),
+        });
         let mut out = String::with_capacity(segment.len());
         let mut done = 0;
         for pair in self.pairs.captures_iter(segment) {

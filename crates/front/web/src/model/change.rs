@@ -9,7 +9,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::Schema;
 use utoipa::{PartialSchema, ToSchema};
 
-use super::time::Time;
+use super::Time;
 
 /// The number that `quorate changes` shows: the CIB version as `[ADMIN_EPOCH.]EPOCH[+NUM_UPDATES]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,9 +7,9 @@ use scheduler::text::{base_id, scan_int};
 use scheduler::whatif::{ExecutedAction, Locations};
 use xml::Element;
 
-use super::cluster::Location;
+use super::Location;
+use super::build::{history, role_of};
 use super::plan::{NotRunning, Outcome};
-use super::resources::{history, role_of};
 
 /// What the cluster would do. The fields mean the same as in a [`Plan`](super::Plan).
 #[derive(Clone, Debug, Default, PartialEq)]

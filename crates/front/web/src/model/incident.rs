@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::time::Time;
+use super::Time;
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct Incident {

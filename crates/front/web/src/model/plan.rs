@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::Time;
 use super::change::ChangeNumber;
-use super::cluster::{Location, ResourceRole};
-use super::time::Time;
-use super::words::words;
+use super::{Location, ResourceRole};
+use status::words;
 
 words! {
     FenceAction { Reboot = "reboot", Off = "off", }

@@ -10,8 +10,8 @@ use super::plan::force_button;
 use super::url;
 use super::widgets::{Context, error_box, sentence, working};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::HIDDEN;
 use crate::model::{Agent, AgentParameter, Op, Resource, Section};
+use status::secrets::HIDDEN;
 
 /// The prefixes of a parameter's two fields: the edited value, and the value that the form showed.
 const VALUE: &str = "value.";

@@ -14,8 +14,8 @@ use super::widgets::{
 };
 use super::{board, headline, time, url};
 use crate::error::Result;
-use crate::model::secrets::HIDDEN;
 use crate::model::{Change, Operation, Resource, ResourceKind, ResourceRole, ResourceState};
+use status::secrets::HIDDEN;
 
 const OPERATIONS_MAX: usize = 30;
 /// The number of clone instances whose placement is explained.

@@ -1,7 +1,7 @@
 //! The equivalent shell command for each operation. Plans only display it; it is never run.
 
-use crate::model::secrets::Secrets;
 use crate::model::{FenceAction, Op, ResourceRole, Section, Time};
+use status::secrets::Secrets;
 
 /// The ISO 8601 duration from now until `until`.
 pub(super) fn lifetime(until: Time) -> String {

@@ -11,11 +11,11 @@ use xml::Element;
 use super::{access, configure, effects, propose, simulate};
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::Secrets;
 use crate::model::{ChangeNumber, Commit, Model, NotRunning, Op, Plan, ResourceRole, Time};
 use crate::services::changes::{TOOL, author};
 use crate::snapshot::Snapshot;
 use crate::state::{AppState, Cancelled, Effect, Entry, Progress, Proposal, blocking};
+use status::secrets::Secrets;
 
 /// How long to wait for the cluster to be at rest. After this time the plan has expired, so no
 /// client can request the result.

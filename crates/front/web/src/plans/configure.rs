@@ -18,10 +18,10 @@ use xml::Element;
 use super::access;
 use crate::auth::TOKEN_SET;
 use crate::error::{self, Error, ErrorKind, Place, Result};
-use crate::model::secrets::{HIDDEN, Secrets, without_status};
 use crate::model::{ChangeNumber, Op};
 use crate::services::changes;
 use crate::state::AppState;
+use status::secrets::{HIDDEN, Secrets, without_status};
 
 /// The cluster options that the controller maintains.
 const MAINTAINED: [&str; 5] =

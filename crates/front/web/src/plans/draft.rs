@@ -15,10 +15,10 @@ use xml::Element;
 use super::{access, commands, configure, simulate};
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::{HIDDEN, Secrets};
 use crate::model::{FenceAction, Op, ResourceRole, Section, Time};
 use crate::services::changes::TOOL;
 use crate::state::{AppState, Effect};
+use status::secrets::{HIDDEN, Secrets};
 
 const NAME_MAX: usize = 256;
 /// The longest lifetime of a move or ban: ten years.

@@ -9,10 +9,10 @@ use super::draft::Draft;
 use super::{access, commands, configure, simulate};
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::{Secrets, without_status};
 use crate::model::{Op, Plan, Time, build};
 use crate::services::changes;
 use crate::state::{AppState, Cancelled, Proposal};
+use status::secrets::{Secrets, without_status};
 
 const LIFETIME_MS: i64 = 600_000;
 const ID_DIGITS: usize = 16;
@@ -29,9 +29,7 @@ fn new_id() -> Result<String> {
 
 /// The secrets of two versions of the configuration.
 pub(super) fn secrets_of(state: &AppState, old: &Element, new: &Element) -> Secrets {
-    // The catalog remembers the agents of `old`, so the next call includes their parameters.
-    state.catalog().private_parameters(old);
-    Secrets::new(old, state.catalog().private_parameters(new)).and_those_of(new)
+    state.catalog().secrets(&[old, new])
 }
 
 /// Merges the caller's change, from `read` to `wanted`, into the unfiltered CIB `real`. Checks the
@@ -113,7 +111,7 @@ pub(super) fn propose(
     let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
     configure::keep_tokens(&read, &mut wanted);
     let secrets = secrets_of(state, &real, &wanted);
-    let changes = secrets.describe(&read, &wanted);
+    let changes = admin::describe::describe_change(&read, &wanted, &secrets);
     if changes.is_empty() && merge::patch(&read, &wanted).is_none() {
         wanted = read.clone();
     } else {

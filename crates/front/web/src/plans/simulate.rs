@@ -11,10 +11,10 @@ use scheduler::whatif::{self, Events, Placement};
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::Secrets;
 use crate::model::{Forecast, Location, NodeState, NotRunning, Outcome, Time, build};
 use crate::services::changes::TOOL;
 use crate::state::{AppState, Effect};
+use status::secrets::Secrets;
 
 /// Rejects the claim that a node is off while it is a member.
 pub(super) fn require_absent(state: &AppState, node: &str) -> Result<()> {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use admin::describe::describe_change;
 use cib::journal::{Journal, Step};
 use cib::store::Store;
 use xml::Element;
 
 use crate::auth::{Caller, CallerKind};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::Secrets;
 use crate::model::{Change, ChangeNumber, Time};
 use crate::state::AppState;
 
@@ -106,9 +106,7 @@ pub(crate) fn journal(
 /// `None` if the caller may see no part of the change.
 fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) -> Option<Change> {
     let Step { change, mut before, mut after } = step;
-    // The catalog remembers the agents of `before`, so the next call includes their parameters.
-    state.catalog().private_parameters(&before);
-    let secrets = Secrets::new(&after, state.catalog().private_parameters(&after));
+    let secrets = state.catalog().secrets(&[&before, &after]);
     let restricted = caller.restricted(now);
     if let Some(account) = restricted {
         // The current ACLs apply, not those at the time of the change.
@@ -119,7 +117,7 @@ fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) ->
             *cib = readable.unwrap_or_else(|| Element::new("cib"));
         }
     }
-    let changes = secrets.describe(&before, &after);
+    let changes = describe_change(&before, &after, &secrets);
     if restricted.is_some() && changes.is_empty() {
         return None;
     }

@@ -8,10 +8,10 @@ use xml::Element;
 
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::secrets::without_status;
 use crate::model::{Agent, AgentAction, AgentParameter, Operation, build};
 use crate::snapshot::Visible;
 use crate::state::AppState;
+use status::secrets::without_status;
 
 pub use crm_language::embedded::Format;
 
@@ -95,7 +95,7 @@ pub async fn agent(state: &AppState, name: &str) -> Result<Agent> {
         let seconds =
             |text: Option<String>| Some(base::interval::parse(&text?).ok()?.as_secs_f64());
         let parameters = metadata.parameters.into_iter().map(|it| AgentParameter {
-            secret: it.private || cib::journal::is_secret(&it.name),
+            secret: it.private || base::secrets::is_secret(&it.name),
             name: it.name,
             kind: it.content_type,
             required: it.required,

@@ -110,8 +110,7 @@ fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<E
     })?;
     let now = cib.get("execution-date").and_then(scheduler::text::scan_int);
     let input = build::input(&cib, now.unwrap_or_else(status::clock::now));
-    let secrets =
-        crate::model::secrets::Secrets::new(&cib, state.catalog().private_parameters(&cib));
+    let secrets = state.catalog().secrets(&[&cib]);
     Ok((Arc::new(secrets.mask_for_scheduler(&cib)), input))
 }
 

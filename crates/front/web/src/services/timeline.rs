@@ -55,21 +55,7 @@ pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
             event.text = format!("{} planned a transition.", event.node);
         }
     }
-    let redact = |text: &mut String| *text = visible.secrets.redact(text);
-    redact(&mut event.text);
-    match &mut event.data {
-        EventData::Action { says, .. }
-        | EventData::Fencing { says, .. }
-        | EventData::Problem { says, .. }
-        | EventData::Alert { says, .. } => says.iter_mut().for_each(redact),
-        EventData::Resource { says, details, .. } => {
-            says.iter_mut().chain(details).for_each(redact)
-        }
-        EventData::Decision { steps, .. } => {
-            steps.iter_mut().filter_map(|step| step.reason.as_mut()).for_each(redact);
-        }
-        _ => {}
-    }
+    visible.secrets.redact_event(&mut event);
     Some(event)
 }
 

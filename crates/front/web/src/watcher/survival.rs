@@ -6,11 +6,9 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use scheduler::survive::{Baseline, Quorum};
-use status::problems::NotSurvived;
+use scheduler::survive::Quorum;
 use xml::Element;
 
-use crate::model::{Time, build};
 use crate::snapshot::{Snapshot, Survival};
 
 /// A nice value.
@@ -57,22 +55,11 @@ impl Simulator {
             (node.state, node.standby, &node.ran, node.attributes.len()).hash(&mut hasher);
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
-        // The simulation derives quorum from the number of nodes, ignoring a quorum device and
-        // nodes with other than one vote. So check with the real votes whether quorum survives the
-        // loss of any one member.
-        let members = snapshot.readings.engine.iter().flat_map(|engine| &engine.members);
-        let most = members.map(|member| member.votes).max();
-        let keeps_quorum = snapshot
-            .readings
-            .observed
-            .votes
-            .zip(most)
-            .is_some_and(|(votes, most)| votes.total.saturating_sub(most) >= votes.needed);
-        keeps_quorum.hash(&mut hasher);
+        let quorum = snapshot.readings.quorum_after_a_loss();
+        matches!(quorum, Quorum::Always).hash(&mut hasher);
         let mut work = self.work();
         if std::mem::replace(&mut work.key, hasher.finish()) != work.key {
-            work.request =
-                Some((cib.clone(), if keeps_quorum { Quorum::Always } else { Quorum::Count }));
+            work.request = Some((cib.clone(), quorum));
             self.0.1.notify_one();
         }
     }
@@ -86,31 +73,13 @@ impl Simulator {
             let waited = self.0.1.wait_while(self.work(), |work| work.request.is_none());
             let request = waited.unwrap_or_else(PoisonError::into_inner).request.take();
             let Some((cib, quorum)) = request else { continue };
-            match catch_unwind(AssertUnwindSafe(|| self.simulate(&cib, quorum))) {
+            match catch_unwind(AssertUnwindSafe(|| {
+                Survival::simulate(&cib, quorum, || self.work().request.is_some())
+            })) {
                 Ok(Some(survival)) => self.work().result = Some(Arc::new(survival)),
                 Ok(None) => {}
                 Err(_) => self.work().result = None,
             }
         }
-    }
-
-    /// `None` if a newer request arrived.
-    fn simulate(&self, cib: &Arc<Element>, quorum: Quorum) -> Option<Survival> {
-        let baseline = Baseline::new(cib, build::input(cib, Time::now().s()), quorum);
-        let simulator = baseline.simulator();
-        let mut survival = Survival::default();
-        for set in baseline.sets(1) {
-            if self.work().request.is_some() {
-                return None;
-            }
-            let verdict = simulator.try_set(&set);
-            let node = verdict.failed.first()?.to_string();
-            survival.survived.insert(node.clone(), verdict.is_survived());
-            if !verdict.is_survived() {
-                let resources = verdict.lost.iter().map(|loss| loss.resource.to_string()).collect();
-                survival.not_survived.push(NotSurvived { node, resources });
-            }
-        }
-        Some(survival)
     }
 }

@@ -249,9 +249,14 @@ impl Runner {
                     }
                 }
             }
-            Some(end) => {
+            Some(mut end) => {
                 self.jobs.remove(&number);
-                self.operations.remove(&number);
+                // What the agent printed goes into logs, the CIB and events.
+                if let Some(Operation { secrets, .. }) = self.operations.remove(&number) {
+                    for text in end.outcome.reason.iter_mut().chain([&mut end.stderr]) {
+                        *text = base::secrets::redact(text, &secrets);
+                    }
+                }
                 let label = self.labels.remove(&number).unwrap_or_default();
                 let pid = before.map_or_else(|| "none".to_owned(), |pid| pid.to_string());
                 for line in end.stderr.lines().filter(|line| !line.trim().is_empty()) {

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use agents::exit_status::error_text;
-use cib::journal::is_secret;
+use base::secrets::is_secret;
 use md5::{Digest, Md5};
 
 /// Has one directory per resource, with a value file and an MD5 file for each parameter.

@@ -66,6 +66,8 @@ struct Shell {
     runs: BTreeMap<u64, Run>,
     /// The runs that are recorded in the journal when they end.
     attempts: BTreeMap<u64, DeviceAttempt>,
+    /// The secret values that each running agent received, to mask them in its errors.
+    secret_values: BTreeMap<u64, Vec<String>>,
     last_metadata_run: u64,
     /// Unanswered requests by ticket number: client, IPC request id, IPC flags.
     tickets: BTreeMap<u64, (u64, i32, u32)>,
@@ -150,6 +152,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         agent_dirs: AgentDirs::system(),
         runs: BTreeMap::new(),
         attempts: BTreeMap::new(),
+        secret_values: BTreeMap::new(),
         last_metadata_run: METADATA_RUNS,
         tickets: BTreeMap::new(),
         last_ticket: 0,
@@ -381,7 +384,10 @@ impl Shell {
         timeout: Duration,
     ) {
         self.attempts.extend(DeviceAttempt::of(device, &call).map(|attempt| (job, attempt)));
+        let names = secrets::names(&call.params);
         let secrets = secrets::substitute(SECRETS_DIR.path(), device, &mut call.params);
+        let values = names.iter().filter_map(|name| call.params.get(name).cloned());
+        self.secret_values.insert(job, values.collect());
         match (secrets, self.agent_dirs.fence_program(agent)) {
             (Err(error), _) => {
                 base::error!("Not running {agent} for {device}: {error}");
@@ -456,6 +462,8 @@ impl Shell {
         stdout: String,
         stderr: String,
     ) {
+        let values = self.secret_values.remove(&number).unwrap_or_default();
+        let stderr = base::secrets::redact(&stderr, &values);
         if let Some(attempt) = self.attempts.remove(&number) {
             events::submit(&attempt.ended(&ended, &stderr));
         }

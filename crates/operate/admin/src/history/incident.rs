@@ -23,6 +23,7 @@ use xml::Element;
 
 use super::records::Line;
 use super::transitions::Transition;
+use crate::describe::summarize;
 use crate::undo;
 use downtime::{Change, DETECTION_DELAY_MAX_MS, Downtime};
 
@@ -457,13 +458,14 @@ fn last_change_from_inputs(
         cib.retain_children(|section| section.name() != "status");
         cib
     };
+    let secrets = crate::secrets::of(&[&now.cib]);
     let new = without_status(Element::clone(&now.cib));
     Some(ConfigChange {
         written: clock::from_ctime(&get("cib-last-written"))?,
         user: get("update-user"),
         client: get("update-client"),
         origin: get("update-origin"),
-        what: older.map_or(Vec::new(), |old| undo::summarize(&without_status(old), &new)),
+        what: older.map_or(Vec::new(), |old| summarize(&without_status(old), &new, &secrets)),
     })
 }
 

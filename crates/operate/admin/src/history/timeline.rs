@@ -65,6 +65,19 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
     Ok(Timeline { events: reader.collection.into_events(), unreachable: reader.unreachable })
 }
 
+/// Like [`read`], with the configuration's secrets masked.
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_masked(filter: &Filter) -> Result<Timeline, String> {
+    let mut timeline = read(filter)?;
+    if timeline.events.iter().any(|event| event.data.says().is_some()) {
+        let secrets = crate::secrets::of_this_node();
+        timeline.events.iter_mut().for_each(|event| secrets.redact_event(event));
+    }
+    Ok(timeline)
+}
+
 /// Connects to the CIB manager. Returns the cluster nodes, and whether each is online.
 fn connect() -> Option<(Live, Vec<(String, bool)>)> {
     let mut manager = Live::connect("cib_ro", "quorate").ok()?;

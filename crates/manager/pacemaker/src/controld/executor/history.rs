@@ -271,6 +271,14 @@ impl OpRecord {
             op.set("op-force-restart", padded_list(names.iter().copied()));
             op.set("op-restart-digest", digest(&restart, escaping));
         }
+        // The executor has masked the secrets that it knows by name.
+        if self.did_fail() {
+            let marked = metadata.marked_private().filter_map(|name| all.get(name));
+            op.set(
+                "exit-reason",
+                base::secrets::redact(&self.exit_reason, &Vec::from_iter(marked)),
+            );
+        }
         let private: Vec<&str> = metadata.private_parameters();
         if !private.is_empty() {
             let secure: BTreeMap<&str, &str> = all

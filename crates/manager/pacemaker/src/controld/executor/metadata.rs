@@ -67,7 +67,12 @@ impl Metadata {
         }
     }
 
-    /// Parameters that must not be shown.
+    /// The parameters that the agent itself marks as private.
+    pub fn marked_private(&self) -> impl Iterator<Item = &str> {
+        self.private.iter().map(String::as_str)
+    }
+
+    /// The parameters that the secure digest leaves out.
     pub fn private_parameters(&self) -> Vec<&str> {
         if self.private.is_empty() {
             PRIVATE_BY_NAME.into_iter().filter(|name| self.all.contains(*name)).collect()

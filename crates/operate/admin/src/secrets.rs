@@ -1,4 +1,4 @@
-//! Caches the metadata of agents, because reading it starts a process.
+//! Finds the secrets of a configuration, including the parameters that agents mark as private.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,19 +6,47 @@ use std::sync::{Arc, Mutex, PoisonError};
 use agents::class::AgentName;
 use agents::find::AgentDirs;
 use agents::meta::Metadata;
+use status::secrets::Secrets;
 use xml::Element;
 
+use crate::source::{CibLocation, OpenMode};
+
+/// Caches the metadata of agents, because reading it starts a process.
 #[derive(Default)]
 pub struct Catalog {
     /// The private parameters of each installed agent that was looked up.
     private: Mutex<BTreeMap<AgentName, Arc<[String]>>>,
 }
 
+/// The secrets of these versions of a configuration. Runs each of its agents once.
+pub fn of(versions: &[&Element]) -> Secrets {
+    static CATALOG: Catalog = Catalog { private: Mutex::new(BTreeMap::new()) };
+    CATALOG.secrets(versions)
+}
+
+/// The secrets of this node's configuration, whether or not the cluster runs.
+pub fn of_this_node() -> Secrets {
+    let live = CibLocation::local().open("quorate", OpenMode::ReadOnly);
+    let stored = || {
+        let text = std::fs::read_to_string(base::paths::CIB.path().join("cib.xml")).ok()?;
+        xml::parse(&text).ok()
+    };
+    let cib = live.and_then(|mut source| source.document()).ok().or_else(stored);
+    of(&Vec::from_iter(&cib))
+}
+
 impl Catalog {
+    /// The secrets of these versions of a configuration.
+    pub fn secrets(&self, versions: &[&Element]) -> Secrets {
+        let marked = versions.iter().flat_map(|cib| self.private_parameters(cib)).collect();
+        let none = Secrets::new(&Element::new("cib"), marked);
+        versions.iter().fold(none, |secrets, cib| secrets.and_those_of(cib))
+    }
+
     /// Reads an agent's metadata; `None` if it is not installed. Blocks.
     pub fn read(&self, agent: &AgentName) -> Option<Result<Metadata, String>> {
         let places = AgentDirs::system();
-        if !crm_language::embedded::is_plain_agent(agent) || !places.exists(agent) {
+        if !agent.is_plain() || !places.exists(agent) {
             return None;
         }
         let metadata = agents::run::metadata(agent, &places).map_err(|error| error.to_string());

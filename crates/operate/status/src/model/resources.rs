@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use crate::{Show, View};
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
 use scheduler::text::{base_id, scan_int};
 use scheduler::{ClusterState, Plan};
-use status::{Show, View};
 use xml::Element;
 
 use super::cluster::{
     Failure, Instance, Location, Operation, Resource, ResourceKind, ResourceRole, ResourceState,
 };
-use super::secrets::Secrets;
 use super::time::Time;
+use crate::secrets::Secrets;
 
 /// All configured resources, each followed by its members.
 pub fn all(view: &View, plan: &Plan, secrets: &Secrets) -> Vec<Resource> {

@@ -1,20 +1,16 @@
 //! Finds and masks the secrets of a configuration.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-pub use cib::journal::HIDDEN;
+pub use base::secrets::HIDDEN;
+use events::{Event, EventData};
 use xml::Element;
-
-/// The minimum length of a secret that is masked in free text. Shorter values occur there by chance
-/// too often.
-const SEARCHED_MIN: usize = 4;
 
 /// The secret names and values of a configuration.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Secrets {
     /// The parameters that an agent marks as private.
     marked: BTreeSet<String>,
-    /// Longest first, because one value may contain another.
     values: Vec<String>,
 }
 
@@ -29,17 +25,16 @@ impl Secrets {
         let all = cib.child("configuration").into_iter().flat_map(Element::descendants);
         let secret = all.filter(|element| self.masked_value(element).is_some());
         let values = secret.filter_map(|element| element.get("value"));
-        let values: Vec<String> =
-            values.filter(|value| value.len() >= SEARCHED_MIN).map(str::to_owned).collect();
+        let values: Vec<String> = values.map(str::to_owned).collect();
         self.values.extend(values);
-        self.values.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        self.values.sort();
         self.values.dedup();
         self
     }
 
     /// Whether the value of a parameter or attribute with this name is secret.
     pub fn is_secret(&self, name: &str) -> bool {
-        cib::journal::is_secret(name) || self.marked.contains(name)
+        base::secrets::is_secret(name) || self.marked.contains(name)
     }
 
     /// The value to show for a parameter or attribute.
@@ -49,8 +44,35 @@ impl Secrets {
 
     /// Masks the secret values in free text, such as an agent's exit reason.
     pub fn redact(&self, text: &str) -> String {
-        let found = self.values.iter().filter(|value| text.contains(value.as_str()));
-        found.fold(text.to_owned(), |text, value| text.replace(value.as_str(), HIDDEN))
+        base::secrets::redact(text, &self.values)
+    }
+
+    pub fn values(&self) -> &[String] {
+        &self.values
+    }
+
+    pub fn redact_event(&self, event: &mut Event) {
+        let redact = |text: &mut String| *text = self.redact(text);
+        redact(&mut event.text);
+        match &mut event.data {
+            EventData::Action { says, .. }
+            | EventData::Fencing { says, .. }
+            | EventData::Problem { says, .. }
+            | EventData::Alert { says, .. } => says.iter_mut().for_each(redact),
+            EventData::Resource { says, details, .. } => {
+                says.iter_mut().chain(details).for_each(redact)
+            }
+            EventData::Decision { steps, .. } => {
+                steps.iter_mut().filter_map(|step| step.reason.as_mut()).for_each(redact);
+            }
+            _ => {}
+        }
+    }
+
+    pub fn redact_problem(&self, problem: &mut crate::problems::Problem) {
+        for text in problem.reason.iter_mut().chain(&mut problem.now) {
+            *text = self.redact(text);
+        }
     }
 
     /// What replaces the element's `value`, if that is secret.
@@ -99,30 +121,6 @@ impl Secrets {
             }
         }
         masked
-    }
-
-    /// Describes a change of the configuration, one line per object.
-    pub fn describe(&self, before: &Element, after: &Element) -> Vec<String> {
-        // Appended to the mask of a changed secret, so that the comparison detects the change. XML
-        // cannot contain this character.
-        const CHANGED: &str = "\u{1}";
-        fn secret_values<'a>(all: &Secrets, cib: &'a Element) -> BTreeMap<&'a str, &'a str> {
-            let secret = cib.descendants().filter(|it| all.masked_value(it).is_some());
-            secret.filter_map(|it| Some((it.id()?, it.get("value")?))).collect()
-        }
-        let (before, after) = (without_status(before), without_status(after));
-        let (old, new) = (secret_values(self, &before), secret_values(self, &after));
-        let is_changed = |id: &str| new.contains_key(id) && new.get(id) != old.get(id);
-        let mut masked = self.mask(&after);
-        if new.keys().any(|id| is_changed(id)) {
-            masked.for_each_mut(&mut |it| {
-                if it.id().is_some_and(is_changed) {
-                    it.set("value", format!("{}{CHANGED}", it.get("value").unwrap_or_default()));
-                }
-            });
-        }
-        let lines = admin::undo::describe(&self.mask(&before), &masked);
-        lines.iter().map(|line| line.trim_start().replace(CHANGED, "")).collect()
     }
 }
 

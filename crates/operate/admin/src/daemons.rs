@@ -1,5 +1,7 @@
 //! The connections to this node's daemons. Each may be missing at any time.
 
+mod corosync;
+
 use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,11 +15,11 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use status::FenceEvent;
 use xml::Element;
 
-use super::corosync::Corosync;
-use crate::model::Time;
-use crate::snapshot::{Readings, Source};
+pub(crate) use corosync::Corosync;
+use status::model::Time;
+use status::readings::{Readings, Source};
 
-const CLIENT: &str = "quorate-web";
+const CLIENT: &str = "quorate-status";
 /// The daemons from which nothing is read: their process names and IPC service names. An open
 /// connection shows that they run.
 const OTHERS: [(&str, &str); 4] = [
@@ -33,7 +35,7 @@ const NOTICE_INTERVAL: Duration = Duration::from_secs(3);
 const EVENTS_PER_READ_MAX: usize = 10_000;
 
 #[derive(Default)]
-pub(super) struct Daemons {
+pub struct Daemons {
     corosync: Option<Corosync>,
     based: Option<Live>,
     fenced: Option<Fenced>,

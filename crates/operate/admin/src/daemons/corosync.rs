@@ -6,16 +6,16 @@ use std::os::fd::BorrowedFd;
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::Cmap;
-use corosync_client::votequorum::{Event, FLAG_QUORATE, Votequorum};
+use corosync_client::votequorum::{Event, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use status::problems::{Link, Votes};
 
-use crate::snapshot::{Engine, Member};
+use status::readings::{Engine, Member};
 
 /// `Info::state` of a member.
 const MEMBER: u32 = 1;
 
-pub(super) struct Corosync {
+pub(crate) struct Corosync {
     quorum: Votequorum,
     cfg: Cfg,
     cmap: Cmap,
@@ -26,7 +26,7 @@ pub(super) struct Corosync {
     members: Vec<(u32, u32)>,
 }
 
-pub(super) struct Report {
+pub(crate) struct Report {
     pub votes: Votes,
     pub links: Vec<Link>,
     pub engine: Engine,
@@ -64,6 +64,10 @@ impl Corosync {
         Ok(any)
     }
 
+    pub fn votes(&mut self) -> Result<Votes, CsError> {
+        Ok(votes_of(&self.quorum.info(NodeId(0))?))
+    }
+
     /// `name_in_cib` names the nodes that have no name in `corosync.conf`.
     pub fn report(
         &mut self,
@@ -94,18 +98,7 @@ impl Corosync {
                 engine.own_addresses.insert(number, link.source);
             }
         }
-        let report = Report {
-            votes: Votes {
-                quorate: own.flags & FLAG_QUORATE != 0,
-                total: own.total_votes,
-                expected: own.expected_votes,
-                highest_expected: own.highest_expected,
-                needed: own.quorum,
-            },
-            links,
-            engine,
-            node: known_name(own.node.0),
-        };
+        let report = Report { votes: votes_of(&own), links, engine, node: known_name(own.node.0) };
         self.nodes = Some(nodes);
         Ok(report)
     }
@@ -130,5 +123,15 @@ impl Corosync {
         self.members =
             infos.filter(|it| it.state == MEMBER).map(|it| (it.node.0, it.votes)).collect();
         Ok(nodes)
+    }
+}
+
+fn votes_of(own: &Info) -> Votes {
+    Votes {
+        quorate: own.flags & FLAG_QUORATE != 0,
+        total: own.total_votes,
+        expected: own.expected_votes,
+        highest_expected: own.highest_expected,
+        needed: own.quorum,
     }
 }

@@ -1,6 +1,7 @@
 //! The macro `words!` defines an enum in which each variant has a name in the API, its "word". The
 //! word must be the variant in snake case, because serde derives it separately.
 
+#[macro_export]
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $variant:ident = $word:literal,)* }) => {
         $(#[$doc])*
@@ -18,5 +19,3 @@ macro_rules! words {
         }
     };
 }
-
-pub(super) use words;

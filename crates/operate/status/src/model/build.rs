@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use crate::coverage::{Coverage, Known, NodeCoverage, coverage};
+use crate::problems::{self, Observed, Subject};
+use crate::{FenceEvent, FenceState, View, clock};
 use cib::CibVersion;
 use scheduler::ids::NodeIx;
 use scheduler::text::scan_int;
 use scheduler::{Input, Plan};
-use status::coverage::{Coverage, Known, NodeCoverage, coverage};
-use status::problems::{self, Observed, Subject};
-use status::{FenceEvent, FenceState, View, clock};
 use xml::Element;
 
 use super::cluster::{
@@ -16,9 +16,9 @@ use super::cluster::{
     Quorum, Resource, ResourceKind, ResourceState, Status,
 };
 use super::resources;
-pub use super::resources::{operations, role_of};
-use super::secrets::Secrets;
+pub use super::resources::{history, operations, role_of};
 use super::time::Time;
+use crate::secrets::Secrets;
 
 /// Everything that the model needs besides the CIB.
 pub struct Context<'a> {

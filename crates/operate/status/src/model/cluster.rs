@@ -6,7 +6,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::time::Time;
-use super::words::words;
+use crate::words;
 
 /// The cluster as one caller may see it.
 #[derive(Clone, Debug, PartialEq)]
@@ -110,7 +110,7 @@ pub struct Problem {
     pub away: Vec<String>,
     /// `kind` and `subject` as types.
     #[serde(skip)]
-    pub typed: (status::problems::Kind, status::problems::Subject),
+    pub typed: (crate::problems::Kind, crate::problems::Subject),
 }
 
 words! {
