@@ -138,6 +138,9 @@ pub enum EventData {
         steps: Vec<Step>,
         /// The number of steps that were left out to keep the event within its size limit.
         omitted: u32,
+        /// Where the resources of `steps` ran before.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        ran: Vec<Ran>,
     },
     /// An operation of a resource ended on the event's node.
     Action {
@@ -208,7 +211,25 @@ pub enum EventData {
     ProblemOver { problem: String, subject: String, lasted_s: Option<f64> },
     /// An alert program sent a message, or failed to. `says` is the message's first line, or the
     /// error.
-    Alert { alert: String, delivered: bool, says: Option<String> },
+    Alert {
+        alert: String,
+        delivered: bool,
+        says: Option<String>,
+        /// The incidents that the message reported.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        incidents: Vec<EventId>,
+    },
+    /// The engine of the event's node lost the token, which had last arrived `after_s` earlier.
+    TokenLost { after_s: f64 },
+    /// The event's node has started, and its previous run did not end with a shutdown.
+    UncleanStart {
+        /// The last sign of life of that run.
+        last_alive: At,
+        /// Whether a watchdog reset the machine; `None` if no watchdog device reports that.
+        watchdog: Option<bool>,
+    },
+    /// The wall clock of the event's node jumped forward, or back if `by_s` is negative.
+    ClockStep { by_s: f64 },
     /// A kind that a later release added.
     #[serde(other)]
     Other,
@@ -266,6 +287,29 @@ pub struct Step {
     pub reason: Option<String>,
 }
 
+/// The nodes that provided a service, including lost nodes and those on which it has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ran {
+    /// The id in the configuration, without an instance number.
+    pub resource: String,
+    pub nodes: Vec<String>,
+    #[serde(rename = "as")]
+    pub provision: Provision,
+}
+
+/// What it takes for a resource to provide its service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Provision {
+    /// Any instance runs.
+    #[default]
+    Started,
+    /// An instance is promoted.
+    Promoted,
+    /// It provides no service to users.
+    FenceDevice,
+}
+
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
         /// The kind of an event, without its fields.
@@ -309,6 +353,9 @@ kinds! {
     Problem = "problem",
     ProblemOver = "problem_over",
     Alert = "alert",
+    TokenLost = "token_lost",
+    UncleanStart = "unclean_start",
+    ClockStep = "clock_step",
     Other = "other",
 }
 

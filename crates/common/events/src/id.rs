@@ -30,6 +30,16 @@ impl EventId {
     /// The length of the text form.
     pub const LENGTH: usize = TICK_DIGITS + 1 + ORIGIN_DIGITS;
 
+    /// Identifies the node that recorded the event, and whose clock gave its time.
+    pub fn recorder(self) -> u64 {
+        self.origin
+    }
+
+    /// Whether the node of this name recorded the event.
+    pub fn is_from(self, node: &str) -> bool {
+        self.origin == Clock::new(node).latest.origin
+    }
+
     /// The smallest id that a clock issues at this Unix time, in milliseconds.
     pub(crate) fn first_at(wall_ms: i64) -> EventId {
         // Limit the time to half of the range, so that a wrong clock leaves room for later ids.

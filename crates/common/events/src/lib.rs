@@ -28,8 +28,8 @@ mod tests;
 mod text;
 
 pub use event::{
-    ActionResult, At, Draft, Event, EventData, FencingResult, Key, Kind, NodeState, ResourceState,
-    Step,
+    ActionResult, At, Draft, Event, EventData, FencingResult, Key, Kind, NodeState, Provision, Ran,
+    ResourceState, Step,
 };
 pub use exchange::Collection;
 pub use filter::Filter;

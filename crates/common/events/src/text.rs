@@ -94,6 +94,20 @@ impl EventData {
                 format!("Alert {alert} was delivered.")
             }
             EventData::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
+            EventData::TokenLost { after_s } => {
+                format!("{node} has received no token for {after_s:.1} s.")
+            }
+            EventData::UncleanStart { last_alive, watchdog } => {
+                let how = match watchdog {
+                    Some(true) => "a reset by its watchdog",
+                    _ => "a crash, a reset or a power cut",
+                };
+                format!("{node} has started after {how}. It last ran at {last_alive}.")
+            }
+            EventData::ClockStep { by_s } => {
+                let direction = if *by_s < 0.0 { "back" } else { "forward" };
+                format!("The clock of {node} was set {direction} by {:.1} s.", by_s.abs())
+            }
             EventData::Other => {
                 "An event of a kind that this release of Quorate cannot show.".to_owned()
             }

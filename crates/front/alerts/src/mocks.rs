@@ -31,6 +31,7 @@ pub fn problem(level: Level, kind: Kind, subject: &str) -> Problem {
         help: "Fix it.".into(),
         command: Some(format!("crm resource cleanup {subject}")),
         unavailable: Vec::new(),
+        consequences: Vec::new(),
     }
 }
 

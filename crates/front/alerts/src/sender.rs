@@ -146,6 +146,7 @@ pub fn record(name: &Name, result: &Result<String, String>) {
         alert: name.to_string(),
         delivered: result.is_ok(),
         says: Some(says.clone()),
+        incidents: Vec::new(),
     };
     if let Err(error) = events::append(Draft::new(data)) {
         eprintln!(

@@ -76,6 +76,8 @@ struct HistoryData {
     transitions: Vec<Transition>,
     /// The online nodes whose history could not be fetched.
     unresponsive: Vec<String>,
+    /// The end of the period, if `limit` has set one.
+    until: Option<i64>,
 }
 
 impl HistoryData {
@@ -95,6 +97,7 @@ impl HistoryData {
             clock,
             transitions,
             unresponsive: Vec::new(),
+            until: None,
         }
     }
 
@@ -168,17 +171,22 @@ impl Evidence for HistoryData {
         HistoryData::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
     }
 
-    fn events(&self, from: i64, to: i64) -> Vec<Event> {
+    fn events(&self) -> Vec<Event> {
         if !self.is_live || !self.location.is_local() {
             return Vec::new();
         }
-        let filter = Filter { since: Some(At(from)), until: Some(At(to)), ..Filter::default() };
+        let filter = Filter {
+            until: self.until.map(|s| At(s.saturating_mul(1000) + 999)),
+            ..Filter::default()
+        };
         // Do not wait a second time for nodes that have just failed to answer.
         if self.unresponsive.is_empty() {
-            timeline::read(&filter).unwrap_or_default().events
-        } else {
-            Journal::local().read(&filter).unwrap_or_default()
+            return timeline::read_masked(&filter).unwrap_or_default().events;
         }
+        let (mut events, secrets) =
+            (Journal::local().read(&filter).unwrap_or_default(), admin::secrets::of_this_node());
+        events.iter_mut().for_each(|event| secrets.redact_event(event));
+        events
     }
 
     fn current_cib(&self) -> Option<Element> {
@@ -330,9 +338,11 @@ impl History {
 
     fn print_incident(&mut self, location: &CibLocation) -> Result<(), String> {
         let is_limited = self.from.is_some();
-        let now = clock::now() * 1000;
         let data = self.data(location)?;
-        let mut found = incident::last(&data.transitions, data);
+        let is_in_period = |(it, _): &(status::incident::Incident, _)| {
+            !is_limited || it.until.s() >= data.span.from
+        };
+        let mut found = incident::last(&data.transitions, data).filter(is_in_period);
         if found.is_none() && !is_limited {
             // Scheduler inputs go back beyond the default period. Search all of them, without logs.
             let all = Span { from: 0, to: data.span.to };
@@ -342,7 +352,7 @@ impl History {
             found = incident::last(&transitions, data);
         }
         let text = match found {
-            Some(incident) => incident.report(now),
+            Some((incident, why)) => incident.report(why.as_deref(), At::now().0),
             None => no_incident_text(data),
         };
         console::out_escaped(&format!("{}\n", text.join("\n")));
@@ -373,7 +383,7 @@ impl History {
                 nodes.extend(others.nodes);
                 nodes.retain(is_wanted);
                 let data = HistoryData::new(location, true, nodes, span, clock);
-                Ok(HistoryData { unresponsive: others.unresponsive, ..data })
+                Ok(HistoryData { unresponsive: others.unresponsive, until: self.to, ..data })
             }
             Source::Report(_, folder) => {
                 let mut nodes = records::nodes_of_report(folder)?;

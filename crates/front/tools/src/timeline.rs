@@ -191,6 +191,7 @@ mod tests {
             input: Some("pe-warn-0".into()),
             steps,
             omitted: 0,
+            ran: Vec::new(),
         };
         let decision = event(Draft { because: Some(lost.id), ..Draft::new(data) });
         assert_eq!(

@@ -5,12 +5,11 @@
 mod agent;
 mod change;
 mod forecast;
-mod incident;
 mod plan;
 
 pub use agent::{Agent, AgentAction, AgentParameter};
 pub use change::{Change, ChangeNumber};
 pub use forecast::Forecast;
-pub use incident::Incident;
 pub use plan::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
+pub use status::incident::Incident;
 pub use status::model::*;

@@ -2,6 +2,7 @@
 //! not affect the load on the daemons.
 
 mod heap;
+mod incidents;
 mod problem_events;
 mod survival;
 
@@ -19,6 +20,7 @@ use crate::model::Time;
 use crate::snapshot::{Readings, Snapshot, Source};
 use crate::state::{AppState, Backend, LiveEvent};
 use admin::daemons::Daemons;
+use incidents::Incidents;
 use problem_events::ProblemEvents;
 use survival::Simulator;
 
@@ -62,12 +64,15 @@ pub fn start() -> io::Result<AppState> {
     let follower = state.backend().journal.follow(None).ok();
     lock(&shared).cursor = follower.as_ref().and_then(events::Follower::cursor).unwrap_or_default();
     let (own_state, own_shared) = (state.clone(), shared.clone());
-    let journal = thread::Builder::new().name("journal".into());
-    journal.spawn(move || follow_journal(&own_state, &own_shared, follower))?;
+    let (journal, incidents) = (thread::Builder::new().name("journal".into()), Incidents::start()?);
+    let own_incidents = incidents.clone();
+    journal.spawn(move || follow_journal(&own_state, &own_shared, &own_incidents, follower))?;
     let (own_state, simulator) = (state.clone(), Simulator::start()?);
     thread::Builder::new().name("snapshot".into()).spawn(move || {
         loop {
-            drop(catch_unwind(AssertUnwindSafe(|| watch(&own_state, &shared, &simulator))));
+            drop(catch_unwind(AssertUnwindSafe(|| {
+                watch(&own_state, &shared, &simulator, &incidents)
+            })));
             base::error!(
                 "The thread that reads the cluster's state panicked; restarting it in 5 s. This \
                  is a bug. Report it with the output of `journalctl -u quorate-web`"
@@ -100,7 +105,7 @@ fn stored_cib(backend: &Backend) -> Option<(Arc<Element>, Time)> {
 }
 
 /// The snapshot thread.
-fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
+fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incidents: &Incidents) {
     let mut daemons = Daemons::default();
     let mut readings = state.snapshot().readings.clone();
     let (mut first_seen, mut problem_events) = (FirstSeen::default(), ProblemEvents::default());
@@ -130,6 +135,11 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
         let survival =
             simulator.result().filter(|_| readings.is_running() && state.snapshot().live);
         is_changed |= survival != readings.survival;
+        let before = std::mem::replace(&mut readings.incidents, incidents.latest());
+        if before != readings.incidents {
+            readings.observed.lost = status::incident::lost_nodes(&readings.incidents);
+            is_changed = true;
+        }
         if is_changed || published.is_none_or(|at| at.elapsed() >= RECHECK_INTERVAL) {
             let began = Instant::now();
             readings.observed.not_survived =
@@ -165,12 +175,14 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
 fn follow_journal(
     state: &AppState,
     shared: &Mutex<Shared>,
+    incidents: &Incidents,
     mut follower: Option<events::Follower>,
 ) {
     loop {
         // Sending fails only while no client is subscribed.
         match follower.as_mut().map(|follower| follower.wait(POLL_INTERVAL)) {
             Some(Ok(events::JournalUpdate::Events(all))) => {
+                all.iter().for_each(|event| incidents.note(event));
                 all.into_iter()
                     .for_each(|it| drop(state.live_events().send(LiveEvent::Event(it.into()))));
             }

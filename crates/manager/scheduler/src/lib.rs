@@ -20,6 +20,7 @@
 
 pub mod action;
 pub mod constraints;
+pub mod decision;
 pub mod digest;
 pub mod explain;
 pub mod fence_devices;

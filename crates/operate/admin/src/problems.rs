@@ -4,11 +4,14 @@
 use std::time::Duration;
 
 use cib::ResultCode;
+use events::Filter;
 use pacemaker_client::client::Client;
-use status::View;
+use scheduler::model::NodeKind;
 use status::problems::{Observed, Problem, Votes, problems};
+use status::{View, incident};
 
 use crate::daemons::Corosync;
+use crate::history::timeline;
 use crate::source::CibLocation;
 
 /// The daemons to check, with their IPC services. The CIB manager and pacemakerd are not listed,
@@ -50,6 +53,10 @@ pub fn of(view: &View) -> Vec<Problem> {
             (observed.votes, observed.links) = (Some(report.votes), report.links);
         }
         observed.daemons_down = daemons_down();
+        if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
+            let events = timeline::read(&Filter::default()).unwrap_or_default().events;
+            observed.lost = incident::lost_nodes(&incident::all(&events));
+        }
     }
     let mut found = problems(Some(view), &observed);
     if found.iter().any(|problem| problem.reason.is_some()) {

@@ -2,6 +2,7 @@
 //! bans.
 
 use scheduler::ids::{NodeIx, RscIx};
+use scheduler::model::Resource;
 use scheduler::model::Variant;
 use scheduler::rules::{self, RuleInput};
 use scheduler::text::scan_int;
@@ -161,6 +162,22 @@ impl View {
 
     /// The failed operations that have not been cleaned up.
     pub fn failures(&self, show: &Show) -> Vec<Failure> {
+        self.failures_with(show, |r| r.is_connection && r.active.is_empty())
+    }
+
+    /// Like [`failures`](Self::failures), with the probes that explain why a resource runs nowhere.
+    pub fn failures_and_causes(&self) -> Vec<Failure> {
+        let sched = &self.sched;
+        let runs = |id: &str| {
+            let is_it = |r: &Resource| scheduler::text::base_id(&r.id) == id;
+            sched.rscs.iter().any(|r| is_it(r) && !r.active.is_empty())
+        };
+        self.failures_with(&Show::everything(), |r| !runs(scheduler::text::base_id(&r.id)))
+    }
+
+    /// A probe that returns 2 (invalid parameter) or 5 (not installed) only rules out the node. It
+    /// is listed if `lists_probe` accepts its resource.
+    fn failures_with(&self, show: &Show, lists_probe: impl Fn(&Resource) -> bool) -> Vec<Failure> {
         let mut failures = Vec::new();
         for failed in &self.sched.failed_ops {
             let op = &failed.xml;
@@ -178,16 +195,13 @@ impl View {
             }
             let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
             let (task, interval_ms) = (attr("operation"), number(op, "interval").unwrap_or(0));
-            // A probe that returns 2 (invalid parameter) or 5 (not installed) only rules out the
-            // node and is not listed. Stopped remote connections are the exception: nothing else
-            // shows why they are down.
             if task == "monitor"
                 && interval_ms == 0
                 && matches!(failed.rc, 2 | 5)
-                && !self.sched.find_resource(&failed.rsc).is_some_and(|rsc| {
-                    let r = &self.sched.rscs[rsc];
-                    r.is_connection && r.active.is_empty()
-                })
+                && !self
+                    .sched
+                    .find_resource(&failed.rsc)
+                    .is_some_and(|rsc| lists_probe(&self.sched.rscs[rsc]))
             {
                 continue;
             }
@@ -209,6 +223,16 @@ impl View {
             });
         }
         failures
+    }
+
+    /// The result of a failed operation, with the agent's exit reason.
+    pub fn outcome(&self, failure: &Failure) -> String {
+        // With execution status 0, the agent ran to completion and its exit code is the result.
+        let result = match failure.status {
+            0 => base::agent_status_text(failure.rc).to_owned(),
+            status => self.wording().status(status).to_lowercase(),
+        };
+        if failure.reason.is_empty() { result } else { format!("{result} ({})", failure.reason) }
     }
 
     /// A node's attributes, except internal ones, as `(name, value, expected)`. `expected` is set

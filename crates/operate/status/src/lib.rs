@@ -23,6 +23,7 @@ pub mod document;
 pub mod facts;
 mod fencing;
 pub mod html;
+pub mod incident;
 pub mod messages;
 pub mod model;
 mod one_line;

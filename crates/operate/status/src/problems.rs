@@ -23,7 +23,7 @@ mod table;
 mod tests;
 
 pub use kind::{Kind, Level, Subject};
-pub use observed::{Link, NotSurvived, Observed, Votes};
+pub use observed::{Link, LostNode, NotSurvived, Observed, Votes};
 pub use services::{Service, is_serving, services};
 use table::Finding;
 
@@ -49,6 +49,8 @@ pub struct Problem {
     pub command: Option<String>,
     /// The resources that are unavailable because of this problem.
     pub unavailable: Vec<String>,
+    /// The problems that follow from this one, and are therefore not listed.
+    pub consequences: Vec<(Kind, Subject)>,
 }
 
 /// Lists the problems, worst first. `view` is `None` while the cluster is down on this node.
@@ -88,7 +90,21 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));
     let mut ids = HashSet::new();
     found.retain(|problem| ids.insert(problem.id.clone()));
+    fold_consequences(&mut found);
     found
+}
+
+/// If offline nodes leave no vote to spare, then no further failure is survived. That is one problem.
+fn fold_consequences(problems: &mut Vec<Problem>) {
+    let find = |kind| problems.iter().position(|it| it.kind == kind);
+    let (Some(cause), Some(risk)) = (find(Kind::NodeOffline), find(Kind::QuorumAtRisk)) else {
+        return;
+    };
+    let follows = |it: &Problem| matches!(it.kind, Kind::QuorumAtRisk | Kind::NodeLossNotSurvived);
+    let consequences = problems.iter().filter(|it| follows(it));
+    problems[cause].consequences = consequences.map(|it| (it.kind, it.subject.clone())).collect();
+    problems[cause].now = Some(problems[risk].text.clone());
+    problems.retain(|it| !follows(it));
 }
 
 /// One line for the whole cluster: the worst problem, or that everything runs.
@@ -98,6 +114,7 @@ pub fn headline(problems: &[Problem]) -> String {
     let others =
         rest.iter().flat_map(|problem| &problem.unavailable).filter(|id| !named.contains(id));
     match others.collect::<HashSet<_>>().len() {
+        0 if worst.kind == Kind::NodeOffline => format!("{} All services run.", worst.text),
         0 => worst.text.clone(),
         1 => format!("{} 1 other resource is unavailable.", worst.text),
         count => format!("{} {count} other resources are unavailable.", worst.text),
@@ -105,6 +122,17 @@ pub fn headline(problems: &[Problem]) -> String {
 }
 
 impl Problem {
+    /// Whether it has this kind, or includes a problem of this kind.
+    pub fn includes(&self, kind: Kind) -> bool {
+        self.kind == kind || self.consequences.iter().any(|(it, _)| *it == kind)
+    }
+
+    /// Whether a resource is only starting or being promoted, without a failure.
+    pub fn is_routine(&self) -> bool {
+        matches!(self.kind, Kind::ResourceStopped | Kind::NotPromoted)
+            && (self.level, &self.reason) == (Level::Wait, &None)
+    }
+
     /// The labelled lines that follow the headline on a terminal and in a mail.
     pub fn details(&self) -> Vec<(&'static str, String)> {
         let lines = [

@@ -48,6 +48,8 @@ pub struct Readings {
     pub retry_reason: Option<String>,
     /// `None` until the first simulation has ended, and without quorum.
     pub survival: Option<Arc<Survival>>,
+    /// The latest incidents, oldest first.
+    pub incidents: Arc<Vec<crate::incident::Incident>>,
     /// The parameters that the configured agents mark as private.
     pub private_parameters: BTreeSet<String>,
     /// The last event before these readings.

@@ -44,6 +44,12 @@ groups:
       description: "'stonith_admin --history=*' shows the attempts to fence. If they fail, power the node off by hand, and only then run 'stonith_admin --confirm NODE'."
 
   # These can wait for working hours.
+  - alert: NodeFenced
+    expr: max by (job, target) (increase(quorate_fencing_total{result="ok"}[15m])) > 0
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.target }} was fenced"
+      description: "'quorate incident' shows what failed, what moved and for how long it was down."
   - alert: NodeOffline
     expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="online", type="member"} unless on (job, instance) ha_cluster_corosync_quorate == 0) == 0
     for: 30m

@@ -134,6 +134,7 @@ fn events_name_their_causes() {
             input: None,
             steps: Vec::from_iter(action.map(step)),
             omitted: 0,
+            ran: Vec::new(),
         }
     };
     let fencing = |device: Option<&str>, result| EventData::Fencing {

@@ -112,6 +112,12 @@ impl Daemon {
                 totem::Output::CheckInterface => self.check_interface(now),
                 totem::Output::Event(event) => {
                     base::log!(event.priority(), sub: "TOTEM", "{event}");
+                    if let totem::Event::TokenTimedOut { token_ms, .. } = event {
+                        let after_s = token_ms as f64 / 1000.0;
+                        events::submit(&events::Draft::new(events::EventData::TokenLost {
+                            after_s,
+                        }));
+                    }
                 }
                 other => base::debug!(sub: "TOTEM", "nothing to do for {other:?}"),
             }

@@ -48,7 +48,10 @@ pub(super) async fn problems(
     let levels = query.words("level", Level::ALL, Level::word)?;
     let kinds = query.words("kind", Kind::ALL, Kind::word)?;
     let model = state.visible(&caller).await?.model;
-    let wanted = |it: &&Problem| passes(&levels, &it.level) && passes(&kinds, &it.typed.0);
+    let wanted = |it: &&Problem| {
+        passes(&levels, &it.level)
+            && (kinds.is_empty() || kinds.iter().any(|kind| it.includes(*kind)))
+    };
     page(&query, model.problems.iter().filter(wanted), |it| it.id.clone())
 }
 

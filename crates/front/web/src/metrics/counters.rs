@@ -4,7 +4,7 @@
 //! Each series exists before its first increase, because Prometheus cannot see an increase from a
 //! missing series.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use base::Score;
@@ -13,16 +13,49 @@ use status::FenceState;
 use xml::Element;
 
 use super::exposition::Exposition;
-use crate::model::ResourceKind;
+use crate::model::{Incident, ResourceKind, Time};
 use crate::snapshot::Snapshot;
 
 /// A resource and a node.
 type ResourceOnNode = (String, String);
 
+/// How many of a resource's outages are kept, to compare them with incidents.
+const OUTAGES_MAX: usize = 64;
+/// An incident adds to the downtime until this many milliseconds after its last event.
+const CORRECTION_MS: i64 = 600_000;
+
+#[derive(Default)]
+struct Downtime {
+    total: Duration,
+    /// When each outage began, and how much of it is in `total`.
+    outages: VecDeque<(Time, Duration)>,
+}
+
+impl Downtime {
+    fn add_outage(&mut self, since: Time, length: Duration) {
+        self.total += length;
+        self.outages.push_back((since, length));
+        self.outages.drain(..self.outages.len().saturating_sub(OUTAGES_MAX));
+    }
+
+    /// Adds the part of an incident's downtime that no snapshot showed, such as the time until the
+    /// failure was detected.
+    fn complete(&mut self, incident: &Incident, down_s: f64) {
+        let period = incident.since.ms()..=incident.until.ms() + 1000;
+        let counted = self.outages.iter().filter(|(since, _)| period.contains(&since.ms()));
+        let length = Duration::try_from_secs_f64(down_s).unwrap_or_default();
+        let missing = length.saturating_sub(counted.map(|(_, length)| *length).sum());
+        if !missing.is_zero() {
+            self.add_outage(incident.since, missing);
+        }
+    }
+}
+
 #[derive(Default)]
 pub struct Counters {
-    /// The total downtime of each resource.
-    downtime: BTreeMap<String, Duration>,
+    downtime: BTreeMap<String, Downtime>,
+    /// The latest incident.
+    incident: Option<Incident>,
     /// The resources that are unavailable now, and the time up to which their downtime is counted.
     unavailable: Option<(HashSet<String>, Instant)>,
     recoveries: BTreeMap<ResourceOnNode, u32>,
@@ -40,6 +73,7 @@ impl Counters {
     pub fn observe(&mut self, snapshot: &Snapshot, now: Instant) {
         self.count_time(now);
         self.count_fencings(snapshot);
+        self.incident = snapshot.readings.incidents.last().cloned();
         // Without quorum, this node does not know what runs elsewhere.
         let Some(cib) = snapshot.readings.cib.as_deref().filter(|_| snapshot.live) else {
             (self.unavailable, self.fail_counts) = (None, None);
@@ -47,7 +81,8 @@ impl Counters {
         };
         let unavailable =
             snapshot.problems.iter().flat_map(|problem| problem.unavailable.iter().cloned());
-        self.unavailable = Some((unavailable.collect(), now));
+        let unavailable: HashSet<String> = unavailable.collect();
+        let before = self.unavailable.take().map(|(ids, _)| ids).unwrap_or_default();
         let services = snapshot.model.resources.iter().filter(|resource| {
             matches!(resource.kind, ResourceKind::Primitive | ResourceKind::Bundle)
         });
@@ -61,6 +96,25 @@ impl Counters {
                 self.recoveries.entry((resource.id.clone(), instance.node.clone())).or_default();
             }
         }
+        let as_of = snapshot.readings.as_of;
+        for id in unavailable.difference(&before) {
+            self.downtime
+                .get_mut(id)
+                .into_iter()
+                .for_each(|it| it.add_outage(as_of, Duration::ZERO));
+        }
+        for incident in snapshot.readings.incidents.iter() {
+            let is_new = Some(incident.until.s()) >= self.begun_s
+                && as_of.ms() - incident.until.ms() <= CORRECTION_MS;
+            for (id, down_s) in
+                incident.away_s.iter().filter(|(id, _)| is_new && !unavailable.contains(*id))
+            {
+                if let (Some(downtime), Some(down_s)) = (self.downtime.get_mut(id), down_s) {
+                    downtime.complete(incident, *down_s);
+                }
+            }
+        }
+        self.unavailable = Some((unavailable, now));
         self.count_recoveries(cib);
         self.downtime.retain(|id, _| ids.contains(id));
         self.recoveries.retain(|(id, _), _| ids.contains(id));
@@ -69,8 +123,10 @@ impl Counters {
     fn count_time(&mut self, now: Instant) {
         let Some((ids, counted_until)) = &mut self.unavailable else { return };
         for id in ids.iter() {
-            if let Some(total) = self.downtime.get_mut(id) {
-                *total += now.saturating_duration_since(*counted_until);
+            if let Some(Downtime { total, outages }) = self.downtime.get_mut(id) {
+                let elapsed = now.saturating_duration_since(*counted_until);
+                *total += elapsed;
+                outages.back_mut().into_iter().for_each(|(_, length)| *length += elapsed);
             }
         }
         *counted_until = now;
@@ -123,8 +179,18 @@ impl Counters {
         self.count_time(now);
         let help = "How long a resource that should run ran nowhere, or had no promoted instance.";
         let mut family = out.counter("quorate_resource_away_seconds_total", help);
-        for (resource, total) in &self.downtime {
+        for (resource, Downtime { total, .. }) in &self.downtime {
             family.add(&[("resource", resource)], total.as_millis() as f64 / 1000.0);
+        }
+        if let Some(incident) = &self.incident {
+            let help = "The last sign of life of what failed in the latest incident.";
+            let mut family = out.gauge("quorate_incident_start_timestamp_seconds", help);
+            family.add(&[], incident.since.ms() as f64 / 1000.0);
+            let help = "How long a resource was down in the latest incident, once it runs again.";
+            let mut family = out.gauge("quorate_incident_downtime_seconds", help);
+            for (resource, down_s) in &incident.away_s {
+                down_s.iter().for_each(|seconds| family.add(&[("resource", resource)], *seconds));
+            }
         }
         let help = "The failures of a resource on a node, each of which starts a recovery.";
         let mut family = out.counter("quorate_resource_recoveries_total", help);

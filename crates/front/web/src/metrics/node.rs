@@ -16,9 +16,11 @@ pub fn write_own(out: &mut Exposition, snapshot: &Snapshot) {
     let help = "A current problem; the series disappears when it is resolved.";
     let mut family = out.gauge("quorate_problem", help);
     for problem in &snapshot.problems {
-        let (kind, level) = (problem.kind.word(), problem.level.word());
-        family
-            .add(&[("kind", kind), ("level", level), ("subject", &problem.subject.to_string())], 1);
+        let own = (problem.kind, problem.subject.clone());
+        for (kind, subject) in problem.consequences.iter().chain([&own]) {
+            let (level, subject) = (problem.level.word(), subject.to_string());
+            family.add(&[("kind", kind.word()), ("level", level), ("subject", &subject)], 1);
+        }
     }
     let help = "Whether all resources are recovered if a node fails now.";
     let mut family = out.gauge("quorate_node_loss_survived", help);

@@ -354,9 +354,9 @@ fn brief(text: &str) -> Markup {
 fn inactive(context: Context<'_>, resource: &Resource) -> Markup {
     let (class, word) = match (resource.wanted, context.is_down()) {
         (_, true) => ("m-off", "not known"),
-        (ResourceRole::Stopped, _) => ("m-off", "disabled"),
+        (ResourceRole::Stopped, _) => ("m-off", "disabled on all nodes"),
         _ if !context.model.status.live => ("m-off", "not running in this partition"),
-        _ => ("m-failed", "stopped"),
+        _ => ("m-failed", "stopped on all nodes"),
     };
     html! { span class={ "mark " (class) } { (Icon::Off) (word) } }
 }

@@ -48,7 +48,15 @@ fn results(context: Context<'_>, search: &Search, changes: &[Change]) -> Markup 
     let is_match = |text: &str| !search.only_problems && matches(&pattern, text);
     let is_wanted = |it: &&Resource| match search.only_problems {
         true => !board::is_healthy(it),
-        false => is_match(&it.id) || it.agent.iter().chain(&it.description).any(|it| is_match(it)),
+        false => {
+            is_match(&it.id)
+                || it
+                    .agent
+                    .iter()
+                    .chain(&it.description)
+                    .chain(it.parameters.values())
+                    .any(|it| is_match(it))
+        }
     };
     let resources: Vec<&Resource> = model.resources.iter().filter(is_wanted).collect();
     let nodes: Vec<&str> = model.node_names().filter(|name| is_match(name)).collect();

@@ -8,7 +8,7 @@ use super::action::{Action, Verb};
 use super::layout::{self, is_outage};
 use super::widgets::{Context, Icon, Weight, link_button, quote, resource_link, sentence, some_of};
 use super::{time, url};
-use crate::model::{Change, Level, NodeState, Problem, Resource, Time};
+use crate::model::{Change, Level, NodeState, Problem, Resource, ResourceState, Time};
 
 /// A change this recent may have caused a failure.
 const RECENT_MS: i64 = 600_000;
@@ -26,10 +26,19 @@ pub fn suspect<'a>(resource: &Resource, changes: &'a [Change]) -> Option<(&'a Ch
     };
     // Failures are recorded in whole seconds.
     let is_before = |at: Time| at.s() <= failed.s() && failed.ms() - at.ms() <= RECENT_MS;
-    let is_suspect = |it: &&Change| it.manual && it.objects.iter().any(is_related);
+    // A start or restart lets a fault show, but is not its cause.
+    let is_start = |it: &Change| it.changes.iter().all(|line| is_about_role(line));
+    let is_suspect = |it: &&Change| it.manual && it.objects.iter().any(is_related) && !is_start(it);
     // Only the newest change is considered, because undoing an older one would conflict with it.
     let change = changes.iter().find(is_suspect).filter(|it| it.at.is_some_and(is_before))?;
     Some((change, failed))
+}
+
+/// Whether a line of a change only sets or removes `target-role`, or an empty set for it.
+fn is_about_role(line: &str) -> bool {
+    let what = line.split_once(": ").map_or("", |(_, what)| what);
+    what.starts_with("meta_attributes ")
+        || what.starts_with("target-role=") && what.matches('=').count() == 1
 }
 
 pub fn suspect_text(change: &Change, failed: Time) -> Markup {
@@ -43,7 +52,15 @@ pub fn suspect_text(change: &Change, failed: Time) -> Markup {
 
 /// The buttons for a resource with failures.
 pub fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
-    let suspect = suspect(resource, changes);
+    // An undo could stop or restart what runs, so it is offered only if nothing does.
+    let runs = |id: &String| {
+        let instances = context.model.resource(id).into_iter().flat_map(|it| &it.instances);
+        let is_whole = context.model.resource(id).is_some_and(|it| it.members.is_empty());
+        is_whole && { instances }.any(|it| it.state == ResourceState::Running)
+    };
+    let suspect = suspect(resource, changes).filter(|(change, _)| {
+        !change.objects.iter().chain([&resource.id]).chain(&resource.members).any(runs)
+    });
     let cleanup = Action::new(Verb::Cleanup, &resource.id);
     html! {
         @if let Some((change, _)) = suspect {
@@ -73,6 +90,8 @@ pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: 
     let mut rows: Vec<(&str, Markup)> = Vec::new();
     let away = some_of(problem.away.iter().map(|id| resource_link(id)));
     match (problem.away.is_empty(), problem.since) {
+        // They may run in another partition.
+        (false, _) if !context.model.status.live => rows.push(("Not running here", away)),
         (false, Some(since)) => {
             rows.push(("Down", html! { (away) ", for " (context.elapsed(since)) }))
         }
@@ -109,7 +128,8 @@ fn next_steps(context: Context<'_>, problem: &Problem) -> Option<Markup> {
         let next = resource.next.first().filter(|_| context.model.status.live)?;
         Some(format!("{} will be {} on {}", resource.id, next.role.word(), next.node))
     });
-    let steps: Vec<String> = steps.collect();
+    // While fencing needs an administrator, nothing starts.
+    let steps: Vec<String> = steps.filter(|_| problem.level != Level::Act).collect();
     (!steps.is_empty()).then(|| html! { (some_of(steps)) "." })
 }
 
@@ -126,12 +146,20 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
             layout::open_buttons(layout::other_nodes(context), port)
         }
         (Kind::NodeLost, Subject::Node(node)) => html! {
-            (link_button("/timeline", "Follow the recovery", Weight::Primary))
+            @if problem.level == Level::Act { (link_button(&url::node(node), "See why fencing fails", Weight::Primary)) }
+            @else { (link_button("/timeline", "Follow the recovery", Weight::Primary)) }
             // A node that is still online must be fenced instead.
             @if context.model.node(node).is_some_and(|it| it.state == NodeState::Lost) {
                 (button(Verb::ConfirmOff, node))
             }
         },
+        (Kind::NodeOffline, Subject::Node(node))
+            if problem.since.is_some() && problem.command.is_some() =>
+        {
+            html! {
+                (link_button("/timeline", "What happened", Weight::Primary)) (more(url::node(node), node))
+            }
+        }
         (Kind::NodeStandby, Subject::Node(node)) => button(Verb::Online, node),
         (Kind::NodeMaintenance, Subject::Node(node)) => button(Verb::Ready, node),
         (Kind::ResourceUnmanaged, Subject::Resource(id)) => button(Verb::Manage, id),

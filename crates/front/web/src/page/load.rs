@@ -82,10 +82,10 @@ impl Loader<'_> {
                 changes::one(context, &change, &events)
             }
             Address::Timeline { incident } => {
-                let all = services::timeline::list(state, caller, Filter::default()).await?;
+                let (events, all) = services::incidents::with_events(state, caller).await?;
                 let id = incident.as_deref();
                 let unknown = || Error::unknown("incident", id.unwrap_or_default(), []);
-                timeline::incident(context, &all, id).ok_or_else(unknown)?
+                timeline::incident(context, &events, &all, id).ok_or_else(unknown)?
             }
             Address::Events(selection) => {
                 let nodes = selection.node.iter().cloned().collect();
@@ -123,8 +123,15 @@ impl Loader<'_> {
         let survival = self.state.snapshot().readings.survival.clone();
         let survives_any_node =
             survival.is_some_and(|it| it.survived.len() > 1 && it.not_survived.is_empty());
-        let extras =
-            now::Extras { changes: &changes, events: &events, survives_any_node, port: self.port };
+        let constraints = self.visible.cib.as_deref();
+        let constraints = constraints.and_then(|cib| cib.at(&["configuration", "constraints"]));
+        let extras = now::Extras {
+            changes: &changes,
+            events: &events,
+            survives_any_node,
+            constraints,
+            port: self.port,
+        };
         Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })
     }
 

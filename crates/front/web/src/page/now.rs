@@ -19,6 +19,8 @@ pub struct Extras<'a> {
     pub events: &'a [Event],
     /// Whether the failure of each node was simulated, and all resources recovered.
     pub survives_any_node: bool,
+    /// The section `constraints` of the CIB.
+    pub constraints: Option<&'a xml::Element>,
     pub port: u16,
 }
 
@@ -34,7 +36,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
         html! {
             (fragments.add("headline", top))
             (fragments.add("problems", headline::short_list(context, others)))
-            div.now.wide[model.nodes.len() > 3] {
+            div.now.wide[model.nodes.len() > 4] {
                 section aria-label="Nodes and resources" { (fragments.add("board", board(context))) }
                 div.aside {
                     section { h2 { "Safety" } (fragments.add("safety", safety(context))) }
@@ -50,6 +52,7 @@ fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);
     let members = nodes.filter(|node| node.kind == NodeKind::Member).count();
+    let moved = super::resource::moved(extras.constraints);
     html! {
         section.headline {
             h1 { (sentence(&model.status.headline)) }
@@ -57,6 +60,9 @@ fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
                 p.lead { "The cluster is executing a transition." }
             } @else if extras.survives_any_node && !model.resources.is_empty() {
                 p.lead { "If any one of the " (members) " nodes fails, all resources recover automatically." }
+            }
+            @if !moved.is_empty() {
+                p.soft { "A move or ban is still in force for " (some_of(moved.iter().map(|id| resource_link(id)))) "." }
             }
         }
     }
@@ -118,7 +124,7 @@ fn safety(context: Context<'_>) -> Markup {
 fn quorum(context: Context<'_>) -> Option<(Icon, Markup)> {
     let quorum = &context.model.status.quorum;
     let (votes, expected, needed) = (quorum.votes?, quorum.expected?, quorum.needed?);
-    let is_at_risk = context.model.problems.iter().any(|it| it.typed.0 == Kind::QuorumAtRisk);
+    let is_at_risk = context.model.problems.iter().any(|it| it.includes(Kind::QuorumAtRisk));
     let icon = match quorum.has? {
         false => Icon::Failed,
         true if is_at_risk => Icon::Warn,

@@ -152,11 +152,9 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             }
         }
     };
-    // The constraints that a move or ban creates have ids that start with `cli-`.
-    let is_manual = |it: &Element| {
-        it.get("rsc") == Some(id) && it.id().is_some_and(|id| id.starts_with("cli-"))
-    };
-    let is_moved = extras.constraints.is_some_and(|all| all.children().any(is_manual));
+    // A ban of a group's member affects the whole group.
+    let mut moved = moved(extras.constraints);
+    moved.retain(|it| it == id || resource.members.iter().any(|member| member == it));
     html! {
         div.buttons {
             (headline::repair_buttons(context, resource, extras.changes))
@@ -166,13 +164,24 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             @if let Some((verb, label)) = movement.filter(|_| is_active) {
                 (context.button_with(&Action::new(verb, id), label, Weight::Normal, &destination))
             }
-            @if is_moved { (button(Verb::Clear, "Clear moves and bans")) }
+            @for moved in moved {
+                @let label = if moved == id { "Clear moves and bans".into() } else { format!("Clear moves and bans of {moved}") };
+                (context.button(&Action::new(Verb::Clear, moved), &label, Weight::Normal))
+            }
             @if resource.managed { (button(Verb::Unmanage, "Unmanage")) }
             @else { (button(Verb::Manage, "Manage")) }
             (context.edit_button(&url::of("/edit", "resource", id), "Change"))
             (link_button(&url::of("/events", "resource", id), "Events", Weight::Normal))
         }
     }
+}
+
+/// The resources that have a constraint from a move or ban. Its id starts with `cli-`.
+pub fn moved(constraints: Option<&Element>) -> std::collections::BTreeSet<&str> {
+    let all = constraints.into_iter().flat_map(Element::children);
+    all.filter(|it| it.id().is_some_and(|id| id.starts_with("cli-")))
+        .filter_map(|it| it.get("rsc"))
+        .collect()
 }
 
 fn placement(context: Context<'_>, resource: &Resource, report: &Result<ResourceReport>) -> Markup {

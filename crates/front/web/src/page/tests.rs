@@ -281,7 +281,17 @@ async fn the_timeline_shows_the_downtime_and_the_gaps() {
         (
             2,
             "n1",
-            EventData::Decision { transition: 1, input: None, steps: vec![step], omitted: 0 },
+            EventData::Decision {
+                transition: 1,
+                input: None,
+                steps: vec![step],
+                omitted: 0,
+                ran: vec![events::Ran {
+                    resource: "web".into(),
+                    nodes: vec!["n2".into()],
+                    provision: events::Provision::Started,
+                }],
+            },
         ),
         (35, "n1", start),
     ]
@@ -292,8 +302,8 @@ async fn the_timeline_shows_the_downtime_and_the_gaps() {
     });
     site.state.backend().journal.writer().unwrap().append(&lines).unwrap();
     let html = site.get("/timeline").await;
-    assert_shows(&html, &["web was down for 35.0 s.", "no event for 33 s", AWKWARD]);
-    assert!(html.contains("aria-label=\"down for 35.0 s, then on n1\""));
+    assert_shows(&html, &["web was down for at least 35.0 s.", "no event for 33 s", AWKWARD]);
+    assert!(html.contains("aria-label=\"down for at least 35.0 s, then on n1\""));
     assert_eq!(site.get("/events?resource=web").await.matches("class=\"where\"").count(), 2);
 }
 

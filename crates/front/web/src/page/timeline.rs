@@ -8,8 +8,8 @@ use super::layout::{Tab, View};
 use super::widgets::{Context, Weight, link_button, quote, resource_link, sentence, some_of};
 use super::{time, url};
 use crate::model::{Incident, Time};
-use crate::services::incidents;
 use crate::services::timeline::Timeline;
+use status::incident::{Downtime, span};
 
 const EVENTS_MAX: usize = 300;
 const INCIDENTS_MAX: usize = 15;
@@ -22,14 +22,18 @@ fn at(event: &Event) -> Time {
 }
 
 /// Shows the incident `id`, or else the latest one, or else all events. `None` if `id` is unknown.
-pub fn incident(context: Context<'_>, timeline: &Timeline, id: Option<&str>) -> Option<View> {
-    let all = incidents::of_events(&timeline.events);
+pub fn incident(
+    context: Context<'_>,
+    timeline: &Timeline,
+    all: &[Incident],
+    id: Option<&str>,
+) -> Option<View> {
     let Some(incident) = all.iter().rfind(|it| id.is_none_or(|id| it.id == id)) else {
         return id.is_none().then(|| list(context, timeline, &Selection::default()));
     };
     let first = timeline.events.iter().position(|it| it.id.to_string() == incident.id)?;
     let (before, rest) = timeline.events.split_at(first);
-    let own = &rest[..=rest.iter().rposition(|it| at(it) <= incident.until)?];
+    let own = &rest[..=rest.iter().rposition(|it| it.at == incident.last_recorded).unwrap_or(0)];
     let last_change = before.iter().rfind(|it| matches!(it.data, EventData::Change { .. }));
     let open = incident.away_s.iter().filter(|(_, away)| away.is_none()).map(|(id, _)| id);
     let open: Vec<&String> = open.collect();
@@ -39,10 +43,13 @@ pub fn incident(context: Context<'_>, timeline: &Timeline, id: Option<&str>) -> 
             div {
                 h1 { (sentence(&incident.headline)) }
                 p.lead.soft {
-                    (downtime(incident))
+                    (incident.summary)
                     @if !open.is_empty() {
                         " Not started again during this incident: " (some_of(open.iter().map(|id| resource_link(id)))) "."
                     }
+                }
+                @if let Some(wrong) = incident.still_wrong.as_ref().filter(|it| !it.is_empty()) {
+                    p.soft { "Still wrong: " (some_of(wrong)) "." }
                 }
             }
             div.buttons {
@@ -83,11 +90,11 @@ pub fn incident(context: Context<'_>, timeline: &Timeline, id: Option<&str>) -> 
 }
 
 fn downtime(incident: &Incident) -> String {
-    let measured = incident.away_s.iter().filter_map(|(id, away)| Some((id, (*away)?)));
-    match measured.max_by(|a, b| a.1.total_cmp(&b.1)) {
-        Some((id, seconds)) => format!("{id} was down for {}.", time::precise(ms(seconds))),
-        None if incident.away_s.is_empty() => "No downtime is recorded.".into(),
-        None => String::new(),
+    let longest = incident.services.iter().max_by_key(|it| it.down_s.map(ms));
+    match longest.map(|it| (&it.resource, it.length())) {
+        Some((id, Some(length))) => format!("{id} was down for {length}."),
+        Some((id, None)) => format!("{id} has not run since."),
+        None => "No downtime is recorded.".into(),
     }
 }
 
@@ -103,7 +110,8 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
     let length = (incident.until.ms() - incident.since.ms()).max(1);
     let position =
         |ms: i64| (ms - incident.since.ms()).clamp(0, length) as f64 / length as f64 * WIDTH;
-    let lane = |(id, away): (&String, &Option<f64>)| {
+    let lane = |service: &Downtime| {
+        let (id, away) = (&service.resource, service.down_s);
         let is_start = |it: &&Event| {
             matches!(&it.data, EventData::Action { resource, task, result: ActionResult::Ok, .. }
                 if base_id(resource) == id && ["start", "promote", "migrate_from"].contains(&task.as_str()))
@@ -111,7 +119,7 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
         let (bars, text) = match away.zip(events.iter().rfind(is_start)) {
             Some((seconds, start)) => {
                 let (from, to) = (position(start.at.0 - ms(seconds)), position(start.at.0));
-                let took = time::precise(ms(seconds));
+                let took = service.length().unwrap_or_else(|| span(ms(seconds)));
                 let bars =
                     html! { (bar("down", from, to, &took)) (bar("on", to, 100.0, &start.node)) };
                 (bars, format!("down for {took}, then on {}", start.node))
@@ -122,7 +130,7 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
     };
     html! {
         @if !incident.away_s.is_empty() {
-            div.lanes { @for it in incident.away_s.iter().take(LANES_MAX) { (lane(it)) } }
+            div.lanes { @for it in incident.services.iter().take(LANES_MAX) { (lane(it)) } }
         }
     }
 }
@@ -206,7 +214,7 @@ pub fn events(context: Context<'_>, events: &[Event], start: Option<Time>) -> Ma
                     li {
                         span.t {
                             @match start {
-                                Some(start) => { "+" (time::precise(event.at.0 - start.ms())) }
+                                Some(start) => { "+" (time::precise(event.at.0.saturating_sub(start.ms()))) }
                                 None => (context.clock(Some(at(event)))),
                             }
                         }

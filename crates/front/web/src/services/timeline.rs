@@ -50,7 +50,8 @@ pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
         if is_free_text || !event.nodes().iter().chain(&event.resources()).all(is_known) {
             return None;
         }
-        if let EventData::Decision { steps, .. } = &mut event.data {
+        if let EventData::Decision { steps, ran, .. } = &mut event.data {
+            ran.iter_mut().for_each(|it| it.nodes.retain(|node| model.node(node).is_some()));
             steps.iter_mut().for_each(|step| step.reason = None);
             event.text = format!("{} planned a transition.", event.node);
         }

@@ -4,15 +4,12 @@ use ::cib::patch;
 use agents::Ended;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::fence::FenceCall;
-use events::{ActionResult, Draft, EventData, FencingResult, ResourceState, Step};
+use events::{ActionResult, Draft, EventData, FencingResult, ResourceState};
 use pacemaker_client::fenced::Outcome;
-use scheduler::summary::Item;
 use xml::Element;
 
-/// The limit on the text of a decision's steps or a change's objects, in bytes.
+/// The limit on the text of a change's objects, in bytes.
 const LIST_MAX: usize = 16 << 10;
-/// The approximate size of a step in JSON, without its texts.
-const STEP_SIZE: usize = 80;
 /// The limit on an exit reason, in characters.
 const REASON_MAX: usize = 500;
 
@@ -66,46 +63,6 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     let [call, changed] = ["call-id", "last-rc-change"].map(|name| entry.get(name).unwrap_or(""));
     let state = format!("{call} {changed} {code} {}", field(1).unwrap_or(-1));
     Some(Draft::new(data).on(node).shared(format!("{op_key} {node}"), state))
-}
-
-fn step(item: &Item) -> Step {
-    match item {
-        Item::Node { task, node, reason } => {
-            // The summary may append words to the task and to a guest node's name. Drop them.
-            let first = |text: &str| text.split(' ').next().unwrap_or_default().to_owned();
-            let (node, reason) = (Some(first(node)), Some(reason.clone()));
-            Step { action: first(task).to_lowercase(), resource: None, from: None, node, reason }
-        }
-        Item::Rsc(change) => Step {
-            action: change.verb.to_lowercase(),
-            resource: Some(change.rsc.clone()),
-            from: change
-                .from
-                .clone()
-                .filter(|from| change.to.as_ref().is_some_and(|to| to != from)),
-            node: change.to.clone().or_else(|| change.from.clone()),
-            reason: match (&change.reason, change.blocked) {
-                (Some(reason), true) => Some(format!("blocked: {reason}")),
-                (None, true) => Some("blocked".to_owned()),
-                (reason, false) => reason.clone(),
-            },
-        },
-    }
-}
-
-/// The event for a calculated transition. `file` is the path of its saved input.
-pub fn decision(transition: u32, file: Option<&str>, items: &[Item]) -> Draft {
-    let mut size = 0;
-    let fits = |step: &Step| {
-        let texts = [&step.resource, &step.from, &step.node, &step.reason];
-        size += STEP_SIZE + texts.into_iter().flatten().map(String::len).sum::<usize>();
-        size <= LIST_MAX
-    };
-    let steps: Vec<Step> = items.iter().map(step).take_while(fits).collect();
-    let omitted = u32::try_from(items.len() - steps.len()).unwrap_or(u32::MAX);
-    let input =
-        file.and_then(|file| Some(std::path::Path::new(file).file_stem()?.to_str()?.into()));
-    Draft::new(EventData::Decision { transition, input, steps, omitted })
 }
 
 /// The ids of the outermost changed objects, or the names of changed cluster options.

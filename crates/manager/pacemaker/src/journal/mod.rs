@@ -5,6 +5,7 @@
 //! drafts from the [`observer`]. The other daemons submit [`drafts`] through the recorder's socket.
 //! Neither path blocks a daemon.
 
+mod alive;
 mod disk;
 pub mod drafts;
 pub mod observer;

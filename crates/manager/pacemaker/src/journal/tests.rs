@@ -183,7 +183,9 @@ fn a_large_decision_fits_into_a_record() {
     };
     let fence = Item::Node { task: "Fence (off)".into(), node: "n2".into(), reason: "lost".into() };
     let items: Vec<Item> = std::iter::once(fence).chain((0..1000).map(start)).collect();
-    let draft = drafts::decision(4, Some("/somewhere/pe-warn-3.bz2"), &items);
+    let draft = Draft::new(
+        scheduler::decision::Decision::of_items(&items).event(4, Some("/somewhere/pe-warn-3.bz2")),
+    );
     assert!(
         matches!(&draft.data, EventData::Decision { input: Some(name), .. } if name == "pe-warn-3")
     );
@@ -207,4 +209,12 @@ fn fencing_results_are_read_from_notifications() {
     assert_eq!(result("op-status='0' rc-code='0'"), "n2 was fenced (off).");
     let failed = result("op-status='10' rc-code='1' exit-reason='no device'");
     assert_eq!(failed, "Fencing (off) of n2 failed. no device");
+}
+
+#[test]
+fn a_step_of_the_wall_clock_is_an_event() {
+    let (start, later) = (Time::ZERO, Time::ZERO + std::time::Duration::from_secs(9));
+    let step = |wall| super::thread::clock_step((start, events::At(0)), (later, events::At(wall)));
+    assert_eq!(step(9040), None);
+    assert_eq!(step(-1000), Some(EventData::ClockStep { by_s: -10.0 }));
 }

@@ -12,11 +12,11 @@ use base::NodeId;
 use corosync_client::cpg::{self, Cpg};
 use corosync_client::{CsError, retry};
 use events::recorder::{Input, Output, Recorder};
-use events::{EventData, Inbox, Journal};
+use events::{At, Draft, EventData, Inbox, Journal};
 use qb::mainloop::{Interest, Loop, Token, now};
 use rustix::event::EventfdFlags;
 
-use super::disk;
+use super::{alive, disk};
 use crate::cluster::wire::NodeList;
 
 const GROUP: &[u8] = b"quorate-events";
@@ -28,6 +28,8 @@ const TAIL: usize = 512;
 const RETRY: Duration = Duration::from_millis(10);
 /// Corosync is busy while a ring forms. At one attempt per `RETRY`, this allows five minutes.
 const JOIN_TRIES: u32 = 30_000;
+/// How often the wall clock is compared with the monotonic one, and the smallest step to record.
+const CLOCK_CHECK: Duration = Duration::from_secs(1);
 /// How long the exiting controller waits for its last events to be written.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -60,6 +62,12 @@ impl Shared {
     fn queue(&self) -> MutexGuard<'_, Queue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn send(&self, inputs: impl IntoIterator<Item = Input>) {
+        self.queue().collect(inputs);
+        // The counter cannot overflow, because each read resets it.
+        let _ = rustix::io::write(&self.wake, &1u64.to_ne_bytes());
+    }
 }
 
 /// The controller's handle to the recorder.
@@ -74,6 +82,8 @@ impl RecorderThread {
     /// # Errors
     /// The socket or a thread cannot be created.
     pub fn start(own: NodeId, name: &str) -> io::Result<RecorderThread> {
+        // A boot empties the socket's folder. If the socket is there, only the controller crashed.
+        let has_booted = !base::paths::EVENTS_SOCKET.path().exists();
         let inbox = Inbox::bind(base::paths::EVENTS_SOCKET.path())?;
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let lp = Loop::new()?;
@@ -88,6 +98,13 @@ impl RecorderThread {
             drop(writing);
         })?;
         let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
+        let queue = Arc::clone(&shared);
+        std::thread::Builder::new().name("events-alive".into()).spawn(move || {
+            queue.send(has_booted.then(alive::unclean_start).flatten().map(Input::Draft));
+            if let Err(error) = alive::keep() {
+                base::info!("A crash of this node will not be recorded with its time: {error}");
+            }
+        })?;
         std::thread::Builder::new().name("events".into()).spawn(move || {
             let cpg = join(&lp)
                 .inspect_err(|error| {
@@ -114,9 +131,7 @@ impl RecorderThread {
     /// Queues inputs for the recorder. Never blocks.
     pub fn send(&self, inputs: Vec<Input>) {
         if !inputs.is_empty() {
-            self.shared.queue().collect(inputs);
-            // The counter cannot overflow, because each read resets it.
-            let _ = rustix::io::write(&self.shared.wake, &1u64.to_ne_bytes());
+            self.shared.send(inputs);
         }
     }
 
@@ -124,9 +139,17 @@ impl RecorderThread {
     pub fn finish(self) {
         // From now on, other processes write to the journal themselves.
         let _ = std::fs::remove_file(base::paths::EVENTS_SOCKET.path());
+        alive::end();
         self.send(vec![Input::Shutdown]);
         let _ = self.written.recv_timeout(EXIT_TIMEOUT);
     }
+}
+
+/// Compares two readings of the monotonic clock and the wall clock.
+pub(super) fn clock_step(before: (base::Time, At), after: (base::Time, At)) -> Option<EventData> {
+    let elapsed_s = (after.0 - before.0).as_secs_f64();
+    let by_s = ((after.1.0 - before.1.0) as f64 - elapsed_s * 1000.0).round() / 1000.0;
+    (by_s.abs() >= CLOCK_CHECK.as_secs_f64()).then_some(EventData::ClockStep { by_s })
 }
 
 fn join(lp: &Loop) -> io::Result<Cpg> {
@@ -148,7 +171,7 @@ struct Shell {
 
 impl Shell {
     fn run(mut self, shared: &Shared) -> io::Result<()> {
-        let mut ready = Vec::new();
+        let (mut ready, mut clocks) = (Vec::new(), (now(), At::now()));
         loop {
             let _ = rustix::io::read(&shared.wake, &mut [0; 8]);
             let (inputs, expects_more) = {
@@ -159,6 +182,10 @@ impl Shell {
             // Receive the other nodes' events first, so that a cause gets a smaller id than its
             // effect.
             self.receive();
+            let before = std::mem::replace(&mut clocks, (now(), At::now()));
+            if let Some(step) = clock_step(before, clocks) {
+                self.core.handle_input(now(), Input::Draft(Draft::new(step)));
+            }
             let is_last = inputs.iter().any(|input| matches!(input, Input::Shutdown));
             for mut input in inputs {
                 self.name_peer(&mut input);
@@ -169,8 +196,9 @@ impl Shell {
             if is_last {
                 return Ok(());
             }
-            let retry = (expects_more || !self.unsent.is_empty()).then(|| now() + RETRY);
-            self.lp.wait(self.core.next_deadline().into_iter().chain(retry).min(), &mut ready)?;
+            let pause = if expects_more || !self.unsent.is_empty() { RETRY } else { CLOCK_CHECK };
+            let deadline = self.core.next_deadline().into_iter().chain([now() + pause]).min();
+            self.lp.wait(deadline, &mut ready)?;
         }
     }
 

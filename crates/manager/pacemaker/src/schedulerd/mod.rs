@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 use cib::schema::{self, Version};
 use cib::settings::Values;
+use scheduler::decision::Decision;
 use scheduler::model::{Message, Severity};
 use scheduler::options::Options;
-use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
@@ -72,7 +72,7 @@ pub struct Answer {
     pub transition: u32,
     pub summary: Vec<String>,
     /// The summary as data, for the journal.
-    pub changes: Vec<Item>,
+    pub decision: Decision,
     pub messages: Vec<Message>,
 }
 
@@ -110,6 +110,7 @@ impl Core {
                 compat_2_1: true,
             },
         );
+        let decision = Decision::of(&plan, cib);
         let has = |severity| plan.messages.iter().any(|m| m.severity == severity);
         let flag = |value: bool| if value { "1" } else { "0" };
         let (errors, warnings) = (has(Severity::Error), has(Severity::Warning));
@@ -138,7 +139,7 @@ impl Core {
             saving,
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
-            changes: plan.changes,
+            decision,
             messages: plan.messages,
         }
     }
@@ -164,7 +165,7 @@ impl Core {
             },
             transition: self.next_transition.saturating_sub(1),
             summary: Vec::new(),
-            changes: Vec::new(),
+            decision: Decision::default(),
             messages: vec![Message {
                 kind: scheduler::model::MessageKind::Other,
                 severity: Severity::ConfigError,

@@ -12,7 +12,6 @@ use xml::Element;
 
 use super::shell::local_offset;
 use super::{Answer, Core, SaveDecision, Series, store};
-use crate::journal::drafts;
 
 /// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
 /// answer them.
@@ -126,7 +125,7 @@ impl Planner {
         for item in &answer.summary {
             base::notice!("Actions: {item}");
         }
-        let Answer { mut reply, saving, transition, changes, .. } = answer;
+        let Answer { mut reply, saving, transition, decision, .. } = answer;
         let mut input = None;
         match saving {
             SaveDecision::Unchanged => {}
@@ -137,7 +136,7 @@ impl Planner {
                 input = Some(InputToSave { series, wrap, now });
             }
         }
-        events::submit(&drafts::decision(transition, self.last_file.as_deref(), &changes));
+        events::submit(&events::Draft::new(decision.event(transition, self.last_file.as_deref())));
         match &self.last_file {
             Some(file) => {
                 reply.set("crm-tgraph-in", file.as_str());

@@ -1,8 +1,9 @@
 //! Reconstructs incidents from scheduler inputs alone, without logs.
 
-use admin::history::incident::{self, ConfigChange, Evidence, Incident, Problem};
+use admin::history::incident::{self, ConfigChange, Evidence};
 use admin::history::records::Line;
 use admin::history::transitions::Transition;
+use status::incident::Incident;
 use xml::Element;
 
 /// 2026-11-21 08:00:00 UTC
@@ -84,7 +85,7 @@ fn last_incident(documents: Vec<Element>) -> Option<Incident> {
             tags: Default::default(),
         })
         .collect();
-    incident::last(&transitions, &Inputs(documents))
+    incident::last(&transitions, &Inputs(documents)).map(|(incident, _)| incident)
 }
 
 const STARTED: (&str, i32, i64, i64) = ("start", 0, -100, 10);
@@ -99,12 +100,12 @@ fn a_lost_node_is_reported_with_its_failover() {
         &[("n1", false, &[STARTED, MONITOR_OK]), ("n2", true, &[("start", 0, 1, 2500)])],
     );
     let incident = last_incident(vec![before, lost, after]).unwrap();
-    assert_eq!(incident.problems, [Problem::Lost("n1".into())]);
-    let report_text = incident.report((BEGUN + 60) * 1000);
+    assert_eq!(incident.nodes, ["n1"]);
+    let report_text = incident.report(None, (BEGUN + 60) * 1000);
     for line in [
         "  failed   n1 was lost",
         "  decided  start web on n2",
-        "  away     web 3.5 s: n1 -> n2 (since n1 was missed), counted from when the loss was detected",
+        "  away     web at least 3.5 s: n1 -> n2, counted from when the loss was detected",
         "  now      n1 is still away",
         "  more     crm history transition n2:1",
     ] {
@@ -132,10 +133,10 @@ fn a_recorded_failure_is_only_one_incident() {
     // The failure stays in the CIB until a cleanup, but is not a new incident.
     let later = document(900, &[("n1", true, &[failed, again]), ("n2", true, &[])]);
     let incident = last_incident(vec![healthy.clone(), bad, recovered, later]).unwrap();
-    assert_eq!(incident.transition, "n2:1");
-    let report_text = incident.report((BEGUN + 60) * 1000).join("\n");
+    assert_eq!(incident.transition.as_deref(), Some("n2:1"));
+    let report_text = incident.report(None, (BEGUN + 60) * 1000).join("\n");
     assert!(report_text.contains("failed   monitor of web on n1: not running\n"), "{report_text}");
-    assert!(report_text.contains("away     web 2.9 s: on n1 again\n"), "{report_text}");
+    assert!(report_text.contains("away     web 3.0 s to 13.0 s: on n1 again\n"), "{report_text}");
     assert!(report_text.contains("now      everything that should run runs\n"), "{report_text}");
     assert_eq!(last_incident(vec![healthy.clone(), healthy]), None);
 }

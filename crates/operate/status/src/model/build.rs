@@ -1,6 +1,6 @@
 //! Builds the model from a CIB and the facts that the daemons report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::{Coverage, Known, NodeCoverage, coverage};
 use crate::problems::{self, Observed, Subject};
@@ -133,6 +133,9 @@ pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
         help: problem.help.clone(),
         command: problem.command.clone(),
         away: problem.unavailable.clone(),
+        consequences: Vec::from_iter(BTreeSet::from_iter(
+            problem.consequences.iter().map(|(kind, _)| kind.word().to_owned()),
+        )),
         typed: (problem.kind, problem.subject.clone()),
     }
 }

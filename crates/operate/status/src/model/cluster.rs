@@ -108,9 +108,18 @@ pub struct Problem {
     pub command: Option<String>,
     /// The resources that are unavailable because of it.
     pub away: Vec<String>,
+    /// The kinds of the problems that follow from this one, and are therefore not listed.
+    pub consequences: Vec<String>,
     /// `kind` and `subject` as types.
     #[serde(skip)]
     pub typed: (crate::problems::Kind, crate::problems::Subject),
+}
+
+impl Problem {
+    /// Whether it has this kind, or includes a problem of this kind.
+    pub fn includes(&self, kind: crate::problems::Kind) -> bool {
+        self.typed.0 == kind || self.consequences.iter().any(|it| it == kind.word())
+    }
 }
 
 words! {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::{Show, View};
+use crate::View;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
@@ -99,9 +99,16 @@ impl Builder<'_> {
             failures: Vec::new(),
             parameters: BTreeMap::new(),
         };
-        let mut below = Vec::new();
+        let mut below: Vec<Resource> = Vec::new();
         for member in self.members(copies) {
             self.add(&member, Some(&resource), &mut below);
+        }
+        if r.variant == Variant::Group && r.colocated {
+            // A member runs only where the members before it run.
+            for at in 1..below.len() {
+                let earlier = below[at - 1].may_run.clone();
+                below[at].may_run.retain(|node| earlier.contains(node));
+            }
         }
         let is_direct = |it: &&Resource| it.parent.as_ref() == Some(&resource.id);
         let members: Vec<&Resource> = below.iter().filter(is_direct).collect();
@@ -293,7 +300,7 @@ fn next_locations(plan: &Plan) -> HashMap<&str, Vec<Location>> {
 fn failures(view: &View, secrets: &Secrets) -> HashMap<String, Vec<Failure>> {
     let sched = &view.sched;
     let mut all: HashMap<String, Vec<Failure>> = HashMap::new();
-    for failure in view.failures(&Show::everything()) {
+    for failure in view.failures_and_causes() {
         let id = base_id(&failure.rsc);
         let shared = || sched.rscs.ids().find(|rsc| configured_id(sched, *rsc) == id);
         let Some(rsc) = sched.find_resource(&failure.rsc).or_else(shared) else { continue };

@@ -77,11 +77,11 @@ kinds! {
     FencingUnsafe = "fencing_unsafe",
     /// A node cannot write the CIB to its disk.
     CibNotSaved = "cib_not_saved",
+    NodeOffline = "node_offline",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
     FenceDeviceDown = "fence_device_down",
     LinkDown = "link_down",
-    NodeOffline = "node_offline",
     /// A resource runs, but has failures that were not cleaned up.
     ResourceFailed = "resource_failed",
     /// A resource stays down if a certain node fails.

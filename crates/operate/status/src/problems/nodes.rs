@@ -85,7 +85,8 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         if !n.online {
             // An offline remote node is reported as a problem of its connection resource.
             if n.kind == NodeKind::Cluster {
-                found.push(Finding::NodeOffline { node });
+                let lost = observed.lost.iter().find(|it| it.node == node);
+                found.push(lost.map_or(Finding::NodeOffline { node }, Finding::NodeGone));
             }
             continue;
         }

@@ -19,6 +19,17 @@ pub struct Observed {
     pub fencing: Vec<FenceEvent>,
     /// The node failures that the cluster would not survive, if they were simulated.
     pub not_survived: Vec<NotSurvived>,
+    /// The nodes that an incident took away, latest first.
+    pub lost: Vec<LostNode>,
+}
+
+/// A node that was lost and has not returned.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostNode {
+    pub node: String,
+    /// Its last sign of life.
+    pub since: crate::model::Time,
+    pub is_fenced: bool,
 }
 
 /// The state of votequorum.

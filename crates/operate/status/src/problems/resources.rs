@@ -14,6 +14,9 @@ use super::{Level, Problem};
 use crate::View;
 use crate::facts::Failure;
 
+/// An attempt within this many seconds is worth waiting for.
+const SOON_S: i64 = 300;
+
 /// The problems of services that should run but do not, except those that are blocked or wait for a
 /// node to be fenced.
 pub(super) fn unavailable<'a>(
@@ -90,7 +93,12 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     } else {
         match (next("start"), failure) {
             (Some(node), failure) => Finding::Starting { resource, node, failure },
-            (None, Some(failure)) => Finding::StartsNowhere { resource, failure },
+            (None, Some(failure)) => match next_attempt(view, service) {
+                Some(at) => {
+                    Finding::StartsLater { resource, failure, at, is_soon: at - view.now <= SOON_S }
+                }
+                None => Finding::StartsNowhere { resource, failure },
+            },
             (None, None) => Finding::NotAllowed { resource },
         }
     };
@@ -98,6 +106,18 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     let unavailable =
         if problem.level == Level::Watch { Vec::new() } else { vec![service.id.clone()] };
     Some(Problem { unavailable, ..problem })
+}
+
+/// When the first failure expires, with `failure-timeout` or `reconnect_interval`.
+fn next_attempt(view: &View, service: &Service) -> Option<i64> {
+    let r = &view.sched.rscs[service.first()];
+    let delay_ms = [r.remote_reconnect_ms, r.failure_timeout_ms].into_iter().find(|ms| *ms > 0)?;
+    // The failures of a node expire together, after the latest of them.
+    let latest: HashMap<&str, i64> =
+        service.failures.iter().filter_map(|it| Some((&*it.node, it.last_rc_change?))).collect();
+    let at = latest.into_values().min()?.saturating_add(i64::from(delay_ms / 1000));
+    // An attempt that is long overdue will not come: something else keeps the resource down.
+    (view.now - at <= SOON_S).then_some(at)
 }
 
 /// The node on which the plan runs `task` for one of the instances.

@@ -8,8 +8,8 @@ use scheduler::model::{Role, Variant};
 use scheduler::text::base_id;
 use scheduler::{Cluster, ClusterState};
 
+use crate::View;
 use crate::facts::Failure;
-use crate::{Show, View};
 
 /// A configured primitive with all its instances, or a bundle with all its replicas.
 pub struct Service {
@@ -45,7 +45,7 @@ pub fn services(view: &View) -> Vec<Service> {
             all[at].instances.push(leaf);
         }
     }
-    let mut failures = view.failures(&Show::default());
+    let mut failures = view.failures_and_causes();
     failures.sort_by_key(|failure| failure.last_rc_change);
     for failure in failures {
         if let Some(at) = positions.get(base_id(&failure.rsc)) {

@@ -4,9 +4,10 @@
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
-use super::{Kind, Level, Link, NotSurvived, Problem, Subject, Votes};
+use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Subject, Votes};
 use crate::coverage::Risk;
 use crate::facts::Failure;
+use crate::incident::time_of_day;
 
 /// The state of the fencing of an unclean node.
 #[derive(Clone, Copy)]
@@ -42,6 +43,7 @@ pub(super) enum Finding<'a> {
     AllStopped,
     NodeLost { node: &'a str, online: bool, unavailable: &'a [String], fencing: Fencing },
     NodeOffline { node: &'a str },
+    NodeGone(&'a LostNode),
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
@@ -49,6 +51,7 @@ pub(super) enum Finding<'a> {
     NotSurvived(&'a NotSurvived),
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
     StartsNowhere { resource: &'a str, failure: &'a Failure },
+    StartsLater { resource: &'a str, failure: &'a Failure, at: i64, is_soon: bool },
     NotAllowed { resource: &'a str },
     Promoting { resource: &'a str, node: Option<&'a str> },
     NotPromoted { resource: &'a str, has_failed: bool },
@@ -202,6 +205,14 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
                     .help(format!("Run crm cluster start on {node}."))
             }
+            Finding::NodeGone(LostNode { node, since, is_fenced }) => {
+                let (time, end) = (time_of_day(since.ms()), if *is_fenced { " and fenced" } else { "" });
+                let row = row(Watch, Kind::NodeOffline, on(node), format!("{node} was lost at {time:.5}{end}."));
+                Problem { since: Some(since.s()), ..row
+                    .help(format!("Find out why {node} is offline. Then power it on, and run crm cluster \
+                                   start there unless the cluster starts at boot."))
+                    .command("quorate incident", None) }
+            }
             Finding::NodeStandby { node, after_failure: false } => {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby."))
                     .help("Set it online when the work is done.")
@@ -255,6 +266,13 @@ impl Finding<'_> {
                     .now(format!("The cluster stopped retrying after {}.", failure_clause(failure)))
                     .help(CLEAN_UP)
                     .command("crm resource cleanup", Some(resource))
+            }
+            Finding::StartsLater { resource, failure, at, is_soon } => {
+                let row = row(if is_soon { Wait } else { Act }, Kind::ResourceStopped, of(resource),
+                    format!("{resource} does not run: {}.", failure_clause(failure)))
+                    .now(format!("The cluster tries again at {}.", time_of_day(at.saturating_mul(1000))));
+                if is_soon { row.help(NOTHING_YET) }
+                else { row.help(CLEAN_UP).command("crm resource cleanup", Some(resource)) }
             }
             Finding::NotAllowed { resource } => {
                 row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot run on any node."))
@@ -342,6 +360,7 @@ fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> R
         help: String::new(),
         command: None,
         unavailable: Vec::new(),
+        consequences: Vec::new(),
     })
 }
 
@@ -359,12 +378,8 @@ impl Problem {
     /// Sets the suggested command to `words`, followed by `name`. Administrators paste it into a
     /// root shell, so a name with special characters is quoted.
     fn command(self, words: &str, name: Option<&str>) -> Problem {
-        let is_plain = |c: char| c.is_alphanumeric() || "-_.:".contains(c);
-        let command = match name {
-            None => words.to_owned(),
-            Some(name) if name.chars().all(is_plain) => format!("{words} {name}"),
-            Some(name) => format!("{words} '{}'", name.replace('\'', r"'\''")),
-        };
+        let name = name.map(|name| format!(" {}", base::text::shell_word(name)));
+        let command = format!("{words}{}", name.unwrap_or_default());
         Problem { command: Some(command), ..self }
     }
 }

@@ -1,0 +1,154 @@
+//! The record of an incident: what failed, how the cluster reacted, and each service's downtime.
+//!
+//! It is derived from events alone, so the terminal, the page, the API, the metrics and alerts agree.
+//! `axis` puts the events on one time axis, `partitions` drops the view of nodes that were cut off,
+//! and `tracker` follows the services through the rest.
+
+mod axis;
+mod partitions;
+mod remaining;
+#[cfg(test)]
+mod tests;
+mod text;
+mod tracker;
+
+use std::collections::BTreeMap;
+
+use events::{At, Event};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::model::Time;
+use crate::problems::LostNode;
+use crate::words;
+pub use remaining::still_wrong;
+pub use text::{span, time_of_day};
+
+/// Failures that belong together, and their consequences.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub struct Incident {
+    /// The id of its first event.
+    pub id: String,
+    /// The text of its first event.
+    pub headline: String,
+    /// What failed, what moved and for how long it was down, in a few sentences.
+    pub summary: String,
+    /// The last sign of life of what failed first.
+    pub since: Time,
+    /// The time of its last event.
+    pub until: Time,
+    /// False while the cluster has not done all that it decided.
+    pub finished: bool,
+    /// The nodes that were lost or fenced, or on which an action failed.
+    pub nodes: Vec<String>,
+    pub failures: Vec<IncidentFailure>,
+    pub fencing: Vec<IncidentFencing>,
+    /// The steps that the scheduler planned.
+    pub decisions: Vec<String>,
+    /// The first scheduler input, as `NODE:NAME`.
+    pub transition: Option<String>,
+    /// The services that were down. A clone is down while no instance runs, a promotable one while
+    /// none is promoted.
+    pub services: Vec<Downtime>,
+    /// `down_s` of each service.
+    pub away_s: BTreeMap<String, Option<f64>>,
+    /// The last configuration change, if it was made in the hour before.
+    pub change: Option<String>,
+    /// What is wrong now. Null except for the latest incident.
+    pub still_wrong: Option<Vec<String>>,
+    /// The number of events. `/events?since=…&until=…` lists them.
+    pub events: usize,
+    /// The time of the last event on the clock that recorded it. It differs from `until` after a
+    /// clock step.
+    #[serde(skip)]
+    pub last_recorded: At,
+}
+
+words! {
+    /// `reset`: the node went down, and no other node noticed it. `action`: an operation failed.
+    FailureKind { Lost = "lost", Reset = "reset", NoQuorum = "no_quorum", Action = "action", }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct IncidentFailure {
+    pub kind: FailureKind,
+    pub node: String,
+    pub resource: Option<String>,
+    pub task: Option<String>,
+    /// The last sign of life.
+    pub since: Time,
+    /// The result of the operation, with the agent's exit reason.
+    pub outcome: Option<String>,
+    /// Whether a watchdog reset the node. Null until it has started again, or if it cannot know.
+    pub watchdog: Option<bool>,
+    /// Whether a lost node has joined again.
+    pub back: bool,
+}
+
+/// The fencing of one node.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct IncidentFencing {
+    pub target: String,
+    /// `reboot` or `off`.
+    pub action: String,
+    /// The devices that succeeded. Empty for a watchdog, and if an administrator confirmed it.
+    pub devices: Vec<String>,
+    /// When it succeeded; null if it has not.
+    pub at: Option<Time>,
+    pub failed_attempts: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Downtime {
+    pub resource: String,
+    /// Where it ran before, as far as the events show it.
+    pub from: Vec<String>,
+    /// Where it ran afterwards.
+    pub to: Vec<String>,
+    /// The seconds from its last sign of life until it ran again; null if it has not.
+    pub down_s: Option<f64>,
+    /// Less than `down_s` after a failed monitor: the service failed at an unknown time between two
+    /// runs of the monitor.
+    pub at_least_s: Option<f64>,
+    /// True if no last sign of life is recorded, so that the downtime counts from the detection.
+    pub from_detection: bool,
+}
+
+/// The incidents, oldest first. `events` must be in causal order.
+pub fn all(events: &[Event]) -> Vec<Incident> {
+    let (mut axis, mut tracker) = (axis::Axis::default(), tracker::Tracker::default());
+    for (event, is_cut_off) in events.iter().zip(partitions::cut_off(events)) {
+        let time = axis.place(event);
+        if !is_cut_off {
+            tracker.push(event, time);
+        }
+    }
+    tracker.into_incidents()
+}
+
+/// The nodes that were lost in these incidents and have not returned.
+pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
+    let mut lost = Vec::new();
+    for incident in incidents.iter().rev() {
+        let failures = incident.failures.iter();
+        lost.extend(failures.filter(|it| it.kind == FailureKind::Lost && !it.back).map(|it| {
+            LostNode {
+                node: it.node.clone(),
+                since: it.since,
+                is_fenced: incident.has_fenced(&it.node),
+            }
+        }));
+    }
+    lost
+}
+
+impl Incident {
+    fn has_fenced(&self, node: &str) -> bool {
+        self.fencing.iter().any(|it| it.target == node && it.at.is_some())
+    }
+
+    /// Whether a service has not run again since.
+    pub fn has_open_downtime(&self) -> bool {
+        self.services.iter().any(|it| it.down_s.is_none())
+    }
+}

@@ -1,0 +1,52 @@
+//! What is still wrong after an incident.
+
+use std::collections::BTreeSet;
+
+use scheduler::model::Variant;
+use scheduler::text::base_id;
+
+use super::Incident;
+use crate::model::build;
+use crate::{Show, View};
+
+/// The nodes that are away, the failed instances of clones, and the stopped services with the
+/// reason. `view` is the current state.
+pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
+    let sched = &view.sched;
+    let absent = sched.nodes.iter().filter(|node| {
+        !node.online && (node.expected_up || incident.nodes.iter().any(|it| node.name == *it))
+    });
+    let mut wrong: Vec<String> =
+        absent.map(|node| format!("{} is still away", node.name)).collect();
+    wrong.extend((!sched.quorate).then(|| "there is no quorum".to_owned()));
+    wrong.extend(missing_instances(view));
+    let placement = sched.placement().0.into_iter();
+    let stopped = placement.filter(|(id, places)| places.is_empty() && sched.should_run(id));
+    let stopped: Vec<_> = stopped.map(|(id, _)| id).collect();
+    if !stopped.is_empty() {
+        let reasons =
+            scheduler::survive::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
+        wrong.extend(reasons.into_iter().map(|(id, why)| format!("{id} does not run: {why}")));
+    }
+    wrong
+}
+
+/// Failed clone instances that have not been restarted, even if the clone runs elsewhere.
+fn missing_instances(view: &View) -> Vec<String> {
+    let sched = &view.sched;
+    let (mut seen, mut missing) = (BTreeSet::new(), Vec::new());
+    for failure in view.failures(&Show::everything()) {
+        let Some(rsc) = sched.find_resource(base_id(&failure.rsc)) else { continue };
+        let Some(place) = sched.node_by_name(&failure.node) else { continue };
+        let (clone, node) = (sched.top_below_bundle(rsc), &sched.nodes[place]);
+        let can_run = node.online && !node.standby && !node.maintenance;
+        let runs = view.parts_of(clone).iter().any(|it| sched.rscs[*it].active.contains(&place));
+        let id = &sched.rscs[clone].id;
+        let is_clone = sched.rscs[clone].variant == Variant::Clone;
+        if is_clone && can_run && !runs && sched.should_run(id) && seen.insert((id, place)) {
+            let (task, outcome) = (&failure.task, view.outcome(&failure));
+            missing.push(format!("{id} does not run on {}: {task}: {outcome}", node.name));
+        }
+    }
+    missing
+}

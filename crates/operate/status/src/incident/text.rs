@@ -1,0 +1,258 @@
+//! An incident in words.
+
+use events::Step;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use scheduler::explain::list;
+
+use super::{Downtime, FailureKind, Incident, IncidentFailure};
+
+/// How many names an abbreviated list shows.
+const NAMES_MAX: usize = 5;
+
+/// Formats milliseconds since 1970 as the local time of day.
+pub fn time_of_day(ms: i64) -> String {
+    format_time(ms, "%H:%M:%S")
+}
+
+fn format_time(ms: i64, format: &str) -> String {
+    Timestamp::from_millisecond(ms).map_or_else(
+        |_| ms.to_string(),
+        |at| at.to_zoned(TimeZone::system()).strftime(format).to_string(),
+    )
+}
+
+/// Formats a duration: `1.4 s`, `26.0 s`, `3 min 20 s`, `2 h 5 min`, `3 days`.
+pub fn span(ms: i64) -> String {
+    let seconds = ms.max(0).saturating_add(500) / 1000;
+    match seconds {
+        0..120 => format!("{:.1} s", ms.max(0) as f64 / 1000.0),
+        120..3600 => format!("{} min {} s", seconds / 60, seconds % 60),
+        3600..172_800 => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// Joins names, abbreviating a long list with "and N more".
+fn abbreviate(names: &[String]) -> String {
+    if names.len() <= NAMES_MAX + 1 {
+        return names.join(", ");
+    }
+    format!("{} and {} more", names[..NAMES_MAX].join(", "), names.len() - NAMES_MAX)
+}
+
+/// Like [`abbreviate`], for a sentence.
+fn names(names: &[String]) -> String {
+    if names.len() <= NAMES_MAX + 1 { list(names) } else { abbreviate(names) }
+}
+
+/// Groups the values by their keys, in the order in which the keys first occur.
+fn grouped<K: PartialEq, V>(pairs: impl Iterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    for (key, value) in pairs {
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
+        }
+    }
+    groups
+}
+
+/// Keeps the first `limit` lines. If there were more, appends "(and N more `what`)" to the last.
+fn at_most(lines: Vec<String>, limit: usize, what: &str) -> Vec<String> {
+    if lines.len() <= limit {
+        return lines;
+    }
+    let omitted = lines.len() - limit;
+    let mut lines: Vec<String> = lines.into_iter().take(limit).collect();
+    if let Some(last) = lines.last_mut() {
+        last.push_str(&format!(" (and {omitted} more {what})"));
+    }
+    lines
+}
+
+pub(super) fn is_blocked(step: &Step) -> bool {
+    step.reason.as_deref().is_some_and(|reason| reason.starts_with("blocked"))
+}
+
+/// One text for the steps with the same verb and the same nodes.
+pub(super) fn decisions(steps: &[Step]) -> Vec<String> {
+    let parts = |step: &Step| {
+        let place = match (&step.resource, &step.from, &step.node) {
+            (Some(_), Some(from), Some(to)) => format!(" from {from} to {to}"),
+            (Some(_), None, Some(node)) => format!(" on {node}"),
+            _ => String::new(),
+        };
+        let note = if is_blocked(step) { ", which cannot be done" } else { "" };
+        let object = step.resource.as_ref().or(step.node.as_ref());
+        ((step.action.clone(), place + note), object.cloned().unwrap_or_default())
+    };
+    let groups = grouped(steps.iter().map(parts)).into_iter();
+    groups
+        .map(|((verb, place), objects)| format!("{verb} {}{place}", abbreviate(&objects)))
+        .collect()
+}
+
+impl Downtime {
+    /// Such as `26.0 s`, `2.1 s to 12.1 s` or `at least 3.5 s`. `None` while the service is down.
+    pub fn length(&self) -> Option<String> {
+        let [most, least] = [self.down_s?, self.at_least_s?].map(|it| span(super::tracker::ms(it)));
+        Some(match (self.from_detection, most == least) {
+            (true, _) => format!("at least {least}"),
+            (false, true) => most,
+            (false, false) => format!("{least} to {most}"),
+        })
+    }
+}
+
+impl Incident {
+    /// A failure as a clause. `when` follows the verb of a node's failure.
+    fn clause(&self, failure: &IncidentFailure, when: &str) -> String {
+        let IncidentFailure { node, resource, task, outcome, .. } = failure;
+        let fencing = self.fencing.iter().find(|it| it.target == *node);
+        let end = match (failure.watchdog, fencing) {
+            (Some(true), _) => " and reset by its watchdog".to_owned(),
+            (_, Some(fencing)) if fencing.at.is_some() => " and fenced".to_owned(),
+            (_, Some(_)) => " and is not fenced yet".to_owned(),
+            (_, None) => String::new(),
+        };
+        match (failure.kind, resource, task, outcome) {
+            (FailureKind::Lost, ..) => format!("{node} was lost{when}{end}"),
+            (FailureKind::Reset, ..) if failure.watchdog == Some(true) => {
+                format!("{node} was reset by its watchdog{when}")
+            }
+            (FailureKind::Reset, ..) => format!("{node} went down without a shutdown{when}"),
+            (_, Some(id), Some(task), Some(outcome)) if when.is_empty() => {
+                format!("{task} of {id} on {node}: {outcome}")
+            }
+            (_, Some(id), Some(task), Some(outcome)) => {
+                format!("The {task} of {id} failed on {node}: {outcome}")
+            }
+            _ if when.is_empty() => "quorum was lost".into(),
+            _ => "Quorum was lost".into(),
+        }
+    }
+
+    /// The failures, and the fencing of nodes that were not lost.
+    fn causes(&self, with_time: bool) -> Vec<String> {
+        let when = |at: crate::model::Time| match with_time {
+            true => format_time(at.ms(), " at %H:%M"),
+            false => String::new(),
+        };
+        let failures = self.failures.iter().map(|it| self.clause(it, &when(it.since)));
+        let is_lost = |node: &str| {
+            self.failures.iter().any(|it| it.kind == FailureKind::Lost && it.node == node)
+        };
+        let fenced = self.fencing.iter().filter(|it| !is_lost(&it.target)).map(|it| match it.at {
+            Some(at) => format!("{} was fenced{}", it.target, when(at)),
+            None => format!("{} is not fenced yet", it.target),
+        });
+        failures.chain(fenced).collect()
+    }
+
+    /// Describes the incident in at most twelve lines. `why` is the reason for the most important
+    /// decision, and `now` is in milliseconds since 1970.
+    pub fn report(&self, why: Option<&str>, now: i64) -> Vec<String> {
+        let length = self.until.ms() - self.since.ms();
+        let state = if self.finished { "over after" } else { "not over after" };
+        let mut lines = vec![format!(
+            "Incident of {}, {} ago, {state} {}",
+            format_time(self.since.ms(), "%a %Y-%m-%d %H:%M:%S"),
+            span(now - self.last_recorded.0 + length),
+            span(length)
+        )];
+        let mut add = |title: &str, all: Vec<String>| {
+            for (n, line) in all.into_iter().enumerate() {
+                lines.push(format!("  {:<8} {line}", if n == 0 { title } else { "" }));
+            }
+        };
+        add("failed", at_most(self.causes(false), 3, "failures"));
+        let fenced = self.fencing.iter().filter_map(|it| {
+            let by = Some(it.devices.join(", ")).filter(|it| !it.is_empty());
+            let by = by.map(|devices| format!(" by {devices}")).unwrap_or_default();
+            Some(format!("{} ({}){by} at {}", it.target, it.action, time_of_day(it.at?.ms())))
+        });
+        add("fenced", at_most(fenced.collect(), 1, "nodes"));
+        let decided = match self.decisions.len() {
+            0 => "nothing was to be done".into(),
+            1..=3 => self.decisions.join("; "),
+            n => format!("{}; and {} more", self.decisions[..2].join("; "), n - 2),
+        };
+        add("decided", vec![decided]);
+        add("because", why.into_iter().map(str::to_owned).collect());
+        add("away", self.away_lines());
+        add("changed", self.change.iter().cloned().collect());
+        let now = self.still_wrong.as_deref().map(|wrong| match wrong {
+            [] => "everything that should run runs".into(),
+            [one] => one.clone(),
+            [one, more @ ..] => format!("{one} (and {} more: crm status)", more.len()),
+        });
+        add("now", Vec::from_iter(now));
+        add(
+            "more",
+            Vec::from_iter(self.transition.iter().map(|it| format!("crm history transition {it}"))),
+        );
+        lines
+    }
+
+    /// One line for the services with the same old and new nodes, with each one's downtime.
+    fn away_lines(&self) -> Vec<String> {
+        let parts = |service: &Downtime| {
+            let (from, to) = (service.from.join(" "), service.to.join(" "));
+            let movement = match (from.is_empty(), to.is_empty()) {
+                (true, true) => "not running".to_owned(),
+                (false, true) => format!("not running (was on {from})"),
+                (true, false) => format!("on {to}"),
+                _ if from == to => format!("on {from} again"),
+                _ => format!("{from} -> {to}"),
+            };
+            let length = service.length().map(|it| format!(" {it}")).unwrap_or_default();
+            (movement, format!("{}{length}", service.resource))
+        };
+        let groups = grouped(self.services.iter().map(parts)).into_iter();
+        let lines = groups.map(|(movement, all)| format!("{}: {movement}", abbreviate(&all)));
+        let mut lines = at_most(lines.collect(), 2, "ways in which services moved or stopped");
+        match lines.last_mut() {
+            Some(last) if self.services.iter().any(|it| it.from_detection) => {
+                last.push_str(", counted from when the loss was detected");
+            }
+            Some(_) => {}
+            None => lines.push("no service".into()),
+        }
+        lines
+    }
+}
+
+/// "n1 was lost at 21:06 and fenced. web and db run on n2; they were down for 26.0 s."
+pub(super) fn summary(incident: &Incident) -> String {
+    let mut sentences = at_most(incident.causes(true), 3, "failures");
+    let groups = grouped(incident.services.iter().map(|it| (&it.to, it))).into_iter();
+    let outcomes = groups.map(|(to, services)| outcome(to, &services));
+    sentences.extend(at_most(outcomes.collect(), 3, "groups of services"));
+    if incident.services.is_empty() && incident.finished {
+        sentences.push("No service was down".into());
+    }
+    sentences.join(". ") + "."
+}
+
+fn outcome(to: &[String], services: &[&Downtime]) -> String {
+    let ids = names(&Vec::from_iter(services.iter().map(|it| it.resource.clone())));
+    let to = list(to);
+    let lengths =
+        grouped(services.iter().filter_map(|it| Some((it.length()?, it.resource.clone()))));
+    match (&lengths[..], services.len()) {
+        ([], 1) => format!("{ids} has not run since"),
+        ([], _) => format!("{ids} have not run since"),
+        ([(length, _)], 1) => format!("{ids} runs on {to}; it was down for {length}"),
+        ([(length, _)], _) => format!("{ids} run on {to}; they were down for {length}"),
+        (_, ..=3) => {
+            let each = lengths.iter().map(|(length, ids)| format!("{} for {length}", names(ids)));
+            format!("{ids} run on {to}; they were down: {}", Vec::from_iter(each).join(", "))
+        }
+        _ => {
+            let longest = services.iter().filter_map(|it| it.down_s).fold(0.0, f64::max);
+            let longest = span(super::tracker::ms(longest));
+            format!("{ids} run on {to}; they were down for up to {longest}")
+        }
+    }
+}

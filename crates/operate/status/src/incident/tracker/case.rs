@@ -1,0 +1,339 @@
+//! An incident while its events are being read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use events::{ActionResult, At, Event, EventData, Step};
+use scheduler::text::base_id;
+
+use super::GAP_MS;
+use crate::incident::{Downtime, FailureKind, Incident, IncidentFailure, IncidentFencing, text};
+use crate::model::Time;
+
+/// A resource that keeps failing must not make its incident grow without limit.
+const FAILURES_MAX: usize = 100;
+const STEPS_MAX: usize = 1000;
+/// A configuration change this soon after a failure was not made because of it.
+const REACTION_MS: i64 = 5000;
+
+/// When something went down: not before `earliest`, and not after `latest`.
+#[derive(Clone, Copy)]
+pub(super) struct Since {
+    earliest: i64,
+    pub latest: i64,
+    /// Only `latest` is known.
+    is_detection: bool,
+}
+
+impl Since {
+    pub fn between(earliest: i64, latest: i64) -> Since {
+        Since { earliest, latest, is_detection: false }
+    }
+
+    pub fn exactly(at: i64) -> Since {
+        Since::between(at, at)
+    }
+
+    pub fn detection(at: i64) -> Since {
+        Since { is_detection: true, ..Since::exactly(at) }
+    }
+
+    pub fn not_before(self, at: Option<i64>) -> Since {
+        Since { earliest: self.earliest.max(at.unwrap_or(i64::MIN)).min(self.latest), ..self }
+    }
+}
+
+/// All the times that one service was down.
+#[derive(Default)]
+pub(super) struct Outage {
+    from: Vec<String>,
+    to: Vec<String>,
+    /// Set while it is down.
+    since: Option<Since>,
+    at_most_ms: i64,
+    at_least_ms: i64,
+    is_from_detection: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Case {
+    /// The parts that need no conversion.
+    record: Incident,
+    /// How far the clock of the first event was ahead of the axis.
+    offset: i64,
+    pub first: i64,
+    pub last: i64,
+    /// When the loss, reset or fencing of each node was recorded or decided.
+    pub node_times: BTreeMap<String, i64>,
+    pub nodes_down: BTreeMap<String, Since>,
+    /// By resource and node.
+    failed: BTreeMap<(String, String), Since>,
+    /// The resources and nodes with a start or promotion after their failure.
+    recovered: BTreeSet<(String, String)>,
+    pub fencing: BTreeMap<String, IncidentFencing>,
+    pub steps: Vec<Step>,
+    /// Whether a decision had more steps than its event holds.
+    has_more_steps: bool,
+    pub awaits_decision: bool,
+    /// The resources of the latest decision, each with the operation that completes its step.
+    pending: BTreeMap<String, &'static str>,
+    pub outages: BTreeMap<String, Outage>,
+}
+
+impl Case {
+    pub fn new(event: &Event, now: i64, change: Option<String>) -> Case {
+        let (id, headline) = (event.id.to_string(), event.text.clone());
+        let record = Incident { id, headline, change, ..Incident::default() };
+        Case { record, offset: event.at.0 - now, first: now, last: now, ..Case::default() }
+    }
+
+    pub fn time(&self, on_axis: i64) -> Time {
+        Time::from_ms(on_axis + self.offset)
+    }
+
+    pub fn count(&mut self, event: &Event, now: i64) {
+        self.record.events += 1;
+        self.record.last_recorded = At(event.at.0);
+        self.last = self.last.max(now);
+    }
+
+    fn has_kind(&self, kind: FailureKind) -> bool {
+        self.record.failures.iter().any(|failure| failure.kind == kind)
+    }
+
+    pub fn has_loss(&self) -> bool {
+        self.has_kind(FailureKind::Lost)
+    }
+
+    pub fn has_reset(&self) -> bool {
+        self.has_kind(FailureKind::Reset)
+    }
+
+    pub fn has_node(&self, node: &str) -> bool {
+        self.nodes_down.contains_key(node)
+    }
+
+    pub fn is_fencing(&self, node: &str) -> bool {
+        self.fencing.get(node).is_some_and(|it| it.at.is_none())
+    }
+
+    /// Whether the same operation has failed on the same node before.
+    pub fn has_failure(&self, event: &Event) -> bool {
+        let EventData::Action { resource, task, .. } = &event.data else { return false };
+        self.record.failures.iter().any(|it| {
+            (it.resource.as_deref(), it.task.as_ref(), &it.node)
+                == (Some(base_id(resource)), Some(task), &event.node)
+        })
+    }
+
+    /// Whether the scheduler's next decision is a reaction to this incident.
+    pub fn is_recovering(&self, now: i64) -> bool {
+        // After a reset of all nodes, the first one waits for the others.
+        let awaits = self.awaits_decision && (now - self.last <= GAP_MS || self.has_reset());
+        awaits || !self.pending.is_empty() || self.fencing.keys().any(|it| self.is_fencing(it))
+    }
+
+    pub fn is_going_on(&self, now: i64) -> bool {
+        self.is_recovering(now) || self.outages.values().any(|it| it.since.is_some())
+    }
+
+    /// Whether the resource has failed in this incident, or has to change because of it.
+    pub fn concerns(&self, id: &str) -> bool {
+        self.has_more_steps
+            || self.steps.is_empty() && !self.nodes_down.is_empty()
+            || self.outages.contains_key(id)
+            || self.failed.keys().any(|(failed, _)| failed == id)
+            || self.steps.iter().any(|step| step.resource.as_deref().map(base_id) == Some(id))
+    }
+
+    pub fn failure_of(&self, id: &str, node: &str) -> Option<Since> {
+        self.failed.get(&(id.into(), node.into())).or(self.nodes_down.get(node)).copied()
+    }
+
+    pub fn has_recovered(&self, id: &str, node: &str) -> bool {
+        self.recovered.contains(&(id.into(), node.into()))
+    }
+
+    pub fn add_failure(&mut self, kind: FailureKind, event: &Event, since: i64) {
+        let (resource, task, outcome) = match &event.data {
+            EventData::Action { resource, task, result, code, says, .. } => {
+                let result = match result {
+                    ActionResult::Timeout => "timed out",
+                    _ => base::agent_status_text(*code),
+                };
+                let says = says.as_ref().map(|says| format!(" ({says})")).unwrap_or_default();
+                (
+                    Some(base_id(resource).into()),
+                    Some(task.clone()),
+                    Some(format!("{result}{says}")),
+                )
+            }
+            _ => (None, None, None),
+        };
+        self.first = self.first.min(since);
+        self.awaits_decision = true;
+        if self.record.failures.len() < FAILURES_MAX && !self.has_failure(event) {
+            self.record.failures.push(IncidentFailure {
+                kind,
+                node: event.node.clone(),
+                resource,
+                task,
+                since: self.time(since),
+                outcome,
+                watchdog: None,
+                back: kind == FailureKind::Reset,
+            });
+        }
+    }
+
+    pub fn add_node_failure(&mut self, kind: FailureKind, event: &Event, now: i64, since: Since) {
+        self.add_failure(kind, event, since.earliest);
+        self.node_times.insert(event.node.clone(), now);
+        self.nodes_down.insert(event.node.clone(), since);
+        self.recovered.retain(|(_, node)| *node != event.node);
+    }
+
+    pub fn add_action_failure(&mut self, event: &Event, now: i64, since: Since) {
+        let EventData::Action { resource, task, .. } = &event.data else { return };
+        self.add_failure(FailureKind::Action, event, since.earliest.min(now));
+        let place = (base_id(resource).to_owned(), event.node.clone());
+        self.recovered.remove(&place);
+        // The tracker follows the other operations by their own effect.
+        let since = if task == "monitor" { since } else { Since::exactly(since.earliest) };
+        self.failed.insert(place, since);
+    }
+
+    pub fn note_return(&mut self, node: &str) {
+        let own = self.record.failures.iter_mut().filter(|it| it.node == node);
+        own.filter(|it| it.kind == FailureKind::Lost).for_each(|it| it.back = true);
+    }
+
+    pub fn note_watchdog(&mut self, node: &str, watchdog: Option<bool>) {
+        let own = self.record.failures.iter_mut().filter(|it| it.node == node);
+        own.filter(|it| it.resource.is_none()).for_each(|it| it.watchdog = watchdog);
+    }
+
+    /// What follows a configuration change is routine. Services that are down stay in the incident.
+    pub fn note_change(&mut self, now: i64) {
+        if now - self.last > REACTION_MS {
+            self.awaits_decision &= self.has_reset();
+            self.pending.clear();
+        }
+    }
+
+    pub fn add_step(&mut self, step: &Step) {
+        let is_same = |it: &Step| {
+            (&it.action, &it.resource, &it.node) == (&step.action, &step.resource, &step.node)
+        };
+        if self.steps.len() < STEPS_MAX && !self.steps.iter().any(is_same) {
+            self.steps.push(step.clone());
+        }
+    }
+
+    pub fn decide(&mut self, event: &Event, now: i64) {
+        let EventData::Decision { steps, omitted, input, .. } = &event.data else { return };
+        self.count(event, now);
+        let title = input.as_ref().map(|input| format!("{}:{input}", event.node));
+        self.record.transition = self.record.transition.take().or(title);
+        self.has_more_steps |= *omitted > 0;
+        // After a reset, a partition without quorum plans starts that it cannot do.
+        self.awaits_decision = self.has_reset() && steps.iter().all(text::is_blocked);
+        self.pending.clear();
+        for step in steps {
+            self.add_step(step);
+            match (step.resource.as_deref().map(base_id), &step.node) {
+                (Some(id), node) if !text::is_blocked(step) => {
+                    // Fencing stops what ran on a lost node, without an operation.
+                    let is_on_lost = node.as_deref().is_some_and(|node| self.has_node(node));
+                    let last = match step.action.as_str() {
+                        "stop" | "demote" if is_on_lost => continue,
+                        "stop" => "stop",
+                        "demote" => "demote",
+                        "promote" => "promote",
+                        "migrate" => "migrate_from",
+                        "start" | "move" | "recover" | "restart" => "start",
+                        _ => continue,
+                    };
+                    let known = self.pending.entry(id.into()).or_insert(last);
+                    *known = if last == "promote" || *known == "stop" { last } else { known };
+                }
+                (None, Some(node)) if step.action == "fence" => self.plan_fencing(step, node, now),
+                _ => {}
+            }
+        }
+    }
+
+    /// A remote node goes down with its connection, and a guest node with its machine or container.
+    fn plan_fencing(&mut self, step: &Step, node: &str, now: i64) {
+        self.node_times.entry(node.into()).or_insert(now);
+        let is_guest = step.reason.as_deref().is_some_and(|reason| reason.contains("guest"));
+        let causes = self.failed.iter().filter(|((id, _), _)| is_guest || id == node);
+        let causes =
+            causes.map(|(_, since)| since).chain(self.nodes_down.values().filter(|_| is_guest));
+        if let Some(since) = causes.copied().max_by_key(|since| since.latest) {
+            self.nodes_down.entry(node.into()).or_insert(since);
+        }
+    }
+
+    /// Notes an operation that has succeeded.
+    pub fn complete(&mut self, event: &Event, now: i64, id: &str, task: &str) {
+        self.count(event, now);
+        if self.pending.get(id) == Some(&task) {
+            self.pending.remove(id);
+        }
+        if matches!(task, "start" | "promote" | "migrate_from") {
+            self.recovered.insert((id.into(), event.node.clone()));
+        }
+    }
+
+    pub fn begin_outage(&mut self, id: &str, from: Vec<String>, since: Since) {
+        self.first = self.first.min(since.earliest);
+        let outage = self.outages.entry(id.into()).or_insert(Outage { from, ..Outage::default() });
+        outage.since = Some(since);
+        outage.is_from_detection |= since.is_detection;
+        outage.to.clear();
+    }
+
+    pub fn end_outage(&mut self, id: &str, node: &str, now: i64) {
+        let Some(outage) = self.outages.get_mut(id) else { return };
+        if let Some(since) = outage.since.take() {
+            outage.at_most_ms += (now - since.earliest).max(0);
+            outage.at_least_ms += (now - since.latest).max(0);
+            outage.to = vec![node.into()];
+        }
+    }
+
+    pub fn into_incident(self, is_service: impl Fn(&str) -> bool) -> Incident {
+        let (since, until) = (self.time(self.first), self.time(self.last));
+        let is_fencing = self.fencing.keys().any(|node| self.is_fencing(node));
+        let finished =
+            self.pending.is_empty() && !is_fencing && !(self.awaits_decision && self.has_reset());
+        let downtime = |(resource, outage): (String, Outage)| {
+            let seconds = |ms: i64| outage.since.is_none().then_some(ms as f64 / 1000.0);
+            Downtime {
+                resource,
+                down_s: seconds(outage.at_most_ms),
+                at_least_s: seconds(outage.at_least_ms),
+                from_detection: outage.is_from_detection,
+                from: outage.from,
+                to: outage.to,
+            }
+        };
+        let outages = self.outages.into_iter().filter(|(id, _)| is_service(id));
+        let services: Vec<Downtime> = outages.map(downtime).collect();
+        let failed = self.record.failures.iter().filter(|it| it.kind != FailureKind::NoQuorum);
+        let nodes = failed.map(|it| &it.node).chain(self.fencing.keys());
+        let mut incident = Incident {
+            since,
+            until,
+            finished,
+            nodes: Vec::from_iter(BTreeSet::from_iter(nodes.cloned())),
+            fencing: self.fencing.into_values().collect(),
+            decisions: text::decisions(&self.steps),
+            away_s: services.iter().map(|it| (it.resource.clone(), it.down_s)).collect(),
+            services,
+            ..self.record
+        };
+        incident.summary = text::summary(&incident);
+        incident
+    }
+}
