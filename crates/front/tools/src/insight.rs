@@ -31,8 +31,8 @@ const FILE: Opt = value(
 const JSON: Opt = flag("json", 'j', "", "Print JSON (the format is documented in explain.md)");
 
 /// The CIB to analyze.
-struct State {
-    cib: Arc<Element>,
+pub(crate) struct State {
+    pub cib: Arc<Element>,
     /// The effective time, in seconds since 1970.
     now: i64,
     /// The CIB comes from a running cluster. In a file, secrets may have been masked.
@@ -76,7 +76,7 @@ impl State {
         Ok(State::new(cib, false))
     }
 
-    fn new(mut cib: Element, live: bool) -> State {
+    pub fn new(mut cib: Element, live: bool) -> State {
         cib.child_or_new("status");
         if cib.descendants().any(|it| it.get("exit-reason").is_some_and(|text| !text.is_empty())) {
             cib = admin::secrets::of(&[&cib]).mask_for_scheduler(&cib);
@@ -92,7 +92,7 @@ impl State {
         State { now: saved.unwrap_or_else(clock::now), cib: Arc::new(cib), live }
     }
 
-    fn input(&self) -> Input {
+    pub fn input(&self) -> Input {
         Input {
             now: self.now,
             local_offset: clock::local_offset(self.now),

@@ -2,11 +2,12 @@
 
 use admin::describe::describe;
 use admin::plan::{DryRun, Outcome};
-use admin::review::Review;
+use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
 use base::CrmExit;
+use plans::{Effect, Op, Prediction};
 
-use crate::insight::whatif;
+use crate::insight::{State, whatif};
 
 /// The option that requests a dry run. It must be the command's first option.
 pub const OPTION: &str = "--plan";
@@ -53,6 +54,20 @@ const SHELL: [(&str, &[&str]); 3] = [
     ("node", &["attribute", "maintenance", "online", "ready", "standby", "utilization"]),
 ];
 
+fn shell_words(args: &[String]) -> Vec<&str> {
+    args.iter().skip(1).map(String::as_str).filter(|word| !word.starts_with('-')).collect()
+}
+
+/// What the command is meant to achieve, if that is known.
+fn operation(name: &str, args: &[String]) -> Option<Op> {
+    Op::of_shell(&shell_words(args)).filter(|_| name == "crm")
+}
+
+/// Whether the operation is a request to a daemon. Its command cannot run on a copy of the CIB.
+fn is_request(op: &Op) -> bool {
+    matches!(op, Op::Cleanup { .. } | Op::Restart { .. } | Op::Fence { .. })
+}
+
 /// An error message if the command does not support `--plan`.
 fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
@@ -64,13 +79,13 @@ fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if name != "crm" {
         return None;
     }
-    let mut words = args.iter().skip(1).map(String::as_str).filter(|word| !word.starts_with('-'));
+    let mut words = shell_words(args).into_iter();
     let (level, command) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     let known = SHELL.iter().find(|(known, _)| *known == level);
     let is_known = known.is_some_and(|(_, commands)| {
         !command.is_empty() && (commands.is_empty() || commands.contains(&command))
     });
-    (!is_known).then(|| {
+    (!is_known && !operation(name, args).is_some_and(|op| is_request(&op))).then(|| {
         format!(
             "`crm {level} {command}` does not support {OPTION}, which is for commands that change \
              the configuration, like `crm {OPTION} resource move web node2`"
@@ -85,6 +100,17 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
         eprintln!("{name}: {unsupported_reason}");
         return CrmExit::Usage.code();
     }
+    // `crm` is the only one of `COMMANDS` that is not in this crate.
+    let command = crate::cib_command(name).unwrap_or(shell);
+    preview(name, operation(name, args), |copy| command(copy, args))
+}
+
+/// Runs `command` on a copy of the CIB, and prints the plan. `op` is what it is meant to achieve.
+pub(crate) fn preview(
+    name: &str,
+    op: Option<Op>,
+    command: impl FnOnce(&CibLocation) -> i32,
+) -> i32 {
     let dry_run = match DryRun::begin(&CibLocation::from_environment()) {
         Ok(dry_run) => dry_run,
         Err(rc) => {
@@ -95,16 +121,28 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
             return rc.exit().code();
         }
     };
-    // `crm` is the only one of `COMMANDS` that is not in this crate.
-    let command = crate::cib_command(name).unwrap_or(shell);
-    let status = command(dry_run.location(), args);
+    let status = if op.as_ref().is_some_and(is_request) { 0 } else { command(dry_run.location()) };
     if status != 0 {
         return status;
     }
     match dry_run.end() {
         Ok(outcome) => {
-            crate::output::print_escaped(&report(outcome));
-            0
+            let ops = Vec::from_iter(op);
+            let (host, requests) =
+                (plans::Local(CibLocation::from_environment()), ops.iter().any(is_request));
+            let proposed = requests
+                .then(|| plans::propose(&host, &outcome.before, ops.clone(), Force::No, &|| false));
+            match proposed.transpose() {
+                Ok(proposal) => {
+                    let effects = proposal.map(|it| it.effects).unwrap_or_default();
+                    crate::output::print_escaped(&report(outcome, &ops, &effects));
+                    0
+                }
+                Err(error) => {
+                    crate::output::print_error(&format!("{name}: {error}"));
+                    CrmExit::Error.code()
+                }
+            }
         }
         Err(rc) => {
             eprintln!(
@@ -116,25 +154,36 @@ pub fn run(name: &str, args: &[String], shell: CibCommand) -> i32 {
     }
 }
 
-fn report(outcome: Outcome) -> String {
-    let lines = describe(
-        &outcome.before,
-        &outcome.after,
-        &admin::secrets::of(&[&outcome.before, &outcome.after]),
-    );
-    if lines.is_empty() {
+fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
+    let Outcome { before, after, is_live } = outcome;
+    let secrets = admin::secrets::of(&[&before, &after]);
+    let changes = describe(&before, &after, &secrets);
+    if changes.is_empty() && effects.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }
-    let mut text = "This would change (nothing was changed now):\n".to_owned();
-    lines.iter().for_each(|line| text.push_str(&format!("  {line}\n")));
-    text.push('\n');
-    let Review { refusals, warnings, fencing } = Review::of(&outcome.before, &outcome.after, None);
-    for (title, lines) in [("Dangers", refusals), ("Warnings", warnings), ("Fencing", fencing)] {
-        if !lines.is_empty() {
-            text += &format!("{title}:\n  {}\n\n", lines.join("\n  "));
-        }
-    }
-    text + &whatif::of_configuration(outcome)
+    let Review { refusals, warnings, fencing } = Review::of(&before, &after, None);
+    let state = State::new(before, is_live);
+    let predicted = Prediction::new((&state.cib, &after), ops, effects, state.input(), &secrets);
+    let is_requested =
+        |step: &&String| ["clear ", "restart ", "fence "].iter().any(|it| step.starts_with(it));
+    let requests =
+        predicted.forecast.steps.iter().filter(is_requested).filter(|_| !effects.is_empty());
+    let away = predicted.forecast.away_s.iter();
+    let sections = [
+        ("This would change (nothing was changed now)", changes),
+        ("This would be done (nothing was done now)", requests.cloned().collect()),
+        ("Dangers", refusals.iter().map(|text| secrets.redact(text)).collect()),
+        ("Not achieved", predicted.unmet),
+        ("Warnings", [warnings, predicted.warnings].concat()),
+        ("Fencing", fencing),
+        (
+            "Expected downtime",
+            away.map(|(id, seconds)| format!("{id}: about {seconds:.1} s")).collect(),
+        ),
+    ];
+    let sections = sections.iter().filter(|(_, lines)| !lines.is_empty());
+    let text = sections.map(|(title, lines)| format!("{title}:\n  {}\n\n", lines.join("\n  ")));
+    text.collect::<String>() + &whatif::text(&predicted.report, false)
 }
 
 #[cfg(test)]
@@ -151,6 +200,8 @@ mod tests {
             "crm resource move web n2",
             "crm -F configure property a=b",
             "crm node standby n1",
+            "crm resource cleanup",
+            "crm node fence n1",
             "cibadmin -R",
         ] {
             assert!(!refused(line), "{line}");
@@ -158,8 +209,7 @@ mod tests {
         for line in [
             "crm",
             "crm configure",
-            "crm resource restart web",
-            "crm node fence n1",
+            "crm resource refresh web",
             "crm cluster stop",
             "stonith_admin --reboot n1",
         ] {

@@ -33,7 +33,7 @@ use xml::Element;
 pub use caller::{Account, Caller, CallerKind};
 pub use error::AuthError;
 use protocol::{FIELD_MAX, Login, Request, Verdict};
-pub use registry::{IssuedToken, NewToken, TOKEN_SET, TokenInfo};
+pub use registry::{IssuedToken, NewToken, TokenInfo};
 pub use role::Role;
 use sessions::{LoginLimit, SessionId, Sessions};
 use token::Claims;
@@ -53,7 +53,7 @@ pub const PUBLIC: &[(Method, &str)] = &[
 ];
 
 const COOKIE: &str = "__Host-quorate";
-/// How long a user's groups are cached.
+/// How long a user's groups and the state of the account are cached.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the CIB that [`Auth::observe`] receives may lag behind a change of the token list.
 const SNAPSHOT_DELAY_MAX: Duration = Duration::from_secs(10);
@@ -91,12 +91,15 @@ pub enum Credential {
 }
 
 impl Credential {
-    /// The header `Authorization` takes precedence over the cookie, even if it is invalid.
+    /// A bearer token takes precedence over the cookie, even if it is invalid. Other schemes in
+    /// `Authorization` are for a proxy.
     pub fn of(headers: &HeaderMap) -> Option<Credential> {
-        if let Some(value) = headers.get(header::AUTHORIZATION) {
-            let words = value.to_str().ok().and_then(|value| value.split_once(' '));
-            let token = words.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-            return Some(Credential::Bearer(token.map_or("", |(_, token)| token.trim()).into()));
+        let value =
+            headers.get(header::AUTHORIZATION).map(|it| String::from_utf8_lossy(it.as_bytes()));
+        let words = value.as_deref().map(|value| value.split_once(' ').unwrap_or((value, "")));
+        if let Some((_, token)) = words.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        {
+            return Some(Credential::Bearer(token.trim().into()));
         }
         // Other programs on the same host may set cookies that are not ASCII.
         let lines = headers.get_all(header::COOKIE).into_iter();
@@ -114,6 +117,8 @@ impl Credential {
 
 struct KnownUser {
     groups: Vec<String>,
+    /// Whether PAM has rejected the account, for example because it has expired.
+    is_disabled: bool,
     looked_up: Instant,
     /// Cached until the configuration or the groups change.
     role: Option<Role>,
@@ -172,7 +177,7 @@ impl Auth {
     /// Checks a password and starts a session.
     ///
     /// # Errors
-    /// `WrongPassword`, `TooManyLogins` or `LoginUnavailable`.
+    /// `WrongPassword`, `Disabled`, `TooManyLogins` or `LoginUnavailable`.
     pub async fn login(
         &self,
         Peer(address): Peer,
@@ -204,6 +209,10 @@ impl Auth {
             Verdict::Rejected(reason) => {
                 notice!("Rejected a login from {address}: {reason}");
                 Err(AuthError::WrongPassword)
+            }
+            Verdict::Disabled(reason) => {
+                notice!("Rejected a login from {address}: {reason}");
+                Err(AuthError::Disabled(reason))
             }
             Verdict::Unavailable(reason) => {
                 warning!(
@@ -336,7 +345,7 @@ impl Auth {
         claims.filter(is_accepted).ok_or(AuthError::InvalidToken)
     }
 
-    /// A user's account and role; `None` unless the user is in `haclient`.
+    /// A user's account and role; `None` unless the user is in `haclient` and not disabled.
     async fn haclient_member(&self, name: &str) -> Option<(Account, Role)> {
         let is_fresh = |user: &KnownUser| user.looked_up.elapsed() < GROUPS_TIMEOUT;
         if !self.state().users.get(name).is_some_and(is_fresh) {
@@ -344,13 +353,25 @@ impl Auth {
             let user = name.to_owned();
             let lookup = tokio::task::spawn_blocking(move || account::groups_of_user(&user));
             let groups = lookup.await.ok()?;
+            let verdict = protocol::call(&Request::Account(name.to_owned())).await;
             let users = &mut self.state().users;
             let role = users.get(name).filter(|old| old.groups == groups).and_then(|old| old.role);
-            users.insert(name.to_owned(), KnownUser { groups, looked_up: Instant::now(), role });
+            let is_disabled = match verdict {
+                Ok(Verdict::Accepted(_)) => false,
+                Ok(Verdict::Rejected(_) | Verdict::Disabled(_)) => true,
+                // A restart of the service must not end all sessions.
+                Ok(Verdict::Unavailable(_)) | Err(_) => {
+                    users.get(name).is_some_and(|old| old.is_disabled)
+                }
+            };
+            users.insert(
+                name.to_owned(),
+                KnownUser { groups, is_disabled, looked_up: Instant::now(), role },
+            );
         }
         let State { cib, users, .. } = &mut *self.state();
-        let KnownUser { groups, role, .. } = users.get_mut(name)?;
-        if !groups.iter().any(|group| group == account::DAEMON_GROUP) {
+        let KnownUser { groups, role, is_disabled, .. } = users.get_mut(name)?;
+        if *is_disabled || !groups.iter().any(|group| group == account::DAEMON_GROUP) {
             return None;
         }
         let role = *role.get_or_insert_with(|| {

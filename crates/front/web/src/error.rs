@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 
 use crate::auth::Role;
 use crate::model::Plan;
+pub use plans::error::{Conflict, Place, near};
 
 pub const CONTENT_TYPE: &str = "application/problem+json";
 
@@ -45,6 +46,7 @@ kinds! {
     PlanEnded = (409, "plan-ended", "The plan has expired", "Make the plan again."),
     InTheWay = (409, "in-the-way", "Later changes conflict with this undo",
         "Undo the later changes first."),
+    Timeout = (408, "timeout", "Request too slow", "Send it again."),
     Size = (413, "size", "Request too large", "Split the request."),
     MediaType = (415, "format", "Unsupported format", "Send Content-Type: application/json."),
     Refused = (422, "refused", "The change was refused", "Correct the change and plan it again."),
@@ -77,27 +79,6 @@ impl ErrorKind {
     pub fn help(self) -> &'static str {
         self.row().3
     }
-}
-
-/// One invalid part of a request.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct Place {
-    /// A JSON pointer into the body, or the name of a parameter.
-    pub at: String,
-    pub detail: String,
-    /// Existing names that are similar.
-    pub near: Vec<String>,
-}
-
-/// Something that another administrator changed too.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct Conflict {
-    pub object: String,
-    pub name: Option<String>,
-    pub yours: Option<String>,
-    pub theirs: Option<String>,
-    pub was: Option<String>,
-    pub text: String,
 }
 
 /// The fields that only some errors have.
@@ -158,10 +139,7 @@ impl Error {
     /// A 404 error: no `what` ("node", "resource") has this name. It suggests similar `known`
     /// names.
     pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Error {
-        let shown: String = name.chars().take(NAME_SHOWN_MAX).collect();
-        let mut error = Error::new(ErrorKind::Unknown, format!("There is no {what} `{shown}`."));
-        error.more.near = near(&shown, known);
-        error
+        plans::Error::unknown(what, name, known).into()
     }
 
     /// Attributes the error to a JSON field or a parameter. `Unknown` becomes `Invalid`, because
@@ -184,11 +162,24 @@ impl Error {
     }
 }
 
-const NAME_SHOWN_MAX: usize = 200;
-
-/// Up to five of the `known` names that resemble `name`, the most similar first.
-pub fn near<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<String> {
-    base::spelling::near(name, known).into_iter().take(5).map(str::to_owned).collect()
+impl From<plans::Error> for Error {
+    fn from(cause: plans::Error) -> Error {
+        use plans::ErrorKind as Cause;
+        let kind = match cause.kind {
+            Cause::Invalid => ErrorKind::Invalid,
+            Cause::Unknown => ErrorKind::Unknown,
+            Cause::Denied => ErrorKind::Role,
+            Cause::Refused => ErrorKind::Refused,
+            Cause::Conflict => ErrorKind::Conflict,
+            Cause::InTheWay => ErrorKind::InTheWay,
+            Cause::Outdated => ErrorKind::PlanOutdated,
+            Cause::Busy => ErrorKind::Busy,
+            Cause::Unreachable => ErrorKind::ClusterDown,
+        };
+        let plans::error::Details { errors, near, conflicts, needs_force } = *cause.more;
+        let more = Box::new(Details { errors, near, conflicts, needs_force, ..Details::default() });
+        Error { kind, detail: cause.detail, help: cause.help.unwrap_or(kind.help()).into(), more }
+    }
 }
 
 /// An error, as the API sends it (RFC 9457).

@@ -4,12 +4,11 @@
 
 mod agent;
 mod change;
-mod forecast;
-mod plan;
 
 pub use agent::{Agent, AgentAction, AgentParameter};
-pub use change::{Change, ChangeNumber};
-pub use forecast::Forecast;
-pub use plan::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
+pub use change::Change;
+pub use plans::{
+    ChangeNumber, Commit, FenceAction, Forecast, NotRunning, Op, Outcome, Plan, Section,
+};
 pub use status::incident::Incident;
 pub use status::model::*;

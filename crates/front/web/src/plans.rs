@@ -1,27 +1,20 @@
-//! The page and the API change the cluster only through plans. A client submits operations, reviews
-//! the plan that predicts their effect, and commits it. The cluster is "at rest" once it has no
-//! action left to execute.
+//! Keeps the plans of the page and the API, and commits them. The crate `plans` makes them.
 
 mod access;
-mod commands;
 mod commit;
-mod configure;
-mod draft;
-mod effects;
-mod propose;
-mod simulate;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use access::role_for;
+pub use access::{Request, role_for};
 
 use admin::review::Force;
+use ring::rand::SystemRandom;
 
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{Commit, Op, Plan};
-use crate::state::{AppState, Entry, Progress};
+use crate::state::{AppState, Cancelled, Entry, Progress};
 
 pub const OPS_MAX: usize = 100;
 /// The longest time that a commit's response can be delayed.
@@ -38,9 +31,7 @@ pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>, force: Force)
         return Err(Error::invalid("/do", format!("Expected 1 to {OPS_MAX} operations.")));
     }
     let caller = caller.clone();
-    state
-        .compute(move |state, cancelled| propose::propose(state, &caller, ops, force, cancelled))
-        .await
+    state.compute(move |state, cancelled| propose(state, &caller, ops, force, cancelled)).await
 }
 
 /// A plan that this caller made on this node in the last ten minutes.
@@ -86,7 +77,7 @@ pub async fn commit(state: &AppState, caller: &Caller, id: &str, wait: Duration)
 }
 
 fn entry(state: &AppState, caller: &Caller, id: &str) -> Result<Arc<Entry>> {
-    state.plans().get(caller, id).ok_or_else(|| match propose::is_id(id) {
+    state.plans().get(caller, id).ok_or_else(|| match is_id(id) {
         true => Error::new(
             ErrorKind::PlanEnded,
             "The plan has expired, or was made on another node or by another caller.",
@@ -95,13 +86,39 @@ fn entry(state: &AppState, caller: &Caller, id: &str) -> Result<Arc<Entry>> {
     })
 }
 
-pub fn fencing_warning(node: &str) -> String {
-    format!("Fencing stops {node} without a shutdown. Data that it has not written is lost.")
+/// Makes a plan and stores it.
+fn propose(
+    state: &AppState,
+    caller: &Caller,
+    ops: Vec<Op>,
+    force: Force,
+    cancelled: &Cancelled,
+) -> Result<Plan> {
+    access::require_live(state)?;
+    let real = access::current(state)?;
+    let mut proposal =
+        ::plans::propose(&Request(state, caller), &real, ops, force, &|| cancelled.is_set())?;
+    proposal.plan.id = new_id()?;
+    let here = &state.snapshot().readings.node;
+    if proposal.ops.iter().any(|op| matches!(op, Op::Fence { node, .. } if node == here)) {
+        let text = format!(
+            "{here} serves this request, so it will get no reply. Continue on another node."
+        );
+        proposal.plan.warnings.push(text);
+    }
+    let plan = proposal.plan.clone();
+    state.plans().add(caller, proposal);
+    Ok(plan)
 }
 
-pub fn confirm_off_warning(node: &str) -> String {
-    format!(
-        "If {node} still runs, two nodes may write to the same data and destroy it. Check that it \
-         has no power."
-    )
+const ID_DIGITS: usize = 16;
+
+fn is_id(text: &str) -> bool {
+    text.len() == ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+fn new_id() -> Result<String> {
+    let failed = |_| Error::new(ErrorKind::Internal, "The kernel gives no random numbers.");
+    let bytes = ring::rand::generate(&SystemRandom::new()).map_err(failed)?.expose();
+    Ok(format!("{:0ID_DIGITS$x}", u64::from_le_bytes(bytes)))
 }

@@ -16,7 +16,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::snapshot::{Snapshot, Visible};
 
 mod plans;
-pub(crate) use plans::{Effect, Entry, PlanStore, Progress, Proposal};
+pub(crate) use self::plans::{Entry, PlanStore, Progress};
 
 /// How long a request waits for a free worker in [`AppState::compute`].
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);

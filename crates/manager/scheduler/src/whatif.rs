@@ -346,6 +346,17 @@ pub fn apply(
         let node = node.as_ref().map(name_of).transpose()?;
         op_inject.push(state.failure_of(word, node)?);
     }
+    // A remote node fails through its connection, a guest node through its machine or container.
+    let asked = op_inject.len();
+    let mut unreachable = Vec::new();
+    for node in events.node_fail.iter().filter_map(|word| state.find_node(Some(word), Some(word))) {
+        let (name, launcher) = (&state.nodes[node].name, state.guest_launcher(node));
+        if state.is_remote_kind(node) && state.nodes[node].online {
+            op_inject.push(state.failure_of(launcher.map_or(name, |it| &state.rscs[it].id), None)?);
+            unreachable.extend(launcher.is_none().then_some(name));
+        }
+    }
+    let implied = op_inject[asked..].to_vec();
     let injections = Injections {
         quorum: events.quorum.map(|quorum| if quorum { "true" } else { "false" }.into()),
         node_up: names(&events.online)?,
@@ -378,8 +389,24 @@ pub fn apply(
         set_standby(cib, state, &name_of(word)?, "off");
     }
     let steps = inject(cib, &injections, state, now);
-    descriptions.extend(steps.iter().filter_map(event_text));
+    let is_asked = |step: &&Step| !matches!(step, Step::Spec(text) if implied.contains(text));
+    descriptions.extend(steps.iter().filter(is_asked).filter_map(event_text));
+    unreachable.into_iter().for_each(|name| disable(cib, name));
     Ok(descriptions)
+}
+
+/// Keeps the connection to a failed remote node from starting again.
+fn disable(cib: &mut Arc<Element>, id: &str) {
+    let resources = Arc::make_mut(cib).child_or_new("configuration").child_or_new("resources");
+    resources.for_each_mut(&mut |element| {
+        if element.name() == "primitive" && element.id() == Some(id) {
+            let role = Element::new("nvpair").with("name", "target-role").with("value", "Stopped");
+            let set = Element::new("meta_attributes").with("id", format!("{id}-is-down"));
+            element.push(
+                set.with("score", "INFINITY").with_child(role.with("id", format!("{id}-down"))),
+            );
+        }
+    });
 }
 
 /// A short description of an event.

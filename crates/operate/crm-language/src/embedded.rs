@@ -4,7 +4,8 @@
 //! that run are installed agents, for their metadata.
 
 use admin::cluster::Cluster;
-use agents::class::is_file_name;
+use agents::class::{AgentName, Class, is_file_name};
+use agents::find::AgentDirs;
 use xml::Element;
 
 use crate::InstalledAgents;
@@ -120,6 +121,47 @@ pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<Strin
     }
     warnings.append(&mut errors);
     Ok(warnings)
+}
+
+/// The misspelt names and the parameters of the wrong type that a change adds.
+pub fn mistakes(before: &Element, after: &Element) -> Vec<String> {
+    let Some(configuration) = after.child("configuration") else { return Vec::new() };
+    let mut found = crate::spelling::new_warnings(before.child("configuration"), configuration);
+    let old = before.at(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+    let old: std::collections::HashMap<_, _> =
+        old.filter(|it| it.name() == "primitive").map(|it| (it.id(), it)).collect();
+    let primitives = configuration.descendants().filter(|it| it.name() == "primitive");
+    let mut known = std::collections::BTreeMap::new();
+    for primitive in primitives.filter(|it| old.get(&it.id()) != Some(it)) {
+        let Some((class, kind)) =
+            primitive.get("class").and_then(Class::parse).zip(primitive.get("type"))
+        else {
+            continue;
+        };
+        let agent = AgentName::new(class, primitive.get("provider"), kind);
+        let read = |agent: &AgentName| {
+            agent.is_plain().then(|| agents::run::metadata(agent, &AgentDirs::system()).ok())?
+        };
+        let Some(metadata) = known.entry(agent).or_insert_with_key(read) else { continue };
+        for (name, value) in checks::parameters_of(primitive, after) {
+            // Agents declare times as integers, too, and accept a unit.
+            let is_number =
+                value.trim_start_matches(['-', '+']).starts_with(|c: char| c.is_ascii_digit());
+            let expected = match metadata.parameter(name).map(|it| it.content_type.as_str()) {
+                _ if value.is_empty() || value == "lrm://" => continue,
+                Some("integer")
+                    if !is_number && !value.to_ascii_uppercase().ends_with("INFINITY") =>
+                {
+                    "an integer"
+                }
+                Some("boolean") if scheduler::text::parse_bool(value).is_none() => "true or false",
+                _ => continue,
+            };
+            let id = primitive.id().unwrap_or_default();
+            found.push(format!("{id}: the agent expects {expected} for {name}, not `{value}`"));
+        }
+    }
+    found
 }
 
 /// The resources whose agent name could lead out of the agent directories, as `(id, agent)`.

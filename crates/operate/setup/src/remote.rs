@@ -38,6 +38,13 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     };
     let before = read()?;
     conflict(&before, name).map_or(Ok(()), Err)?;
+    let state = status::View::new(before.clone(), status::clock::now(), None).sched;
+    if state.options.fencing && !state.have_fencing {
+        return Err(format!(
+            "the cluster has no fence device, so it starts no resource and cannot connect to {name}. \
+             Run `quorate cluster add-fence` on a cluster node first"
+        ));
+    }
     let mut after = before.clone();
     if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
         resources.push(connection(name, address));

@@ -1,7 +1,6 @@
 //! `quorate whatif`: simulates events and shows the resulting actions and placement.
 
 use admin::insight::Report;
-use admin::plan::Outcome;
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
@@ -105,17 +104,6 @@ fn event_failure(error: EventError) -> Fail {
     Fail::new(exit, error.to_string())
 }
 
-/// Describes how the cluster would react to the changes of a dry run.
-pub fn of_configuration(outcome: Outcome) -> String {
-    let mut state = State::new(outcome.before, outcome.is_live);
-    let before = scheduler::status(&state.cib, state.input());
-    let events = Events { configuration: Some(outcome.after.into()), ..Events::default() };
-    match apply(&mut state.cib, &events, &before, state.now) {
-        Ok(_) => text(&Report::new(Vec::new(), &before, &state.cib, state.input(), &[]), false),
-        Err(error) => format!("{error}\n"),
-    }
-}
-
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     if let Some(word) = parsed.rest.first() {
         return Err(Fail::usage(format!(
@@ -154,7 +142,7 @@ fn places(places: &[(EcoString, Role)]) -> String {
 }
 
 /// Formats the report. `all` adds the final placement of every resource.
-fn text(report: &Report, all: bool) -> String {
+pub(crate) fn text(report: &Report, all: bool) -> String {
     let mut lines: Vec<String> = Vec::new();
     if !report.events.is_empty() {
         lines.push("If this happens:".into());

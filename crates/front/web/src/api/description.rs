@@ -20,6 +20,7 @@ pub(super) fn complete(routes: &utoipa::openapi::OpenApi) -> Value {
         "version": "1",
         "description": "Read and change the cluster. Any node responds for the whole cluster.",
     });
+    name_operations(&mut description["components"]["schemas"]);
     description["servers"] = json!([{ "url": BASE }]);
     description["security"] = json!([{ "token": [] }]);
     description["components"]["securitySchemes"] =
@@ -40,6 +41,28 @@ pub(super) fn complete(routes: &utoipa::openapi::OpenApi) -> Value {
         }
     }
     description
+}
+
+/// Gives each variant of `Op` a schema of its own, so that generated clients can name it.
+fn name_operations(schemas: &mut Value) {
+    let (mut references, mut mapping) = (Vec::new(), json!({}));
+    let Value::Array(variants) = schemas["Op"]["oneOf"].take() else { return };
+    for variant in variants {
+        let word = variant["properties"]["op"]["enum"][0].as_str().unwrap_or_default().to_owned();
+        let capitalized = |part: &str| {
+            part.chars()
+                .take(1)
+                .flat_map(char::to_uppercase)
+                .chain(part.chars().skip(1))
+                .collect::<String>()
+        };
+        let name = format!("Op{}", word.split('_').map(capitalized).collect::<String>());
+        mapping[&word] = json!(format!("#/components/schemas/{name}"));
+        references.push(json!({ "$ref": mapping[&word] }));
+        schemas[name] = variant;
+    }
+    schemas["Op"]["oneOf"] = json!(references);
+    schemas["Op"]["discriminator"] = json!({ "propertyName": "op", "mapping": mapping });
 }
 
 /// The path, method and description of each operation.

@@ -49,18 +49,10 @@ impl Caller {
         if self.may(role) { Ok(()) } else { Err(AuthError::Needs(role)) }
     }
 
-    /// Checks that the caller may fence `node`, or confirm that it is off. The fencer has no ACLs.
-    ///
-    /// # Errors
-    /// The caller's role or ACLs do not allow it.
-    pub fn require_fencing(&self, cib: &Element, node: &str) -> Result<(), AuthError> {
-        self.require(Role::Operate)?;
-        match self.restricted(cib) {
-            Some(user) if !role::may_fence(cib, &user.name, &user.groups, node) => {
-                Err(AuthError::MayNotFence(node.to_owned()))
-            }
-            _ => Ok(()),
-        }
+    /// Whether the caller may fence `node`, or confirm that it is off.
+    pub fn may_fence(&self, cib: &Element, node: &str) -> bool {
+        let allows = |user: &Account| role::may_fence(cib, &user.name, &user.groups, node);
+        self.may(Role::Operate) && self.restricted(cib).is_none_or(allows)
     }
 
     /// The user to name in requests to the daemons.

@@ -17,12 +17,13 @@ pub enum AuthError {
     /// cannot find out which accounts exist.
     #[error("The user name or the password is wrong, or the user is not in the group haclient.")]
     WrongPassword,
+    /// Only a client with the right password learns this.
+    #[error("This account cannot log in: {0}.")]
+    Disabled(String),
     #[error("Too many failed logins from this address.")]
     TooManyLogins { retry_after_s: u64 },
     #[error("This request needs the role `{0}`.")]
     Needs(Role),
-    #[error("Your access-control roles do not allow fencing {0}.")]
-    MayNotFence(String),
     #[error("The request comes from another site.")]
     CrossSite,
     /// An invalid token name or lifetime.
@@ -42,9 +43,11 @@ impl AuthError {
     pub fn kind(&self) -> ErrorKind {
         use AuthError::*;
         match self {
-            NoCredential | SessionEnded | InvalidToken | WrongPassword => ErrorKind::Login,
+            NoCredential | SessionEnded | InvalidToken | WrongPassword | Disabled(_) => {
+                ErrorKind::Login
+            }
             TooManyLogins { .. } => ErrorKind::TooManyRequests,
-            Needs(_) | MayNotFence(_) | CrossSite => ErrorKind::Role,
+            Needs(_) | CrossSite => ErrorKind::Role,
             Invalid(_) => ErrorKind::Invalid,
             TokenExists(_) => ErrorKind::Conflict,
             UnknownToken(_) => ErrorKind::Unknown,
@@ -61,9 +64,9 @@ impl AuthError {
             SessionEnded => "Log in again.".into(),
             InvalidToken => "Create a token with `quorate token add`.".into(),
             WrongPassword => "Use an account of this host that is in the group haclient.".into(),
+            Disabled(_) => "Log in on the host to correct that, or ask an administrator.".into(),
             TooManyLogins { retry_after_s } => format!("Try again in {retry_after_s} s."),
             Needs(_) => "Ask an administrator for that role.".into(),
-            MayNotFence(_) => "Ask an administrator for write access to the node.".into(),
             CrossSite => "Use the cluster's own page, or a token.".into(),
             Invalid(_) => "Correct the request.".into(),
             TokenExists(_) => "Choose another name, or remove that token first.".into(),

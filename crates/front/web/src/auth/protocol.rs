@@ -21,6 +21,8 @@ const REPLY_MAX: u64 = 1 << 20;
 pub enum Request {
     /// The reply is a [`Verdict`].
     Login(Login),
+    /// Whether this user's account may still be used. The reply is a [`Verdict`].
+    Account(String),
     /// The reply is `Result<Keys, String>`.
     Keys,
 }
@@ -38,6 +40,8 @@ pub enum Verdict {
     Accepted(String),
     /// The reason, for the log.
     Rejected(String),
+    /// The password is right, but the account may not be used. The reason, for the user.
+    Disabled(String),
     /// Why the password could not be checked.
     Unavailable(String),
 }

@@ -1,23 +1,24 @@
 //! The list of API tokens, stored as a cluster property set in the CIB. It holds no secret.
 //!
 //! A token is valid only while it is listed, so losing or replacing the list cannot make a removed
-//! token valid again. The exception is a node whose configuration is older than the token: it
-//! cannot list the token yet, so it checks only the signature and the expiry.
+//! token valid again. The exception is a new token on a node whose configuration is older: that node
+//! cannot list it yet. A rebuilt cluster has an older configuration, too, so this lasts seconds.
 
 use std::time::Duration;
 
 use admin::source::{Call, CibLocation, OpenMode, Source};
 use cib::ResultCode;
 use jiff::Timestamp;
+use plans::TOKEN_SET;
 use xml::Element;
 
 use super::error::AuthError;
 use super::role::Role;
 use super::token::{self, Claims, ConfigurationVersion, LIFETIME_MAX, TokenKey};
 
-/// The id of the property set.
-pub const TOKEN_SET: &str = "quorate-tokens";
 const NAME_PREFIX: &str = "token-";
+/// For how many seconds a node may accept a token that its configuration does not list yet.
+const UNLISTED_MAX_S: u64 = 5;
 const TOKENS_MAX: usize = 200;
 
 /// An entry of the list.
@@ -92,7 +93,8 @@ pub(super) fn version(cib: &Element) -> ConfigurationVersion {
 /// Whether a token with a valid signature has neither expired nor been removed.
 pub(super) fn accepts(cib: &Element, claims: &Claims, now: Timestamp) -> bool {
     let is_listed = || entries(cib).any(|(_, info)| info.id == claims.id);
-    now.as_second() < claims.expires && (version(cib) < claims.listed_in || is_listed())
+    let is_new = now.as_second().abs_diff(claims.issued) <= UNLISTED_MAX_S;
+    now.as_second() < claims.expires && (is_new && version(cib) < claims.listed_in || is_listed())
 }
 
 fn failed(rc: ResultCode) -> AuthError {
@@ -166,7 +168,18 @@ pub fn add(
     write(&mut source, "cib_modify", &options)?;
     let listed_in = version(&read_cib()?);
     let (expires, user) = (expires_at.as_second(), user.map(str::to_owned));
-    Ok(IssuedToken { token: key.sign(&Claims { name, id, role, expires, user, listed_in }), info })
+    Ok(IssuedToken {
+        token: key.sign(&Claims {
+            name,
+            id,
+            role,
+            expires,
+            user,
+            listed_in,
+            issued: now.as_second(),
+        }),
+        info,
+    })
 }
 
 /// Removes a token under the ACLs of `user`. Blocks.
@@ -196,13 +209,21 @@ mod tests {
             .unwrap()
         };
         let (name, id) = ("ci".into(), "new".into());
-        let claims =
-            Claims { name, id, role: Role::Read, expires: 100, user: None, listed_in: (0, 7) };
+        let claims = Claims {
+            name,
+            id,
+            role: Role::Read,
+            expires: 100,
+            user: None,
+            listed_in: (0, 7),
+            issued: 0,
+        };
         let at = |second| Timestamp::from_second(second).unwrap();
         assert!(accepts(&cib(9, "new"), &claims, at(99)));
         assert!(!accepts(&cib(9, "new"), &claims, at(100)));
         assert!(!accepts(&cib(7, "other"), &claims, at(0)));
         assert!(accepts(&cib(6, "other"), &claims, at(0)));
+        assert!(!accepts(&cib(6, "other"), &claims, at(11)), "the cluster was rebuilt");
         let listed = list(&cib(9, "new"));
         assert_eq!(listed[0].by, "Ann Lee");
         assert_eq!(TokenInfo::parse(&listed[0].to_xml()).as_ref(), Some(&listed[0]));

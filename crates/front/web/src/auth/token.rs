@@ -32,6 +32,9 @@ pub struct Claims {
     pub user: Option<String>,
     /// The configuration's version just after the token was added. Older ones cannot list it.
     pub listed_in: ConfigurationVersion,
+    /// When it was added, in seconds since 1970. Tokens of 0.2.0 lack it.
+    #[serde(default)]
+    pub issued: i64,
 }
 
 /// Signs and verifies tokens. It is the same on all nodes.
@@ -104,6 +107,7 @@ mod tests {
             expires: 5,
             user: None,
             listed_in: (0, 7),
+            issued: 1,
         };
         let key = TokenKey::new(&[1; 32]);
         let token = key.sign(&claims);

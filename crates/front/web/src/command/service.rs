@@ -29,6 +29,8 @@ pub const CHECK_LOGIN: &str = "check-login";
 const EXIT_ACCEPTED: i32 = 10;
 const EXIT_REJECTED: i32 = 11;
 const EXIT_UNAVAILABLE: i32 = 12;
+const EXIT_ACCOUNT_DISABLED: i32 = 13;
+const EXIT_PASSWORD_EXPIRED: i32 = 14;
 
 const REQUEST_MAX: u64 = 16 << 10;
 const FILE_MAX: u64 = 128 << 10;
@@ -138,7 +140,15 @@ impl Service {
             )
         };
         let reply = match serde_json::from_slice(&request).map_err(invalid)? {
-            Request::Login(login) => serde_json::to_vec(&self.login(login)),
+            Request::Login(login) => serde_json::to_vec(&match self.login(login) {
+                // `pam_nologin` fails like a wrong password. Every rejected client gets this hint,
+                // so that it does not reveal which accounts exist.
+                Verdict::Rejected(_) if has_nologin() => Verdict::Disabled(
+                    "the host allows only root to log in at the moment (nologin), or the password is wrong".into(),
+                ),
+                verdict => verdict,
+            }),
+            Request::Account(user) => serde_json::to_vec(&check(&Request::Account(user.clone()), user)),
             Request::Keys => serde_json::to_vec(&self.keys()),
         };
         socket.write_all(&reply?)
@@ -160,14 +170,7 @@ impl Service {
                 "the user does not exist or is not in the group haclient".into(),
             );
         };
-        match run_check(&Login { user: user.clone(), ..login }) {
-            Ok(Some(EXIT_ACCEPTED)) => Verdict::Accepted(user),
-            Ok(Some(EXIT_REJECTED)) => Verdict::Rejected(format!("PAM rejected {user}")),
-            Ok(_) => Verdict::Unavailable("PAM failed or timed out".into()),
-            Err(error) => {
-                Verdict::Unavailable(format!("cannot start the process that calls PAM ({error})"))
-            }
-        }
+        check(&Request::Login(Login { user: user.clone(), ..login }), user)
     }
 
     fn keys(&self) -> Result<Keys, String> {
@@ -210,10 +213,31 @@ fn custom_identity() -> Option<Result<Identity, String>> {
     exists.then(|| Ok(Identity { chain: read(chain)?, key: read(key)? }))
 }
 
+fn has_nologin() -> bool {
+    ["/run/nologin", "/etc/nologin"].iter().any(|file| paths::root().join(&file[1..]).exists())
+}
+
+fn check(request: &Request, user: String) -> Verdict {
+    match run_check(request) {
+        Ok(Some(EXIT_ACCEPTED)) => Verdict::Accepted(user),
+        Ok(Some(EXIT_REJECTED)) => Verdict::Rejected(format!("PAM rejected {user}")),
+        Ok(Some(EXIT_ACCOUNT_DISABLED)) => {
+            Verdict::Disabled(format!("the account {user} has expired or is disabled"))
+        }
+        Ok(Some(EXIT_PASSWORD_EXPIRED)) => {
+            Verdict::Disabled(format!("the password of {user} has expired"))
+        }
+        Ok(_) => Verdict::Unavailable("PAM failed or timed out".into()),
+        Err(error) => {
+            Verdict::Unavailable(format!("cannot start the process that calls PAM ({error})"))
+        }
+    }
+}
+
 /// Runs PAM in a child process, since its modules may block, crash or leak. Returns the exit
 /// status, or `None` if a signal ended the child.
-fn run_check(login: &Login) -> io::Result<Option<i32>> {
-    let input = serde_json::to_vec(login)?;
+fn run_check(request: &Request) -> io::Result<Option<i32>> {
+    let input = serde_json::to_vec(request)?;
     let mut command = Command::new("/proc/self/exe");
     command.arg0("quorate").args(["web", CHECK_LOGIN]).stdin(Stdio::piped()).stdout(Stdio::null());
     let mut child = command.spawn()?;
@@ -222,7 +246,7 @@ fn run_check(login: &Login) -> io::Result<Option<i32>> {
     Ok(child.wait()?.code())
 }
 
-/// The entry point of the child process that `run_check` starts. Reads a [`Login`] from standard
+/// The entry point of the child process that `run_check` starts. Reads a [`Request`] from standard
 /// input, and returns one of the `EXIT_` statuses.
 pub fn check_login() -> i32 {
     // The timeout uses a thread instead of `alarm`, because PAM modules use SIGALRM themselves.
@@ -230,16 +254,26 @@ pub fn check_login() -> i32 {
         std::thread::sleep(LOGIN_TIMEOUT);
         let _ = nix::sys::signal::raise(nix::sys::signal::SIGKILL);
     });
-    let Ok(Login { user, password, address }) = serde_json::from_reader(io::stdin().lock()) else {
-        return EXIT_UNAVAILABLE;
-    };
     let service = if paths::WEB_PAM_SERVICE.path().exists() { "quorate-web" } else { "login" };
-    let Err(error) = pam::check_from(service, &user, &password, &address.to_string()) else {
-        return EXIT_ACCEPTED;
+    let (what, result) = match serde_json::from_reader(io::stdin().lock()) {
+        Ok(Request::Login(Login { user, password, address })) => {
+            let result = pam::check_from(service, &user, &password, &address.to_string());
+            (format!("Login of {user} from {address}"), result)
+        }
+        Ok(Request::Account(user)) => match pam::check_account(service, &user) {
+            // These keep a user from logging in, but do not end what the user has begun.
+            Err(PamError::PasswordExpired) => return EXIT_ACCEPTED,
+            Err(PamError::Disabled(_)) if has_nologin() => return EXIT_UNAVAILABLE,
+            result => (format!("Check of the account {user}"), result),
+        },
+        Ok(Request::Keys) | Err(_) => return EXIT_UNAVAILABLE,
     };
-    notice!("Login of {user} from {address} with the PAM service {service} failed: {error}");
+    let Err(error) = result else { return EXIT_ACCEPTED };
+    notice!("{what} with the PAM service {service} failed: {error}");
     match error {
         PamError::Refused(_) => EXIT_REJECTED,
+        PamError::Disabled(_) => EXIT_ACCOUNT_DISABLED,
+        PamError::PasswordExpired => EXIT_PASSWORD_EXPIRED,
         PamError::Unavailable(_) => EXIT_UNAVAILABLE,
     }
 }

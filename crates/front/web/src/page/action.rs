@@ -106,8 +106,8 @@ impl Action {
     pub fn danger(&self) -> Option<String> {
         let node = &self.subject;
         match self.verb {
-            Verb::Fence => Some(crate::plans::fencing_warning(node)),
-            Verb::ConfirmOff => Some(crate::plans::confirm_off_warning(node)),
+            Verb::Fence => Some(plans::fencing_warning(node)),
+            Verb::ConfirmOff => Some(plans::confirm_off_warning(node)),
             _ => None,
         }
     }

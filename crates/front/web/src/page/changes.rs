@@ -102,6 +102,9 @@ pub fn one(context: Context<'_>, change: &Change, events: &[Event]) -> View {
 /// `events` are those since the commit.
 pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Event]) -> View {
     let title = match &commit.not_running[..] {
+        _ if !commit.errors.is_empty() && commit.errors == plan.unmet => {
+            "Committed, but without the intended effect.".to_owned()
+        }
         _ if !commit.errors.is_empty() => "The commit failed in part.".to_owned(),
         _ if !commit.at_rest => "Committed. The cluster is executing the plan.".to_owned(),
         [] => "Done.".to_owned(),

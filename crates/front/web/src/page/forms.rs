@@ -89,7 +89,8 @@ impl Request {
             let agent = found.agent.as_deref().unwrap_or_default();
             primitive = Some((found, configuration::agent(&self.state, agent).await));
         }
-        let context = Context { model: &model, role: self.caller.role, now: Time::now() };
+        let context =
+            Context { model: &model, role: self.caller.role, now: Time::now(), is_denied: false };
         let rejected = error.map(|error| Rejected { fields: &self.fields, error });
         let view = edit::view(context, &Subject { id, primitive, text: &text }, rejected.as_ref());
         Ok(respond::fixed(status(error), &view, &self.caller, self.port))
@@ -102,7 +103,12 @@ impl Request {
             Err(error) if action.is_none() => self.form(Some(&error)).await,
             Err(error) if error.more.needs_force => {
                 let model = self.state.visible(&self.caller).await?.model;
-                let context = Context { model: &model, role: self.caller.role, now: Time::now() };
+                let context = Context {
+                    model: &model,
+                    role: self.caller.role,
+                    now: Time::now(),
+                    is_denied: false,
+                };
                 let view = plan::refused(context, &self.fields, &error);
                 Ok(respond::fixed(status(Some(&error)), &view, &self.caller, self.port))
             }
@@ -129,8 +135,9 @@ impl Request {
         error: Option<&Error>,
     ) -> Result<Response> {
         let model = self.state.visible(&self.caller).await?.model;
-        let context = Context { model: &model, role: self.caller.role, now: Time::now() };
-        let view = plan::view(context, plan, action, error);
+        let context =
+            Context { model: &model, role: self.caller.role, now: Time::now(), is_denied: false };
+        let view = plan::view(context, plan, action, error, self.port.0);
         Ok(respond::fixed(status(error), &view, &self.caller, self.port))
     }
 

@@ -55,7 +55,12 @@ pub struct Loaded {
 
 impl Loader<'_> {
     fn context(&self) -> Context<'_> {
-        Context { model: &self.visible.model, role: self.caller.role, now: Time::now() }
+        Context {
+            model: &self.visible.model,
+            role: self.caller.role,
+            now: Time::now(),
+            is_denied: false,
+        }
     }
 
     pub async fn load(&self, address: &Address) -> Result<Loaded> {
@@ -151,7 +156,13 @@ impl Loader<'_> {
         let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
         let extras =
             resource::Extras { report, operations: &operations, constraints, changes: &changes };
-        Ok(Loaded { view: resource::view(self.context(), found, &extras), is_provisional })
+        let real = state.snapshot().readings.cib.clone();
+        let is_denied = real
+            .is_some_and(|real| !::plans::may_operate(&plans::Request(state, caller), &real, id));
+        Ok(Loaded {
+            view: resource::view(Context { is_denied, ..self.context() }, found, &extras),
+            is_provisional,
+        })
     }
 
     async fn node(&self, name: &str) -> Result<View> {

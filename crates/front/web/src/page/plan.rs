@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::action::{Action, Fields};
-use super::layout::{Tab, View};
+use super::layout::{self, Tab, View};
 use super::time;
 use super::widgets::{
     Context, Weight, count, error_box, hidden_fields, link_button, numbered, resource_link,
@@ -48,6 +48,7 @@ pub fn view(
     plan: &Plan,
     action: Option<&Action>,
     error: Option<&Error>,
+    port: u16,
 ) -> View {
     let title = match (action, &plan.objects[..]) {
         (Some(action), _) => action.title(),
@@ -79,6 +80,9 @@ pub fn view(
                     }
                     @for warning in plan.warnings.iter().filter(is_new) { p.warning { (sentence(warning)) } }
                     @if let Some((text, _)) = &danger { p.warning { (text) } }
+                    @if danger.as_ref().is_some_and(|(_, node)| **node == context.model.status.seen_from) {
+                        div.buttons { (layout::open_buttons(layout::other_nodes(context), port)) }
+                    }
                     form method="post" action="/commit" {
                         input type="hidden" name="plan" value=(plan.id);
                         @if let Some(action) = action { (hidden_fields(action)) }

@@ -47,7 +47,8 @@ pub async fn failure(state: &AppState, caller: &Caller, port: Port, error: &Erro
         Ok(visible) => visible,
         Err(error) => return error.into_response(),
     };
-    let context = Context { model: &visible.model, role: caller.role, now: Time::now() };
+    let context =
+        Context { model: &visible.model, role: caller.role, now: Time::now(), is_denied: false };
     let view = View::new(context, Tab::Now, error.kind.title(), |_| find::failure(error));
     fixed(error.kind.status(), &view, caller, port)
 }

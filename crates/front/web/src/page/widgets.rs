@@ -16,6 +16,8 @@ pub struct Context<'a> {
     pub model: &'a Model,
     pub role: Role,
     pub now: Time,
+    /// Whether ACLs keep the user from operating what the view shows.
+    pub is_denied: bool,
 }
 
 impl Context<'_> {
@@ -28,6 +30,8 @@ impl Context<'_> {
     pub fn refusal(&self, role: Role) -> Option<String> {
         if self.role < role {
             Some(format!("needs the role {role}"))
+        } else if self.is_denied && role == Role::Operate {
+            Some("your ACLs do not allow it".into())
         } else if self.is_down() {
             Some("needs a running cluster".into())
         } else if !self.model.status.live {

@@ -6,13 +6,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
-use cib::{CibVersion, ResultCode};
+use cib::CibVersion;
+use cib::journal::Journal;
+use status::problems::Votes;
+use status::secrets::Secrets;
 use xml::Element;
 
 use crate::auth::{Caller, Role};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::Op;
-use crate::services::changes::{TOOL, client_name};
+use crate::model::{NodeState, Op};
+use crate::services::changes::{self, TOOL, author, client_name};
 use crate::state::AppState;
 
 /// How long [`current`] waits for the snapshot to catch up before it fetches the CIB itself.
@@ -44,43 +47,22 @@ pub(super) fn require_live(state: &AppState) -> Result<()> {
     }
 }
 
-pub(super) fn denied() -> Error {
-    Error::new(ErrorKind::Role, "Your access-control roles do not allow this change.")
-        .with_help("Ask an administrator for write access to these objects.")
-}
-
-/// Whether the caller's ACLs allow the change from `real` to `changed`.
-pub(super) fn may_change(caller: &Caller, real: &Element, changed: &Element) -> bool {
-    caller.restricted(real).is_none_or(|account| {
-        cib::acl::check_change(real, changed, &account.name, &account.groups).is_ok()
-    })
-}
-
-pub(super) fn unreachable(rc: ResultCode) -> Error {
-    Error::new(ErrorKind::ClusterDown, format!("Cannot use the CIB manager: {rc}."))
-}
-
-/// Opens the CIB in the caller's name. The CIB manager applies the caller's ACLs again.
-pub(super) fn open_as(state: &AppState, caller: &Caller) -> Result<Source> {
-    let user = caller.acting_user().map(str::to_owned);
-    let location = CibLocation { user, ..state.backend().cib.clone() };
-    let mut source =
-        location.open(&client_name(caller), OpenMode::ReadWrite).map_err(unreachable)?;
-    source.set_timeout(REPLY_TIMEOUT);
-    Ok(source)
-}
-
 /// Opens the CIB for reading, without ACLs.
 pub(super) fn open_complete(state: &AppState) -> Result<Source> {
-    let mut source = state.backend().cib.open(TOOL, OpenMode::ReadOnly).map_err(unreachable)?;
+    let mut source =
+        state.backend().cib.open(TOOL, OpenMode::ReadOnly).map_err(plans::Error::unreachable)?;
     source.set_timeout(REPLY_TIMEOUT);
     Ok(source)
 }
 
 pub(super) fn version(source: &mut Source) -> Result<CibVersion> {
     let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
-    let reply = source.call(&query).map_err(unreachable)?;
-    reply.output.as_ref().map(CibVersion::of).ok_or_else(|| unreachable(reply.rc))
+    let reply = source.call(&query).map_err(plans::Error::unreachable)?;
+    reply
+        .output
+        .as_ref()
+        .map(CibVersion::of)
+        .ok_or_else(|| plans::Error::unreachable(reply.rc).into())
 }
 
 /// The complete CIB, with every change made before this call. The snapshot's copy is used if
@@ -96,14 +78,58 @@ pub(super) fn current(state: &AppState) -> Result<Arc<Element>> {
             _ => std::thread::sleep(Duration::from_millis(10)),
         }
     }
-    source.document().map(Arc::new).map_err(unreachable)
+    Ok(Arc::new(source.document().map_err(plans::Error::unreachable)?))
 }
 
-/// The part of `real` that the caller may read, with the attributes that the scheduler needs.
-pub(super) fn readable(caller: &Caller, real: &Element) -> Result<Element> {
-    let mut cib = caller.readable(real).ok_or_else(denied)?;
-    real.attrs().for_each(|(name, value)| cib.set(name, value));
-    cib.child_or_new("configuration");
-    cib.child_or_new("status");
-    Ok(cib)
+/// One caller's request to this server.
+pub struct Request<'a>(pub &'a AppState, pub &'a Caller);
+
+impl plans::Host for Request<'_> {
+    fn location(&self) -> CibLocation {
+        CibLocation {
+            user: self.1.acting_user().map(str::to_owned),
+            ..self.0.backend().cib.clone()
+        }
+    }
+
+    fn client(&self) -> String {
+        client_name(self.1)
+    }
+
+    fn author(&self) -> String {
+        author(self.1)
+    }
+
+    fn restricted(&self, real: &Element) -> Option<(&str, &[String])> {
+        self.1.restricted(real).map(|account| (&*account.name, &*account.groups))
+    }
+
+    fn is_administrator(&self) -> bool {
+        self.1.may(Role::Administer)
+    }
+
+    fn may_fence(&self, real: &Element, node: &str) -> bool {
+        self.1.may_fence(real, node)
+    }
+
+    fn secrets(&self, versions: &[&Element]) -> Secrets {
+        self.0.catalog().secrets(versions)
+    }
+
+    fn votes(&self) -> Option<Votes> {
+        self.0.snapshot().readings.observed.votes
+    }
+
+    fn may_be_member(&self, node: &str) -> bool {
+        let snapshot = self.0.snapshot();
+        let mut members = snapshot.readings.engine.iter().flat_map(|engine| &engine.members);
+        let is_absent = |state| matches!(state, NodeState::Lost | NodeState::Offline);
+        snapshot.model.node(node).is_some_and(|it| !is_absent(it.state))
+            || members.any(|member| member.name == node)
+    }
+
+    fn journal(&self) -> plans::error::Result<Option<(Journal, Arc<Element>)>> {
+        changes::journal(self.0, || current(self.0).map(Some))
+            .map_err(|error| plans::Error::new(plans::ErrorKind::Busy, error.detail))
+    }
 }

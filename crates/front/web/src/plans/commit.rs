@@ -3,19 +3,16 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use admin::change::{self, CibStore, CommitError, PatchError};
-use admin::source::Source;
 use cib::CibVersion;
-use xml::Element;
+use plans::{Proposal, effects};
 
-use super::{access, configure, effects, propose, simulate};
+use super::access::{self, Request};
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{ChangeNumber, Commit, Model, NotRunning, Op, Plan, ResourceRole, Time};
 use crate::services::changes::{TOOL, author};
 use crate::snapshot::Snapshot;
-use crate::state::{AppState, Cancelled, Effect, Entry, Progress, Proposal, blocking};
-use status::secrets::Secrets;
+use crate::state::{AppState, Cancelled, Entry, Progress, blocking};
 
 /// How long to wait for the cluster to be at rest. After this time the plan has expired, so no
 /// client can request the result.
@@ -59,14 +56,15 @@ pub(super) async fn run(
         at_rest: false,
         took_s: None,
         not_running: Vec::new(),
-        errors: Vec::new(),
+        errors: entry.plan.unmet.clone(),
     };
     entry.progress.send_replace(Progress::Committed(commit.clone()));
     let requests = proposal.effects.clone();
     drop(proposal);
     let (shared, who) = (state.clone(), caller.clone());
     let performed = blocking(move || {
-        let failed = requests.iter().find_map(|it| effects::perform(&shared, &who, it).err());
+        let failed =
+            requests.iter().find_map(|it| effects::perform(&Request(&shared, &who), it).err());
         Ok((failed, reached_version(&shared).ok()))
     });
     let (failed, version) = performed.await.unwrap_or_else(|error| (Some(error.detail), None));
@@ -96,109 +94,27 @@ fn reached_version(state: &AppState) -> Result<CibVersion> {
     let mut source = access::open_complete(state)?;
     if !source.is_live() {
         let node = state.snapshot().readings.node.clone();
-        state.publish(Snapshot::of_cib(source.document().map_err(access::unreachable)?, &node));
+        state.publish(Snapshot::of_cib(
+            source.document().map_err(plans::Error::unreachable)?,
+            &node,
+        ));
     }
     access::version(&mut source)
 }
 
-/// Writes the plan's change of the configuration, if it has one.
 fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Option<ChangeNumber>> {
     // The caller's role may have changed since the plan was made.
     access::require_roles(caller, &proposal.ops)?;
     access::require_live(state)?;
-    let real = access::current(state)?;
-    let secrets = propose::secrets_of(state, &proposal.read, &proposal.wanted).and_those_of(&real);
-    let change = (&proposal.read, &proposal.wanted);
-    let is_empty = cib::diff::same(&proposal.read, &proposal.wanted);
-    let merged = match is_empty {
-        true => Element::clone(&real),
-        false => propose::merge_into(&real, change, caller, &secrets)?,
-    };
-    for effect in &proposal.effects {
-        if let Effect::Fence { node, .. } | Effect::ConfirmOff { node } = effect {
-            caller.require_fencing(&real, node)?;
+    let written = plans::commit::write(&Request(state, caller), access::current(state)?, proposal);
+    match written.map_err(Error::from) {
+        Err(mut error) if error.kind == ErrorKind::PlanOutdated => {
+            let (ops, force) = (proposal.ops.clone(), proposal.force);
+            error.more.plan =
+                Some(super::propose(state, caller, ops, force, &Cancelled::default())?);
+            Err(error)
         }
-        if let Effect::ConfirmOff { node } = effect {
-            simulate::require_absent(state, node)?;
-        }
-    }
-    if is_outdated(proposal, &access::readable(caller, &real)?, &merged, caller, &secrets) {
-        let detail = "The cluster has changed since the plan was made, and would now react \
-                      differently. Nothing was committed.";
-        let mut error = Error::new(ErrorKind::PlanOutdated, detail);
-        let ops = proposal.ops.clone();
-        error.more.plan =
-            Some(propose::propose(state, caller, ops, proposal.force, &Cancelled::default())?);
-        return Err(error);
-    }
-    if is_empty {
-        return Ok(None);
-    }
-    // Another change may have removed the node's other fence device since the plan was made.
-    propose::review(state, caller, (&real, &merged), proposal.force, &secrets)?;
-    let (reader, writer) = (access::open_complete(state)?, access::open_as(state, caller)?);
-    let mut store =
-        Store { reader, writer, first: Some(real), read: CibVersion::default(), written: None };
-    change::commit(&mut store, &proposal.read, &proposal.wanted).map_err(|error| match error {
-        CommitError::Conflicts(all) if caller.restricted(&merged).is_none() => {
-            configure::conflict(ErrorKind::Conflict, &all, &secrets)
-        }
-        CommitError::Conflicts(_) => Error::new(ErrorKind::Conflict, error.to_string()),
-        CommitError::Refused(_) | CommitError::NeedsForce(_) => {
-            Error::new(ErrorKind::Refused, error.to_string())
-        }
-        CommitError::TooManyRetries(_) => Error::new(ErrorKind::Busy, error.to_string()),
-    })?;
-    Ok(store.written.map(ChangeNumber))
-}
-
-/// Whether the cluster would now do something that the plan does not show, or end differently. It
-/// may do less, because it may have completed some of the steps.
-fn is_outdated(
-    proposal: &Proposal,
-    before: &Element,
-    merged: &Element,
-    caller: &Caller,
-    secrets: &Secrets,
-) -> bool {
-    // If the change removes all of the caller's read access, no visible result is left to compare.
-    let Ok(after) = access::readable(caller, merged) else { return false };
-    let plan = &proposal.plan;
-    let (now, placement) =
-        simulate::forecast(before, &after, &proposal.effects, &plan.objects, secrets);
-    let was_expected =
-        |it: &NotRunning| plan.not_running.iter().any(|old| old.resource == it.resource);
-    let ends_elsewhere = |id: &str| placement.of(id) != proposal.placement.of(id);
-    !now.steps.iter().all(|step| plan.steps.contains(step))
-        || !now.not_running.iter().all(was_expected)
-        || plan.in_the_end.iter().any(|outcome| ends_elsewhere(&outcome.resource))
-}
-
-/// Reads the complete CIB, and writes as the caller.
-struct Store {
-    reader: Source,
-    writer: Source,
-    /// A CIB that is already loaded, used instead of the first read.
-    first: Option<Arc<Element>>,
-    read: CibVersion,
-    written: Option<CibVersion>,
-}
-
-impl CibStore for Store {
-    fn read(&mut self) -> std::result::Result<Element, String> {
-        let cib = self
-            .first
-            .take()
-            .map_or_else(|| self.reader.read(), |it| Ok(Arc::unwrap_or_clone(it)))?;
-        self.read = CibVersion::of(&cib);
-        Ok(cib)
-    }
-
-    fn patch(&mut self, patch: &Element) -> std::result::Result<(), PatchError> {
-        self.writer.patch(patch)?;
-        // A patch applies only to the version that was read, so the result has the next epoch.
-        self.written = Some(CibVersion { epoch: self.read.epoch + 1, num_updates: 0, ..self.read });
-        Ok(())
+        result => result,
     }
 }
 

@@ -64,7 +64,10 @@ pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Re
     }
     let content_type = response.headers().get(header::CONTENT_TYPE);
     if content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/event-stream")) {
-        return response.map(|body| while_authorized(body, auth, credential, caller));
+        let mut response = response.map(|body| while_authorized(body, auth, credential, caller));
+        // nginx would hold the events back until its buffer is full.
+        response.headers_mut().insert("x-accel-buffering", header::HeaderValue::from_static("no"));
+        return response;
     }
     response
 }
@@ -103,6 +106,9 @@ fn rejection(
 /// Receives the rest of a rejected request. Otherwise HTTP/2 resets the stream, and curl reports
 /// that instead of the response.
 async fn discard(body: Body) {
+    if body.size_hint().lower() > DISCARD_MAX as u64 {
+        return;
+    }
     let mut body = Limited::new(body, DISCARD_MAX);
     let all = async { while let Some(Ok(_)) = body.frame().await {} };
     // After the timeout, the client still gets the response, followed by the reset.
@@ -134,7 +140,7 @@ fn unauthenticated(parts: &Parts, error: &AuthError) -> Response {
     let path = parts.uri.path();
     let is_for_programs = path.starts_with("/api/v1/")
         || path == "/live"
-        || parts.headers.contains_key(header::AUTHORIZATION);
+        || matches!(Credential::of(&parts.headers), Some(Credential::Bearer(_)));
     if is_for_programs {
         return error.clone().into_response();
     }
@@ -161,8 +167,9 @@ async fn read_body(body: &mut Body, max: usize) -> Result<Bytes, Error> {
     match timeout(BODY_TIMEOUT, Limited::new(body, max).collect()).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
-        Ok(Err(_)) | Err(_) => {
-            let detail = "The request's body is incomplete, or took more than 60 s.";
+        Err(_) => Err(Error::new(ErrorKind::Timeout, "The request's body took more than 60 s.")),
+        Ok(Err(_)) => {
+            let detail = "The request's body is incomplete.";
             Err(Error::new(ErrorKind::Invalid, detail).with_help("Send it again."))
         }
     }
@@ -215,7 +222,7 @@ mod tests {
     fn changes_by_cookie_need_the_same_origin() {
         let cookie = ("cookie", "a=b; __Host-quorate=s1");
         let own = ("origin", "https://n1:7630");
-        let cases: [(&[(&str, &str)], bool); 10] = [
+        let cases: [(&[(&str, &str)], bool); 11] = [
             (&[cookie, ("sec-fetch-site", "same-origin")], true),
             (&[cookie, own], true),
             (&[cookie, own, ("sec-fetch-site", "same-site")], false),
@@ -226,6 +233,7 @@ mod tests {
             (&[("sec-fetch-site", "cross-site")], false),
             (&[], true),
             (&[cookie, ("authorization", "Bearer x")], true),
+            (&[cookie, ("authorization", "Basic eDp5")], false),
         ];
         for (headers, expected) in cases {
             let request = Request::builder().header("host", "n1:7630");

@@ -3,13 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use scheduler::whatif::Placement;
+use plans::Proposal;
 use tokio::sync::watch;
-use xml::Element;
 
 use crate::auth::Caller;
 use crate::error::Error;
-use crate::model::{ChangeNumber, Commit, FenceAction, Op, Plan, Time};
+use crate::model::{ChangeNumber, Commit, Plan, Time};
 
 const PLANS_PER_CALLER_MAX: usize = 32;
 const PLANS_MAX: usize = 256;
@@ -17,29 +16,6 @@ const PLANS_MAX: usize = 256;
 const ELEMENTS_MAX: usize = 200_000;
 /// The number of committed plans whose results are kept.
 const COMMITS_MAX: usize = 1000;
-
-/// A request to a daemon that a commit sends after it has written the configuration.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Effect {
-    Cleanup { resource: Option<String>, node: Option<String> },
-    Restart { resource: String },
-    Fence { node: String, action: FenceAction },
-    ConfirmOff { node: String },
-    DeleteTransient { node: String, name: &'static str },
-}
-
-/// What a commit needs. It contains secrets.
-pub struct Proposal {
-    pub plan: Plan,
-    pub ops: Vec<Op>,
-    pub force: admin::review::Force,
-    /// The configuration before and after the plan, without the status.
-    pub read: Element,
-    pub wanted: Element,
-    pub effects: Vec<Effect>,
-    /// Where the resources are expected to end.
-    pub placement: Placement,
-}
 
 /// The state of a plan's commit.
 #[derive(Clone)]

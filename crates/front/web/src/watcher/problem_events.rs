@@ -44,9 +44,14 @@ impl ProblemEvents {
             let ended = open.extract_if(.., |id, _| !current.contains_key(id));
             drafts.extend(ended.map(|(id, problem)| {
                 let lasted_s = problem.since.map(|since| (now.s() - since.s()).max(0) as f64);
+                // The resources of a lost node are still starting when its fencing has succeeded.
+                let text = match problem.typed.0 {
+                    Kind::NodeLost => format!("{} needs no fencing any more.", problem.subject),
+                    _ => format!("Resolved: {}", problem.text),
+                };
                 let data =
                     EventData::ProblemOver { problem: id, subject: problem.subject, lasted_s };
-                Draft::new(data).with_text(format!("Resolved: {}", problem.text))
+                Draft::new(data).with_text(text)
             }));
         }
         for (id, problem) in current {

@@ -14,6 +14,7 @@ use super::library::{Library, LoadError};
 
 const PAM_SUCCESS: c_int = 0;
 const PAM_BUF_ERR: c_int = 5;
+const PAM_NEW_AUTHTOK_REQD: c_int = 12;
 const PAM_CONV_ERR: c_int = 19;
 const PAM_PROMPT_ECHO_OFF: c_int = 1;
 const PAM_PROMPT_ECHO_ON: c_int = 2;
@@ -131,6 +132,12 @@ pub enum PamError {
     /// PAM rejected the login with this message.
     #[error("{0}")]
     Refused(String),
+    /// The password is right, but PAM rejected the account with this message.
+    #[error("{0}")]
+    Disabled(String),
+    /// The password is right, but must be changed.
+    #[error("the password has expired")]
+    PasswordExpired,
 }
 
 /// Verifies the password and the account with the given PAM service.
@@ -138,7 +145,7 @@ pub enum PamError {
 /// # Errors
 /// The login was rejected, or PAM is unavailable.
 pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> {
-    run(service, user, password, None, 0)
+    run(service, user, Some(password), None, 0)
 }
 
 /// Like [`check`], for a client at the address `host`. PAM logs the address and may restrict it.
@@ -147,13 +154,21 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
 /// # Errors
 /// The login was rejected, or PAM is unavailable.
 pub fn check_from(service: &str, user: &str, password: &str, host: &str) -> Result<(), PamError> {
-    run(service, user, password, Some(host), PAM_DISALLOW_NULL_AUTHTOK)
+    run(service, user, Some(password), Some(host), PAM_DISALLOW_NULL_AUTHTOK)
+}
+
+/// Verifies only the account, for a user who has logged in earlier.
+///
+/// # Errors
+/// The account was rejected, or PAM is unavailable.
+pub fn check_account(service: &str, user: &str) -> Result<(), PamError> {
+    run(service, user, None, None, 0)
 }
 
 fn run(
     service: &str,
     user: &str,
-    password: &str,
+    password: Option<&str>,
     host: Option<&str>,
     flags: c_int,
 ) -> Result<(), PamError> {
@@ -166,7 +181,7 @@ fn run(
         .map_err(|error| PamError::Unavailable(format!("{error} (Debian package libpam0g)")))?;
     let service = text(service)?;
     let host = host.map(text).transpose()?;
-    let answers = Answers { user: text(user)?, password: text(password)? };
+    let answers = Answers { user: text(user)?, password: text(password.unwrap_or_default())? };
     let conv = Conv { call: converse, data: ptr::from_ref(&answers).cast_mut().cast() };
     let mut handle = ptr::null_mut();
     // SAFETY: texts are NUL-terminated; `conv`, the answers it points to and `handle` are locals
@@ -184,11 +199,12 @@ fn run(
         // PAM copies.
         result = unsafe { (f.set_item)(handle, PAM_RHOST, host.as_ptr().cast()) };
     }
-    if result == PAM_SUCCESS {
+    if result == PAM_SUCCESS && password.is_some() {
         // SAFETY: the handle of a started transaction.
         result = unsafe { (f.authenticate)(handle, flags) };
     }
-    if result == PAM_SUCCESS {
+    let is_authentic = result == PAM_SUCCESS;
+    if is_authentic {
         // SAFETY: as above.
         result = unsafe { (f.account)(handle, flags) };
     }
@@ -203,7 +219,12 @@ fn run(
     };
     // SAFETY: the transaction is ended once, after its last use.
     unsafe { (f.end)(handle, result) };
-    if result == PAM_SUCCESS { Ok(()) } else { Err(PamError::Refused(reason)) }
+    match result {
+        PAM_SUCCESS => Ok(()),
+        _ if !is_authentic => Err(PamError::Refused(reason)),
+        PAM_NEW_AUTHTOK_REQD => Err(PamError::PasswordExpired),
+        _ => Err(PamError::Disabled(reason)),
+    }
 }
 
 #[cfg(test)]

@@ -1,39 +1,21 @@
 //! Predicts what the cluster does after a commit.
 
+use crate::draft::TOOL;
+use crate::{Effect, Forecast, NotRunning, Op, Outcome, changed_objects, forecast, warnings};
+use status::model::{Location, build};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use admin::cluster::Cluster;
 use admin::insight::Report;
-use scheduler::ClusterState;
 use scheduler::text::base_id;
-use scheduler::whatif::{self, Events, Placement};
+use scheduler::whatif::{self, Events, ExecutedAction};
+use scheduler::{ClusterState, Input};
 use xml::Element;
 
-use crate::error::{Error, ErrorKind, Result};
-use crate::model::{Forecast, Location, NodeState, NotRunning, Outcome, Time, build};
-use crate::services::changes::TOOL;
-use crate::state::{AppState, Effect};
 use status::secrets::Secrets;
 
-/// Rejects the claim that a node is off while it is a member.
-pub(super) fn require_absent(state: &AppState, node: &str) -> Result<()> {
-    let snapshot = state.snapshot();
-    let members = snapshot.readings.engine.iter().flat_map(|engine| &engine.members);
-    let is_absent = |state| matches!(state, NodeState::Lost | NodeState::Offline);
-    if snapshot.model.node(node).is_none_or(|it| is_absent(it.state))
-        && !{ members }.any(|member| member.name == node)
-    {
-        return Ok(());
-    }
-    Err(Error::new(
-        ErrorKind::Refused,
-        format!("{node} is still in the cluster's membership, so it is not powered off."),
-    )
-    .with_help("Fence the node instead."))
-}
-
-pub(super) fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
+pub(crate) fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
     let states = cib.child("status").into_iter().flat_map(Element::children);
     let own = states.filter(|state| state.get("uname") == Some(node));
     let mut pairs =
@@ -41,26 +23,101 @@ pub(super) fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
     pairs.any(|pair| pair.get("name") == Some(name))
 }
 
-/// Simulates the change from `before` to `after`, followed by the effects. `objects` are the ids
-/// that changed.
-pub(super) fn forecast(
+/// What the cluster would do after a change.
+pub struct Prediction {
+    /// The resources, nodes, constraints and option sets that change.
+    pub objects: Vec<String>,
+    pub forecast: Forecast,
+    pub report: Report,
+    /// What was asked for and will not happen, with the reason.
+    pub unmet: Vec<String>,
+    /// Likely mistakes, and the assumptions of the simulation.
+    pub warnings: Vec<String>,
+}
+
+impl Prediction {
+    /// Simulates the change from `before` to `after`, followed by the effects. `ops` say what the
+    /// change is meant to achieve.
+    pub fn new(
+        (before, after): (&Element, &Element),
+        ops: &[Op],
+        effects: &[Effect],
+        input: Input,
+        secrets: &Secrets,
+    ) -> Prediction {
+        let objects = changed_objects(before, after);
+        let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
+        let mut cib = secrets.mask_for_scheduler(after);
+        let mut notes = warnings::of_change(before, after);
+        notes.extend(assume_promotion_scores(&mut cib, &was, input));
+        let (forecast, report) = simulate(before, &was, cib, effects, &objects, input);
+        if !forecast.stable {
+            notes.push(
+                "The cluster would not become idle after this change: a transition cannot be \
+                 completed, or the transitions never end."
+                    .to_owned(),
+            );
+        }
+        let redacted = |all: Vec<String>| all.iter().map(|text| secrets.redact(text)).collect();
+        let unmet = redacted(warnings::unmet(ops, &was, &report, input));
+        Prediction { objects, forecast, report, unmet, warnings: redacted(notes) }
+    }
+}
+
+/// An agent sets its promotion score once it runs. Gives a score to the promotable clones that run
+/// nowhere and have none, so that the simulation promotes them. Returns a note for each.
+fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) -> Vec<String> {
+    let is_promotable =
+        |it: &Element| it.get("name") == Some("promotable") || it.name() == "master";
+    if !cib.child("configuration").is_some_and(|all| all.descendants().any(is_promotable)) {
+        return Vec::new();
+    }
+    let state = scheduler::status(&Arc::new(cib.clone()), input);
+    let mut notes = Vec::new();
+    for clone in state.top.iter().copied().filter(|top| state.rscs[*top].promotable) {
+        let (id, leaves) = (&state.rscs[clone].id, state.leaves(clone));
+        let Some(name) =
+            leaves.first().map(|it| format!("master-{}", base_id(&state.rscs[*it].id)))
+        else {
+            continue;
+        };
+        let has_score = state.nodes.iter().any(|node| node.attrs.get(&*name).is_some());
+        let runs = leaves.iter().any(|leaf| !state.rscs[*leaf].active.is_empty());
+        let was_enabled = was.find_resource(id).is_some_and(|old| !was.is_disabled(old));
+        if has_score || runs || was_enabled || state.is_disabled(clone) {
+            continue;
+        }
+        for node in cib.child_or_new("status").children_mut() {
+            let pair =
+                Element::new("nvpair").with("id", &name).with("name", &name).with("value", "1");
+            node.child_or_new("transient_attributes")
+                .child_or_new("instance_attributes")
+                .push(pair);
+        }
+        notes.push(format!(
+            "The plan assumes that the agent of {id} allows a promotion on any node."
+        ));
+    }
+    notes
+}
+
+/// `was` is the state of `before`, and `cib` the changed CIB.
+fn simulate(
     before: &Element,
-    after: &Element,
+    was: &ClusterState,
+    mut cib: Element,
     effects: &[Effect],
     objects: &[String],
-    secrets: &Secrets,
-) -> (Forecast, Placement) {
-    let input = build::input(before, Time::now().s());
-    let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
-    let mut cib = secrets.mask_for_scheduler(after);
+    input: Input,
+) -> (Forecast, Report) {
     // The steps for the effects, which precede the scheduler's steps.
     let (mut effect_steps, mut events) = (Vec::new(), Events::default());
     let mut named: BTreeSet<String> = objects.iter().cloned().collect();
     for effect in effects {
         match effect {
             Effect::Cleanup { resource, node } => {
-                let ids = resource.as_deref().map(|id| cleaned_primitives(&was, id));
-                let cleared = clear_failures(&mut cib, &was, ids.as_ref(), node.as_deref());
+                let ids = resource.as_deref().map(|id| cleaned_primitives(was, id));
+                let cleared = clear_failures(&mut cib, was, ids.as_ref(), node.as_deref());
                 effect_steps.extend(
                     cleared
                         .iter()
@@ -86,18 +143,18 @@ pub(super) fn forecast(
     let mut cib = Arc::new(cib);
     // This fails only for an unknown node, which must be one that the plan itself adds or removes.
     // Such a node runs no resources, so the error is ignored.
-    drop(whatif::apply(&mut cib, &events, &was, input.now));
-    let report = Report::new(Vec::new(), &was, &cib, input, &[]);
+    drop(whatif::apply(&mut cib, &events, was, input.now));
+    let report = Report::new(Vec::new(), was, &cib, input, &[]);
     let mut forecast = Forecast::of(&report, before);
     forecast.steps.retain(|step| !effect_steps.contains(step));
     forecast.steps.splice(0..0, effect_steps);
     add_not_started(&mut forecast, &report, &named);
     for effect in effects {
         if let Effect::Restart { resource } = effect {
-            add_restart(&mut forecast, &report, resource);
+            add_restart(&mut forecast, &report, resource, before);
         }
     }
-    (forecast, report.placement)
+    (forecast, report)
 }
 
 /// Adds the resources that the plan names, and that do not start although they should.
@@ -120,10 +177,19 @@ fn add_not_started(forecast: &mut Forecast, report: &Report, named: &BTreeSet<St
     }
 }
 
-fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str) {
+fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str, measured: &Element) {
     let cluster = Cluster::of_document(report.end.cib.clone(), TOOL);
     let affected = cluster.and_then(|cluster| admin::restart::affected(&cluster, resource));
-    for (id, node) in affected.unwrap_or_default() {
+    let affected = affected.unwrap_or_default();
+    let each = |task: &'static str| {
+        affected.iter().map(move |(id, node)| ExecutedAction {
+            node: node.into(),
+            task: task.into(),
+            resource: id.into(),
+        })
+    };
+    let executed: Vec<ExecutedAction> = each("stop").rev().chain(each("start")).collect();
+    for (id, node) in affected {
         forecast.steps.push(format!("restart {id} on {node}"));
         if !forecast.in_the_end.iter().any(|known| known.resource == id) {
             let places = report.placement.of(&id).iter();
@@ -137,6 +203,7 @@ fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str) {
             forecast.in_the_end.push(Outcome { resource: id, what, from: at.clone(), to: at });
         }
     }
+    forecast.away_s.extend(forecast::downtimes(&executed, &forecast.in_the_end, measured));
 }
 
 /// A cleanup includes the whole group or clone that contains the resource.

@@ -1,14 +1,15 @@
-//! The equivalent shell command for each operation. Plans only display it; it is never run.
+//! The shell command for each operation, and the operation for a command of `crm`.
 
-use crate::model::{FenceAction, Op, ResourceRole, Section, Time};
+use crate::{FenceAction, Op, Section};
+use status::model::{ResourceRole, Time};
 use status::secrets::Secrets;
 
 /// The ISO 8601 duration from now until `until`.
-pub(super) fn lifetime(until: Time) -> String {
+pub(crate) fn lifetime(until: Time) -> String {
     format!("PT{}S", (until.s() - Time::now().s()).max(1))
 }
 
-pub(super) fn command(op: &Op, secrets: &Secrets) -> String {
+pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
     let mut words: Vec<String> = Vec::new();
     let mut add = |fixed: &str, values: &[Option<&String>]| {
         words.extend(fixed.split_whitespace().map(str::to_owned));
@@ -77,4 +78,27 @@ pub(super) fn command(op: &Op, secrets: &Secrets) -> String {
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),
     }
     words.join(" ")
+}
+
+impl Op {
+    /// The operation that `crm WORDS…` performs, if there is one. A lifetime is left out.
+    pub fn of_shell(words: &[&str]) -> Option<Op> {
+        let word =
+            |at: usize| words.get(at).filter(|it| **it != "force").map(|it| (*it).to_owned());
+        // A lifetime may take the place of the node.
+        let node = word(3).filter(|it| base::dates::Duration::parse(it).is_none());
+        Some(match (*words.first()?, *words.get(1)?) {
+            ("resource", "start") => Op::Start { resource: word(2)? },
+            ("resource", "stop") => Op::Stop { resource: word(2)? },
+            ("resource", "restart") if words.len() == 3 => Op::Restart { resource: word(2)? },
+            ("resource", "move" | "migrate") => {
+                Op::Move { resource: word(2)?, to: node, role: None, until: None }
+            }
+            ("resource", "ban") => Op::Ban { resource: word(2)?, node, until: None },
+            ("resource", "cleanup") => Op::Cleanup { resource: word(2), node },
+            ("node", "standby") => Op::Standby { node: word(2)?, reason: None },
+            ("node", "fence") => Op::Fence { node: word(2)?, sure: word(2)?, action: None },
+            _ => return None,
+        })
+    }
 }

@@ -1,5 +1,6 @@
 //! Sends the requests of a plan that are not changes of the configuration.
 
+use crate::{FenceAction, Host};
 use std::time::{Duration, Instant};
 
 use admin::attributes::{self, Lifetime};
@@ -9,20 +10,27 @@ use admin::nvpairs::Selector;
 use admin::restart::{self, Restart};
 use pacemaker_client::fenced::{Fence, Fenced, options};
 
-use super::access;
-use crate::auth::Caller;
-use crate::services::changes::{TOOL, author, client_name};
-use crate::state::{AppState, Effect};
-
+/// The client name for requests to the controller and the attribute manager.
+const TOOL: &str = "quorate";
 const RESTART_TIMEOUT: Duration = Duration::from_secs(3600);
 const FENCING_TIMEOUT_S: u32 = 120;
 
+/// A request to a daemon that a commit sends after it has written the configuration.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Effect {
+    Cleanup { resource: Option<String>, node: Option<String> },
+    Restart { resource: String },
+    Fence { node: String, action: FenceAction },
+    ConfirmOff { node: String },
+    DeleteTransient { node: String, name: &'static str },
+}
+
 /// Blocks until the effect is complete. The error is a message for the user.
-pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Result<(), String> {
+pub fn perform(host: &dyn Host, effect: &Effect) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
-    let open = || access::open_as(state, caller).map_err(|error| text(&error));
+    let open = || host.open_as_caller().map_err(|error| text(&error));
     let cluster = || Cluster::of_source(open()?, TOOL).map_err(|error| text(&error));
-    base::notice!("{} requests {}", author(caller), describe(effect));
+    base::notice!("{} requests {}", host.author(), describe(effect));
     match effect {
         Effect::Cleanup { resource, node } => {
             let (resource, node) = (resource.as_deref(), node.as_deref());
@@ -54,10 +62,8 @@ pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Res
                     )
                 })
         }
-        Effect::Fence { node, action } => {
-            fence(state, caller, node, action.word(), options::ALLOW_SELF)
-        }
-        Effect::ConfirmOff { node } => fence(state, caller, node, "off", options::MANUAL_ACK),
+        Effect::Fence { node, action } => fence(host, node, action.word(), options::ALLOW_SELF),
+        Effect::ConfirmOff { node } => fence(host, node, "off", options::MANUAL_ACK),
     }
 }
 
@@ -78,27 +84,24 @@ fn describe(effect: &Effect) -> String {
     }
 }
 
-fn fence(
-    state: &AppState,
-    caller: &Caller,
-    target: &str,
-    action: &str,
-    options: u32,
-) -> Result<(), String> {
+fn fence(host: &dyn Host, target: &str, action: &str, options: u32) -> Result<(), String> {
     let failed = |why: String| {
         format!(
             "Fencing {target} failed: {why}. `stonith_admin --history {target}` lists the \
              attempts"
         )
     };
-    if !state.backend().cib.is_local() {
+    let mut location = host.location();
+    let user = location.user.take();
+    if !location.is_local() {
         return Err(failed(
-            "quorate web uses a file, a shadow CIB or a remote CIB, not this node's cluster".into(),
+            "the CIB is a file, a shadow CIB or a remote CIB, not that of this node's cluster"
+                .into(),
         ));
     }
-    let client = match caller.acting_user() {
-        Some(user) => format!("{}/{user}", client_name(caller)),
-        None => client_name(caller),
+    let client = match user {
+        Some(user) => format!("{}/{user}", host.client()),
+        None => host.client(),
     };
     let request =
         Fence { target, action, timeout: FENCING_TIMEOUT_S, tolerance: 0, delay: 0, options };

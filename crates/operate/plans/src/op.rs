@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Time;
-use super::change::ChangeNumber;
-use super::{Location, ResourceRole};
+use crate::ChangeNumber;
+use status::model::{Location, ResourceRole, Time};
 use status::words;
 
 words! {
@@ -135,6 +134,8 @@ pub struct Plan {
     pub not_running: Vec<NotRunning>,
     /// The expected downtime of resources whose actions were measured before.
     pub away_s: BTreeMap<String, f64>,
+    /// What was asked for and will not happen, with the reason. These are in `warnings`, too.
+    pub unmet: Vec<String>,
     pub warnings: Vec<String>,
     pub undoable: bool,
     /// Shell commands with the same effect.
@@ -175,6 +176,6 @@ pub struct Commit {
     pub took_s: Option<f64>,
     /// Once `at_rest`: the resources that the plan affected, and that should run but do not.
     pub not_running: Vec<NotRunning>,
-    /// The cleanups, restarts and fencing operations that failed.
+    /// The cleanups, restarts and fencing operations that failed, and the plan's `unmet`.
     pub errors: Vec<String>,
 }

@@ -1,5 +1,6 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
+use crate::{Effect, FenceAction, Host, Op, Section, commands, configure, simulate};
 use admin::attributes::NodeMode;
 use admin::cluster::Cluster;
 use admin::error::AdminError;
@@ -10,23 +11,20 @@ use admin::source::Source;
 use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
+use status::model::{ResourceRole, Time};
 use xml::Element;
 
-use super::{access, commands, configure, simulate};
-use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{FenceAction, Op, ResourceRole, Section, Time};
-use crate::services::changes::TOOL;
-use crate::state::{AppState, Effect};
 use status::secrets::{HIDDEN, Secrets};
 
+/// The client name for edits of the copy.
+pub(crate) const TOOL: &str = "plan";
 const NAME_MAX: usize = 256;
 /// The longest lifetime of a move or ban: ten years.
 const LIFETIME_MAX_S: i64 = 3660 * 86_400;
 
-pub(super) struct Draft<'a> {
-    pub state: &'a AppState,
-    pub caller: &'a Caller,
+pub(crate) struct Draft<'a> {
+    pub host: &'a dyn Host,
     pub secrets: &'a Secrets,
     /// The complete CIB, unchanged.
     pub real: &'a Element,
@@ -156,16 +154,16 @@ impl Draft<'_> {
             Op::Online { node } => self.leave_mode(node, NodeMode::Standby),
             Op::Ready { node } => self.leave_mode(node, NodeMode::Maintenance),
             Op::Fence { node, action, .. } => {
-                self.caller.require_fencing(self.real, node)?;
-                self.warnings.push(super::fencing_warning(node));
+                self.host.require_fencing(self.real, node)?;
+                self.warnings.push(fencing_warning(node));
                 let action = action.unwrap_or(FenceAction::Reboot);
                 self.effects.push(Effect::Fence { node: node.clone(), action });
                 Ok(())
             }
             Op::ConfirmOff { node, .. } => {
-                self.caller.require_fencing(self.real, node)?;
-                simulate::require_absent(self.state, node)?;
-                self.warnings.push(super::confirm_off_warning(node));
+                self.host.require_fencing(self.real, node)?;
+                self.host.require_absent(node)?;
+                self.warnings.push(confirm_off_warning(node));
                 self.effects.push(Effect::ConfirmOff { node: node.clone() });
                 Ok(())
             }
@@ -191,7 +189,7 @@ impl Draft<'_> {
                 Ok(())
             }
             Op::Undo { change } => {
-                self.accept_result(configure::undo(self.state, &self.cib, *change, self.secrets)?);
+                self.accept_result(configure::undo(self.host, &self.cib, *change, self.secrets)?);
                 Ok(())
             }
         }
@@ -234,19 +232,9 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Whether the caller's ACLs allow stopping and starting the resource.
-    fn may_control(&self, resource: &str) -> bool {
-        ["Stopped", "Started"].into_iter().all(|role| {
-            let mut session = Session::new(self.real.clone());
-            self.caller.restricted(self.real).is_none()
-                || session.set_meta(resource, "target-role", role).is_ok()
-                    && access::may_change(self.caller, self.real, session.cib())
-        })
-    }
-
     fn restart(&mut self, resource: &str) -> Result<()> {
-        if !self.may_control(resource) {
-            return Err(access::denied());
+        if !may_control(self.host, self.real, resource) {
+            return Err(Error::denied());
         }
         let cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
         restart::affected(&cluster, resource).map_err(refused)?;
@@ -261,13 +249,13 @@ impl Draft<'_> {
         let may_write_status = || {
             let mut probe = self.real.clone();
             probe.child_or_new("status").set("changed", "1");
-            access::may_change(self.caller, self.real, &probe)
+            self.host.may_change(self.real, &probe)
         };
-        if !resource.as_deref().is_some_and(|id| self.may_control(id))
-            && !self.caller.may(crate::auth::Role::Administer)
+        if !resource.as_deref().is_some_and(|id| may_control(self.host, self.real, id))
+            && !self.host.is_administrator()
             && !may_write_status()
         {
-            return Err(access::denied());
+            return Err(Error::denied());
         }
         self.effects.push(Effect::Cleanup { resource, node });
         Ok(())
@@ -285,7 +273,7 @@ impl Draft<'_> {
         if simulate::has_transient(&self.cib, node, name) {
             // The attribute manager does not apply the caller's ACLs, so write access to the node
             // is checked here. `require_fencing` checks exactly that.
-            self.caller.require_fencing(self.real, node).map_err(|_| access::denied())?;
+            self.host.require_fencing(self.real, node).map_err(|_| Error::denied())?;
             self.effects.push(Effect::DeleteTransient { node: node.to_owned(), name });
         }
         if self.has_pair(Some(node), name)? {
@@ -388,4 +376,38 @@ fn require_storable(member: &str, text: &str) -> Result<()> {
             "The text has control characters that XML cannot store. Remove them.",
         )),
     }
+}
+
+/// Whether the caller's ACLs allow stopping and starting the resource.
+fn may_control(host: &dyn Host, real: &Element, resource: &str) -> bool {
+    host.restricted(real).is_none()
+        || ["Stopped", "Started"].into_iter().all(|role| {
+            let mut session = Session::new(real.clone());
+            session.set_meta(resource, "target-role", role).is_ok()
+                && host.may_change(real, session.cib())
+        })
+}
+
+/// Whether the caller's ACLs allow stopping and starting the resource, or else moving it.
+pub fn may_operate(host: &dyn Host, real: &Element, resource: &str) -> bool {
+    may_control(host, real, resource) || {
+        let ban = Element::new("rsc_location").with("id", format!("cli-ban-{resource}"));
+        let mut banned = real.clone();
+        banned
+            .child_or_new("configuration")
+            .child_or_new("constraints")
+            .push(ban.with("rsc", resource));
+        host.may_change(real, &banned)
+    }
+}
+
+pub fn fencing_warning(node: &str) -> String {
+    format!("Fencing stops {node} without a shutdown. Data that it has not written is lost.")
+}
+
+pub fn confirm_off_warning(node: &str) -> String {
+    format!(
+        "If {node} still runs, two nodes may write to the same data and destroy it. Check that it \
+         has no power."
+    )
 }

@@ -1,15 +1,14 @@
 //! Describes the result of a simulation.
 
+use crate::{NotRunning, Outcome};
+use status::model::build::{history, role_of};
+use status::model::{Location, ResourceRole};
 use std::collections::{BTreeMap, HashMap};
 
 use admin::insight::Report;
 use scheduler::text::{base_id, scan_int};
 use scheduler::whatif::{ExecutedAction, Locations};
 use xml::Element;
-
-use super::Location;
-use super::build::{history, role_of};
-use super::plan::{NotRunning, Outcome};
 
 /// What the cluster would do. The fields mean the same as in a [`Plan`](super::Plan).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -29,7 +28,13 @@ impl Forecast {
         let end = &report.end;
         let fenced: Vec<String> = end.fenced.iter().map(ToString::to_string).collect();
         let mut steps: Vec<String> = fenced.iter().map(|node| format!("fence {node}")).collect();
-        steps.extend(end.executed.iter().filter_map(step));
+        // A resource has several monitors, and each is cancelled.
+        let mut cancelled = std::collections::HashSet::new();
+        let is_new = |it: &&ExecutedAction| {
+            it.task != "cancel"
+                || cancelled.insert((base_id(&it.resource).to_owned(), it.node.clone()))
+        };
+        steps.extend(end.executed.iter().filter(is_new).filter_map(step));
         let outcome = |resource: &str, what: &str, from: &[_], to: &[_]| Outcome {
             resource: resource.to_owned(),
             what: what.to_owned(),
@@ -69,15 +74,16 @@ fn step(action: &ExecutedAction) -> Option<String> {
     let (resource, node) = (base_id(&action.resource), &action.node);
     match action.task.as_str() {
         "migrate_to" => None,
+        "cancel" => Some(format!("cancel the monitors of {resource} on {node}")),
         "migrate_from" => Some(format!("migrate {resource} to {node}")),
         "reload-agent" => Some(format!("reload {resource} on {node}")),
         task => Some(format!("{task} {resource} on {node}")),
     }
 }
 
-/// For each resource that stops and starts again, the sum of the last durations of the actions from
+/// For each resource that stops and starts again, or is demoted and promoted again, the sum of the last durations of the actions from
 /// its stop to its start. Independent actions run in parallel, so this is an upper estimate.
-fn downtimes(
+pub(crate) fn downtimes(
     executed: &[ExecutedAction],
     outcomes: &[Outcome],
     measured: &Element,
@@ -92,9 +98,11 @@ fn downtimes(
     let downtime = |outcome: &Outcome| {
         let id = outcome.resource.as_str();
         let is = |it: &ExecutedAction, task: &str| it.task == task && base_id(&it.resource) == id;
-        let stop = executed.iter().position(|it| is(it, "stop"))?;
-        let start = executed.iter().rposition(|it| is(it, "start"))?;
-        took_ms.get(&(id, "start")).filter(|_| outcome.from.len() == 1)?;
+        let is_promoted = outcome.from.iter().any(|it| it.role == ResourceRole::Promoted);
+        let (down, up) = if is_promoted { ("demote", "promote") } else { ("stop", "start") };
+        let stop = executed.iter().position(|it| is(it, down))?;
+        let start = executed.iter().rposition(|it| is(it, up))?;
+        took_ms.get(&(id, up)).filter(|_| is_promoted || outcome.from.len() == 1)?;
         let actions = executed.get(stop..=start)?.iter();
         let ms = actions.filter_map(|it| took_ms.get(&(base_id(&it.resource), it.task.as_str())));
         Some((id.to_owned(), ms.fold(0.0, |sum, ms| sum + *ms as f64) / 1000.0))

@@ -1,5 +1,6 @@
 //! The operations `configure` and `undo`, and the checks of a changed configuration.
 
+use crate::{ChangeNumber, Host, Op, TOKEN_SET};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -15,12 +16,7 @@ use scheduler::model::Severity;
 use status::Wording;
 use xml::Element;
 
-use super::access;
-use crate::auth::TOKEN_SET;
 use crate::error::{self, Error, ErrorKind, Place, Result};
-use crate::model::{ChangeNumber, Op};
-use crate::services::changes;
-use crate::state::AppState;
 use status::secrets::{HIDDEN, Secrets, without_status};
 
 /// The cluster options that the controller maintains.
@@ -31,7 +27,7 @@ const OPTIONS: [&str; 2] = ["configuration", "crm_config"];
 const ERRORS_MAX: usize = 100;
 
 /// An error that lists what is wrong with a configuration. `at` is a JSON pointer into the request.
-pub(super) fn refused(at: &str, mut errors: Vec<String>) -> Error {
+pub(crate) fn refused(at: &str, mut errors: Vec<String>) -> Error {
     errors.truncate(ERRORS_MAX);
     let first = errors.first().map_or("The configuration is invalid.", String::as_str);
     let mut error = Error::new(ErrorKind::Refused, first);
@@ -41,7 +37,7 @@ pub(super) fn refused(at: &str, mut errors: Vec<String>) -> Error {
 }
 
 /// Loads `content` into a copy of `cib`. Returns the new CIB and warnings, or the errors.
-pub(super) fn load(
+pub(crate) fn load(
     cib: &Element,
     content: &str,
     format: Format,
@@ -116,7 +112,7 @@ fn keep_maintained_options(old: &Element, new: &mut Element) {
 
 /// Restores the list of API tokens from `old`, because plans must not change it. Otherwise loading
 /// an old configuration or an undo could revoke the caller's own token, or restore a removed one.
-pub(super) fn keep_tokens(old: &Element, new: &mut Element) {
+pub(crate) fn keep_tokens(old: &Element, new: &mut Element) {
     let tokens = |cib: &Element| {
         let nodes = cib.at(&OPTIONS)?.nodes();
         let is_set =
@@ -137,15 +133,14 @@ pub(super) fn keep_tokens(old: &Element, new: &mut Element) {
 }
 
 /// Undoes a change in `cib`. Returns the new CIB and warnings.
-pub(super) fn undo(
-    state: &AppState,
+pub(crate) fn undo(
+    host: &dyn Host,
     cib: &Element,
     change: ChangeNumber,
     secrets: &Secrets,
 ) -> Result<(Element, Vec<String>)> {
     let unknown = || Error::unknown("change", &change.to_string(), []);
-    let (journal, now) =
-        changes::journal(state, || access::current(state).map(Some))?.ok_or_else(unknown)?;
+    let (journal, now) = host.journal()?.ok_or_else(unknown)?;
     let now = Arc::new(without_status(&now).with_child(Element::new("status")));
     let mut copy = Source::in_memory(now.clone());
     // The plan is reviewed as a whole, later.
@@ -158,13 +153,13 @@ pub(super) fn undo(
             }
             other => Error::new(ErrorKind::Refused, other.to_string()),
         })?;
-    let undone = copy.document().map_err(access::unreachable)?;
+    let undone = copy.document().map_err(Error::unreachable)?;
     let merged = merge::merge(&now, &undone, cib);
     Ok((merged.map_err(|all| conflict(ErrorKind::InTheWay, &all, secrets))?, warnings))
 }
 
 /// An error with both versions of each conflicting value.
-pub(super) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secrets) -> Error {
+pub(crate) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secrets) -> Error {
     let convert = |conflict: &Conflict| {
         let mut masked = conflict.clone();
         let mut shown = error::Conflict {
@@ -205,7 +200,10 @@ pub(super) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secret
         error::Conflict { text: secrets.redact(&masked.to_string()), ..shown }
     };
     let all: Vec<error::Conflict> = conflicts.iter().take(ERRORS_MAX).map(convert).collect();
-    let mut error = Error::new(kind, all.first().map_or(kind.title(), |first| &first.text));
+    let mut error = Error::new(
+        kind,
+        all.first().map_or("Another change conflicts with this one.", |first| &first.text),
+    );
     error.more.conflicts = all;
     error
 }
@@ -230,7 +228,7 @@ fn is_checked_with_agents(op: &Op, cib: &Element) -> bool {
 }
 
 /// Rejects the errors that a change adds to a complete CIB. Returns the warnings that it adds.
-pub(super) fn verify(
+pub(crate) fn verify(
     before: &Element,
     after: &Element,
     ops: &[Op],

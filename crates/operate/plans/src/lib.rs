@@ -1,0 +1,33 @@
+//! The one way to change a cluster with a preview: an [`Op`] says what is wanted, [`propose`] applies
+//! it to a copy of the CIB and predicts the cluster's reaction, and [`commit::write`] and
+//! [`effects::perform`] carry it out.
+//!
+//! Operations edit the copy with the functions that `crm` and the tools call. The cluster is "at
+//! rest" once it has no action left to execute. The "complete" CIB, `real`, is the one that no ACLs
+//! have filtered.
+
+mod commands;
+pub mod commit;
+mod configure;
+mod draft;
+pub mod effects;
+pub mod error;
+mod forecast;
+mod host;
+mod number;
+mod objects;
+mod op;
+mod propose;
+mod simulate;
+mod warnings;
+
+pub use draft::{confirm_off_warning, fencing_warning, may_operate};
+pub use effects::Effect;
+pub use error::{Error, ErrorKind};
+pub use forecast::Forecast;
+pub use host::{Host, Local, TOKEN_SET};
+pub use number::ChangeNumber;
+pub use objects::changed_objects;
+pub use op::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
+pub use propose::{Proposal, propose};
+pub use simulate::Prediction;

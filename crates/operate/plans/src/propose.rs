@@ -1,0 +1,136 @@
+//! Makes a plan from operations.
+
+use crate::{Effect, Host, Op, Plan, Prediction, commands, configure};
+use admin::review::{Force, Refusal, Review};
+use cib::merge;
+use scheduler::whatif::Placement;
+use status::model::{Time, build};
+use xml::Element;
+
+use super::draft::Draft;
+use crate::error::{Error, ErrorKind, Result};
+use status::secrets::{Secrets, without_status};
+
+const LIFETIME_MS: i64 = 600_000;
+/// What a commit needs. It contains secrets.
+pub struct Proposal {
+    pub plan: Plan,
+    pub ops: Vec<Op>,
+    pub force: Force,
+    /// The configuration before and after the plan, without the status.
+    pub read: Element,
+    pub wanted: Element,
+    pub effects: Vec<Effect>,
+    /// Where the resources are expected to end.
+    pub placement: Placement,
+}
+
+/// Merges the caller's change, from `read` to `wanted`, into the unfiltered CIB `real`. Checks the
+/// caller's ACLs.
+pub(crate) fn merge_into(
+    real: &Element,
+    (read, wanted): (&Element, &Element),
+    host: &dyn Host,
+    secrets: &Secrets,
+) -> Result<Element> {
+    let merged = merge::merge(read, wanted, real).map_err(|conflicts| {
+        let visible = host.readable(real).unwrap_or_default();
+        // A conflict with a hidden element must not reveal that element.
+        match merge::merge(read, wanted, &visible) {
+            Err(_) if host.restricted(real).is_none() => {
+                configure::conflict(ErrorKind::Conflict, &conflicts, secrets)
+            }
+            Err(visible) => configure::conflict(ErrorKind::Conflict, &visible, secrets),
+            Ok(_) => Error::denied(),
+        }
+    })?;
+    if host.may_change(real, &merged) { Ok(merged) } else { Err(Error::denied()) }
+}
+
+/// Refuses an invalid value or the loss of fencing, unless it is forced. Returns the warnings.
+pub(crate) fn review(
+    host: &dyn Host,
+    (real, merged): (&Element, &Element),
+    force: Force,
+    secrets: &Secrets,
+) -> Result<Vec<String>> {
+    let review =
+        Review::of(real, merged, host.votes()).permit(force).map_err(|Refusal(reasons)| {
+            // The reasons may name objects that ACLs hide.
+            let reads_all = host
+                .readable(real)
+                .is_ok_and(|read| read.child("configuration") == real.child("configuration"));
+            let reasons = match reads_all {
+                true => reasons.iter().map(|reason| secrets.redact(reason)).collect(),
+                false => vec!["The change has an invalid value, or breaks fencing.".to_owned()],
+            };
+            let mut error = configure::refused("/do", reasons)
+                .with_help("Correct the change. An administrator can also force it.");
+            error.more.needs_force = true;
+            error
+        })?;
+    Ok([review.refusals, review.warnings].concat())
+}
+
+/// Makes a plan, without an id. Errors locate their cause with the JSON pointer `/do/INDEX/FIELD`.
+///
+/// # Errors
+/// An operation is invalid, refused or not allowed, or the plan was cancelled.
+pub fn propose(
+    host: &dyn Host,
+    real: &Element,
+    ops: Vec<Op>,
+    force: Force,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Proposal> {
+    let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
+    let (effects, warnings) = Default::default();
+    let mut draft = Draft { host, secrets: &secrets, real, cib: read.clone(), effects, warnings };
+    for (index, op) in ops.iter().enumerate() {
+        if is_cancelled() {
+            return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
+        }
+        draft.apply(op, &format!("/do/{index}"))?;
+    }
+    let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
+    configure::keep_tokens(&read, &mut wanted);
+    let secrets = host.secrets(&[real, &wanted]);
+    let changes = admin::describe::describe_change(&read, &wanted, &secrets);
+    if changes.is_empty() && merge::patch(&read, &wanted).is_none() {
+        wanted = read.clone();
+    } else {
+        let merged = merge_into(real, (&read, &wanted), host, &secrets)?;
+        let mut added = review(host, (real, &merged), force, &secrets)?;
+        added.extend(configure::verify(real, &merged, &ops, &secrets)?);
+        // The checks cover the whole configuration, so their warnings may name objects that ACLs
+        // hide. Only a caller who can read everything gets them.
+        if read.child("configuration") == real.child("configuration") {
+            warnings.extend(added);
+        }
+    }
+    let input = build::input(&read, Time::now().s());
+    let Prediction { objects, forecast, report, unmet, warnings: more } =
+        Prediction::new((&read, &wanted), &ops, &effects, input, &secrets);
+    let all =
+        [unmet.clone(), warnings, more].concat().into_iter().map(|text| secrets.redact(&text));
+    let mut seen = std::collections::HashSet::new();
+    let warnings = all.filter(|text| seen.insert(text.clone())).collect();
+    let plan = Plan {
+        id: String::new(),
+        by: host.author(),
+        on_version: build::version(real),
+        ends_at: Time::from_ms(Time::now().ms() + LIFETIME_MS),
+        undoable: !changes.is_empty(),
+        changes,
+        objects,
+        steps: forecast.steps,
+        in_the_end: forecast.in_the_end,
+        not_running: forecast.not_running,
+        away_s: forecast.away_s,
+        unmet,
+        warnings,
+        commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
+    };
+    let (read, wanted) = (without_status(&read), without_status(&wanted));
+    Ok(Proposal { plan, ops, force, read, wanted, effects, placement: report.placement })
+}
