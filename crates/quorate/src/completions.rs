@@ -1,9 +1,9 @@
-//! The shell completions of `quorate`. The scripts call `quorate --complete`, which takes a
-//! command's subcommands and options from its `--help`.
+//! The shell completions of `quorate`. The scripts call `quorate --complete`, which takes
+//! subcommands and options from the commands' descriptions.
 
 use std::process::Command;
 
-use crate::own::OWN;
+use crate::own;
 
 /// Prints the candidates that may follow its arguments, which are the words before the cursor.
 pub const OPTION: &str = "--complete";
@@ -35,66 +35,45 @@ pub fn installed() -> Vec<(String, String)> {
 
 /// The candidates after `typed`, one per line.
 pub fn candidates(typed: &[String]) -> String {
-    let mut names = OWN.iter().flat_map(|(_, commands)| commands.iter().map(|(name, _)| *name));
-    let Some((command, rest)) = typed.split_first() else { return lines(names) };
-    // Only our own commands are known to do nothing else for `--help`.
-    let help = names.find(|name| name == command).and_then(|name| {
-        Command::new(std::env::current_exe().ok()?).args([name, "--help"]).output().ok()
-    });
-    let help = help.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-    let help = help.unwrap_or_default();
-    let rest: Vec<&str> = rest.iter().map(String::as_str).collect();
-    lines(subcommands(&help, command, &rest).into_iter().chain(options(&help)))
+    let typed = typed.strip_prefix(&["help".to_owned()]).unwrap_or(typed);
+    let Some((name, rest)) = typed.split_first() else {
+        return lines(own::all().map(|it| it.get_name().to_owned()));
+    };
+    let Some(top) = own::all().find(|it| it.get_name() == name) else { return "--help\n".into() };
+    if crate::dev::commands().iter().any(|it| it.get_name() == name) {
+        return lines(of_quorate_dev(name).into_iter());
+    }
+    let command =
+        rest.iter().fold(&top, |command, word| command.find_subcommand(word).unwrap_or(command));
+    // An option may precede its subcommand.
+    let arguments = own::tree(command).into_iter().flat_map(|it| it.get_arguments());
+    let options = arguments.filter(|it| !it.is_hide_set()).filter_map(|it| it.get_long());
+    let values = command.get_positionals().flat_map(|it| it.get_possible_values());
+    let words = own::subcommands(command).map(|it| it.get_name().to_owned());
+    lines(
+        words
+            .chain(values.map(|it| it.get_name().to_owned()))
+            .chain(options.map(|it| format!("--{it}"))),
+    )
 }
 
-fn lines<'a>(words: impl Iterator<Item = &'a str>) -> String {
-    let unique: std::collections::BTreeSet<&str> = words.collect();
-    unique.into_iter().map(|word| format!("{word}\n")).collect()
+fn lines(words: impl Iterator<Item = String>) -> String {
+    std::collections::BTreeSet::from_iter(words).into_iter().map(|word| word + "\n").collect()
 }
 
-fn is_word(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_lowercase())
-        && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
-}
-
-/// The words that follow `typed` in the usage lines (`quorate token add NAME`). If the usage ends
-/// in `COMMAND` or `[SCENARIO...]`, the indented list below it counts, too.
-fn subcommands<'a>(help: &'a str, command: &str, typed: &[&str]) -> Vec<&'a str> {
-    let prefix = format!("quorate {command} ");
-    let has_list = help
+/// The options in a command's help, and the first word of each indented line, such as a scenario.
+fn of_quorate_dev(name: &str) -> Vec<String> {
+    let run = |program| Command::new(program).args([name, "--help"]).output();
+    let help = std::env::current_exe().and_then(run).map(|it| it.stdout).unwrap_or_default();
+    let help = String::from_utf8_lossy(&help);
+    // The second column can hold a mark.
+    let listed = help
         .lines()
-        .next()
-        .is_some_and(|usage| usage.ends_with(" COMMAND") || usage.ends_with(" [SCENARIO...]"));
-    let usage = |line: &'a str| {
-        let listed = || {
-            // The second column can hold a mark, such as `*`.
-            let rest = line.strip_prefix(' ')?.strip_prefix([' ', '*', '+'])?;
-            (has_list && !rest.starts_with(' ')).then_some(rest)
-        };
-        line.trim_start_matches("Usage:").trim_start().strip_prefix(&prefix).or_else(listed)
-    };
-    let next = |usage: &'a str| {
-        // Two spaces separate a usage from its description.
-        let words = usage.split("  ").next()?.split(' ');
-        let mut words = words.filter(|word| *word != "[OPTIONS]");
-        let mut typed = typed.iter().filter(|word| !word.starts_with('-'));
-        typed.all(|word| words.next() == Some(*word)).then(|| words.next())?
-    };
-    help.lines().filter_map(usage).filter_map(next).filter(|word| is_word(word)).collect()
-}
-
-/// The long options at the start of the lines of the option list.
-fn options(help: &str) -> impl Iterator<Item = &str> {
-    let rows = help.lines().filter(|line| line.starts_with(' ')).map(str::trim_start);
-    let rows = rows.filter(|line| line.starts_with('-'));
-    let long = rows.filter_map(|row| {
-        row.split([' ', '=', '[', ','])
-            .take(3)
-            .find(|word| word.strip_prefix("--").is_some_and(is_word))
-    });
-    // Some commands name their options only in the usage line.
-    let usage = help.lines().take(1).flat_map(|line| line.split([' ', '[', ']']));
-    long.chain(usage.filter(|word| word.strip_prefix("--").is_some_and(is_word))).chain(["--help"])
+        .filter_map(|it| it.strip_prefix(' ')?.strip_prefix([' ', '*', '+'])?.split(' ').next());
+    let options = help.split([' ', '[', ']', '\n']).filter(|word| word.starts_with("--"));
+    let is_word =
+        |word: &&str| !word.is_empty() && word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
+    listed.chain(options).chain(["--help"]).filter(is_word).map(str::to_owned).collect()
 }
 
 #[cfg(test)]

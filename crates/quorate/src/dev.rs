@@ -11,6 +11,20 @@ pub fn applets() -> Vec<Applet> {
     names.map(|name| Applet { name, dir: "", run }).to_vec()
 }
 
+/// `quorate-dev` parses their arguments itself.
+pub fn commands() -> Vec<cli::Command> {
+    let all = [
+        ("acceptance", "run the acceptance tests"),
+        ("sim", "simulate rings and clusters with random faults, reproducible by seed"),
+        ("bench", "run benchmarks"),
+    ];
+    let note = "It needs the executable quorate-dev, whose --help lists the arguments.";
+    all.map(|(name, about)| {
+        cli::command(name, about).before_help(note).arg(cli::operands("ARGUMENT", ""))
+    })
+    .to_vec()
+}
+
 fn run(args: &[String]) -> i32 {
     let own = std::env::current_exe().unwrap_or_default();
     let program = own.with_file_name(install::DEV_PROGRAM);

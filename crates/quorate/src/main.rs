@@ -12,7 +12,6 @@ use std::path::Path;
 use std::process::exit;
 
 use base::{Applet, CrmExit};
-use own::OWN;
 
 const PRODUCT: install::Product =
     install::Product { applets, share: pages::installed, can_join: doctor::can_join };
@@ -62,6 +61,11 @@ fn main() {
     };
     if name_of(&args[0]) == "quorate" {
         match args.get(1).map(String::as_str) {
+            // `quorate help COMMAND…` means `quorate COMMAND… --help`.
+            Some("help") if args.len() > 2 => {
+                args.drain(..2);
+                args.push("--help".into());
+            }
             None | Some("--help" | "-h" | "help") => exit(usage(&applets)),
             Some("--version" | "-V") => {
                 println!("Quorate {}", env!("CARGO_PKG_VERSION"));
@@ -106,7 +110,9 @@ fn main() {
             exit(tools::output::final_status(applet.name, status));
         }
         None => {
-            eprintln!("quorate: no command `{name}`; `quorate --help` lists the commands");
+            let near = base::spelling::nearest(&name, applets.iter().map(|applet| applet.name));
+            let near = near.map(|near| format!(". Did you mean `{near}`?")).unwrap_or_default();
+            eprintln!("quorate: no command `{name}`; `quorate --help` lists the commands{near}");
             exit(CrmExit::Usage.code());
         }
     }
@@ -116,11 +122,10 @@ fn usage(applets: &[Applet]) -> i32 {
     println!("Usage: quorate COMMAND [ARGUMENTS]");
     println!("       quorate COMMAND --help");
     // First the commands that only Quorate has, then those that replace upstream's.
-    for (title, commands) in OWN {
+    for (title, commands) in own::groups() {
         println!("\n{title}:");
-        let exists = |name: &str| applets.iter().any(|applet| applet.name == name);
-        for (name, about) in commands.iter().filter(|(name, _)| exists(name)) {
-            println!("  {name:<11} {about}");
+        for command in commands {
+            println!("  {:<11} {}", command.get_name(), own::about(&command));
         }
     }
     println!("\nCluster commands, also installed under their own names:");

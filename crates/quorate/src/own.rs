@@ -1,52 +1,49 @@
-//! The commands that only Quorate has, as listed by `quorate --help` and the manual page. Internal
-//! commands are omitted.
+//! The commands that only Quorate has, in the order of `quorate --help`. Internal commands are
+//! omitted.
 
-use ais_tools::{EVENTS, KV, LOCK};
+use cli::Command;
 
-/// A heading, and its commands with their descriptions.
-type Group = (&'static str, &'static [(&'static str, &'static str)]);
-
-pub const OWN: &[Group] = &[
-    (
-        "Getting started",
-        &[
-            ("demo", "watch a web server fail over between three simulated hosts"),
-            ("install", "install Quorate on this host"),
-            ("uninstall", "remove Quorate from this host"),
-            ("cluster", "create a cluster, and add or remove nodes"),
-            ("import", "convert the configuration of an older cluster stack"),
-            ("doctor", "check this node and the cluster network for problems"),
-        ],
-    ),
-    (
-        "Analysis and change history",
-        &[
-            ("explain", "explain the cluster's decisions about a resource, action or node"),
-            ("whatif", "predict how the cluster would react to an event"),
-            ("survive", "check which node failures the cluster can survive"),
-            ("timeline", "list the events of all nodes in causal order"),
-            ("changes", "list configuration changes with their time and author"),
-            ("undo", "revert a configuration change"),
-            ("alert", "send problems to a webhook or by mail"),
-        ],
-    ),
-    (
-        "Web page, API and monitoring",
-        &[("web", web::command::HELP.about), ("token", web::command::token::HELP.about)],
-    ),
-    (
-        "Locks, shared data and events",
-        &[(LOCK.name, LOCK.about), (KV.name, KV.about), (EVENTS.name, EVENTS.about)],
-    ),
-    (
-        "Development",
-        &[
-            ("lab", "run persistent test hosts in namespaces"),
-            ("acceptance", "run the acceptance tests"),
-            ("sim", "simulate rings and clusters with random faults, reproducible by seed"),
-            ("bench", "run benchmarks"),
-            ("docs", "generate manual pages and completions"),
-            ("schemas", "generate the CIB schemas"),
-        ],
-    ),
+const GROUPS: &[(&str, &[&str])] = &[
+    ("Getting started", &["demo", "install", "uninstall", "cluster", "import", "doctor"]),
+    ("What is wrong, and what happened", &["status", "incident", "timeline", "alert"]),
+    ("Analysis and change history", &["explain", "whatif", "survive", "changes", "undo"]),
+    ("Web page, API and monitoring", &["web", "token"]),
+    ("Locks, shared data and events", &["lock", "kv", "events"]),
+    ("Development", &["lab", "acceptance", "sim", "bench", "docs", "schemas"]),
 ];
+
+/// Each heading with its commands.
+pub fn groups() -> Vec<(&'static str, Vec<Command>)> {
+    let all = [
+        lab::control::commands().to_vec(),
+        install::commands().to_vec(),
+        setup::commands(),
+        import::commands(),
+        tools::commands(),
+        alerts::commands(),
+        web::commands(),
+        ais_tools::commands(),
+        crate::dev::commands(),
+    ]
+    .concat();
+    let find =
+        |name: &&str| all.iter().find(|it| it.get_name() == *name).cloned().map(cli::complete);
+    GROUPS.iter().map(|(title, names)| (*title, names.iter().filter_map(find).collect())).collect()
+}
+
+pub fn all() -> impl Iterator<Item = Command> {
+    groups().into_iter().flat_map(|(_, commands)| commands)
+}
+
+pub fn about(command: &Command) -> String {
+    command.get_about().map(ToString::to_string).unwrap_or_default()
+}
+
+pub fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
+    command.get_subcommands().filter(|it| !it.is_hide_set())
+}
+
+/// A command and all its subcommands.
+pub fn tree(command: &Command) -> Vec<&Command> {
+    std::iter::once(command).chain(subcommands(command).flat_map(tree)).collect()
+}

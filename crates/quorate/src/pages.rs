@@ -1,8 +1,7 @@
 //! Generates the manual pages that depend on several crates, from the commands' own option and help
 //! tables.
 
-use ais_tools::command::{Command, spelling};
-use base::options::Opt;
+use cli::{Arg, Command};
 use crm::examples;
 use crm::levels::{self, Level};
 use pacemaker::daemon;
@@ -10,18 +9,12 @@ use pacemaker::pacemakerd::shell as pacemakerd;
 use pacemaker::remoted::options as remoted;
 use tools::docs::Manual;
 
-use crate::completions;
-use crate::own::OWN;
+use crate::{completions, own};
 
 /// The generated files to install, as pairs of a path below `/usr/share` and the content.
 pub fn installed() -> Vec<(String, String)> {
     let pages = [
         ("quorate", quorate()),
-        ("quorate-web", subcommand(&web::command::HELP)),
-        ("quorate-token", subcommand(&web::command::token::HELP)),
-        ("quorate-lock", service_command(ais_tools::LOCK)),
-        ("quorate-kv", service_command(ais_tools::KV)),
-        ("quorate-events", service_command(ais_tools::EVENTS)),
         ("quorate-ais", services()),
         ("crm", crm()),
         ("pacemakerd", pacemakerd_page()),
@@ -29,7 +22,8 @@ pub fn installed() -> Vec<(String, String)> {
         ("pacemaker_remoted", ".so man8/pacemaker-remoted.8\n".to_owned()),
     ];
     let pages = pages.map(|(name, text)| (format!("man/man8/{name}.8"), text));
-    [tools::installed(), pages.to_vec(), completions::installed()].concat()
+    let own = own::all().map(|it| (format!("man/man8/quorate-{}.8", it.get_name()), own_page(&it)));
+    [tools::installed(), pages.to_vec(), own.collect(), completions::installed()].concat()
 }
 
 fn quorate() -> String {
@@ -42,37 +36,47 @@ fn quorate() -> String {
     .section("Description")
     .text(
         "corosync, pacemakerd, crm, crm_mon and the cluster's other commands are links to this \
-         executable. It also provides the commands below.",
+         executable. It also provides the commands below; each has a page quorate-COMMAND(8). \
+         crm and pcs work as they always did; quorate is for what only Quorate does.",
     );
-    for (title, commands) in OWN {
+    for (title, commands) in own::groups() {
         page = page.section(title);
-        page = commands.iter().fold(page, |page, (name, about)| page.item(name, about));
+        page = commands.iter().fold(page, |page, it| page.item(it.get_name(), &own::about(it)));
     }
     page.finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
 }
 
-/// The page of `quorate web` or `quorate token`.
-fn subcommand(help: &web::command::Help) -> String {
-    let page = Manual::new(&format!("quorate-{}", help.name), help.about, help.usage);
-    let page = help.description.split("\n\n").fold(page.section("Description"), Manual::text);
-    let options = help.options();
-    let page =
-        options.fold(page.section("Options"), |page, (option, what)| page.item(&option, what));
-    page.section("Notes").text(help.notes).finish("quorate(8), crm(8)")
-}
-
-fn with_options(page: Manual, options: &[Opt]) -> Manual {
-    options.iter().fold(page.section("Options"), |page, it| page.item(&spelling(it), it.help))
-}
-
-/// The page of a command that uses `quorate-ais`: `quorate lock`, `kv` or `events`.
-fn service_command(command: &Command) -> String {
-    let page = Manual::new(&format!("quorate-{}", command.name), command.about, command.usage);
-    let page = command.description.split("\n\n").fold(page.section("Description"), Manual::text);
-    let page = with_options(page, command.options).section("Exit status");
-    let statuses = command.statuses().into_iter();
-    let page = statuses.fold(page, |page, (status, what)| page.item(&status.to_string(), what));
-    page.finish("quorate-ais(8), quorate(8)")
+/// The page of one of our commands, with a section for each subcommand.
+fn own_page(top: &Command) -> String {
+    let usage = |it: &Command| {
+        it.clone().render_usage().to_string().replace("Usage: ", "").replace("\n       ", "\n")
+    };
+    let usages: Vec<String> = own::tree(top).into_iter().map(usage).collect();
+    let usages: Vec<&str> = usages.iter().map(String::as_str).collect();
+    let mut page = Manual::new(&format!("quorate-{}", top.get_name()), &own::about(top), &usages);
+    let paragraphs = |page: Manual, text: String| text.split("\n\n").fold(page, Manual::text);
+    let spelling = |it: &Arg| {
+        it.get_short().map(|short| format!("-{short}, ")).unwrap_or_default() + &it.to_string()
+    };
+    for (index, command) in own::tree(top).into_iter().enumerate() {
+        let title =
+            if index == 0 { "Description" } else { command.get_bin_name().unwrap_or_default() };
+        page = page.section(title).text(&(own::about(command) + "."));
+        page =
+            command.get_before_help().map(ToString::to_string).into_iter().fold(page, paragraphs);
+        for argument in
+            command.get_arguments().filter(|it| !it.is_hide_set() && it.get_id() != "help")
+        {
+            page = page.item(
+                &spelling(argument),
+                &argument.get_help().map(ToString::to_string).unwrap_or_default(),
+            );
+        }
+    }
+    let notes = top.get_after_help().map(ToString::to_string).into_iter();
+    notes
+        .fold(page, |page, notes| paragraphs(page.section("Notes"), notes))
+        .finish("quorate(8), crm(8)")
 }
 
 /// The page of the daemon `quorate-ais`.
@@ -84,7 +88,10 @@ fn services() -> String {
              libSaCkpt, libSaClm, libSaEvt, libSaLck and libSaMsg. Enable it on every node. Its \
              state is in memory, and is lost when it stops on all nodes.",
         );
-    let page = with_options(page, ais_daemon::OPTIONS).section("Limits");
+    let options = ais_daemon::OPTIONS.iter();
+    let page = options
+        .fold(page.section("Options"), |page, it| page.item(&format!("--{}", it.long), it.help))
+        .section("Limits");
     let limits = ais_daemon::limits().into_iter();
     limits
         .fold(page, |page, (what, limit)| page.item(what, &limit.to_string()))
@@ -197,5 +204,43 @@ mod tests {
         assert!(page("pacemakerd").contains("\\-\\-shutdown"));
         let remote = page("pacemaker-remoted");
         assert!(remote.contains("\\-\\-port") && remote.contains("PCMK_remote_port"));
+    }
+
+    /// `QUORATE_RECORD=1` writes the file.
+    #[test]
+    fn the_list_of_commands_has_every_help_text() {
+        let mut text = "# Commands\n\n`crm` and `pcs` work as they always did. `quorate` is for what only Quorate \
+            does. This page has the output of `--help` for each of its commands; `man quorate-COMMAND` has the same.\n".to_owned();
+        let pages = installed();
+        for (title, commands) in
+            own::groups().into_iter().filter(|(title, _)| *title != "Development")
+        {
+            text += &format!("\n## {title}\n");
+            for top in commands {
+                let help = |it: &Command| it.clone().render_help().to_string();
+                let helps =
+                    own::tree(&top).into_iter().map(|it| format!("\n```text\n{}```\n", help(it)));
+                text += &format!("\n### {}\n{}", top.get_name(), helps.collect::<String>());
+            }
+        }
+        for top in own::all() {
+            let path = format!("man/man8/quorate-{}.8", top.get_name());
+            let (_, page) = pages.iter().find(|(found, _)| *found == path).unwrap();
+            let offered = completions::candidates(&[top.get_name().to_owned()]);
+            let arguments = own::tree(&top).into_iter().flat_map(Command::get_arguments);
+            for long in arguments.filter(|it| !it.is_hide_set()).filter_map(Arg::get_long) {
+                assert!(offered.contains(&format!("--{long}\n")), "{path}: {long}");
+                assert!(
+                    long == "help" || page.contains(&long.replace('-', "\\-")),
+                    "{path}: {long}"
+                );
+            }
+        }
+        let text: String = text.lines().map(|line| line.trim_end().to_owned() + "\n").collect();
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
+        if std::env::var_os("QUORATE_RECORD").is_some() {
+            std::fs::write(file, &text).unwrap();
+        }
+        assert!(std::fs::read_to_string(file).unwrap() == text, "docs/commands.md is outdated");
     }
 }

@@ -7,44 +7,50 @@ use ais::protocol::{Reply, Request};
 use ais::{Bytes, Error};
 use ais_client::connection::{Connection, nanos};
 use base::CrmExit;
-use base::options::{self, Parsed, flag, value};
+use cli::{Parsed, flag, operands, value};
 
-use crate::command::{Command, HELP, span};
+use crate::command::{Command, span};
 use crate::failure::Failure;
 
 pub(crate) const COMMAND: Command = Command {
     name: "amf-control",
-    about: "control a component of the availability service (AMF)",
-    usage: &[
-        "quorate amf-control COMPONENT define --csi NAME [OPTIONS]",
-        "quorate amf-control COMPONENT await|active|standby|quiesced|quiescing|unassign|terminate",
-        "quorate amf-control COMPONENT instantiate|cleanup|status|forget",
-    ],
-    description: "\
-An internal command of the resource agent ocf:quorate:amf. `status` prints the component's state,
-followed by the recommended recovery and the reason if it has failed.",
-    options: &[
-        value("csi", ' ', "NAME", "", "the name of the component service instance"),
-        value("attributes", ' ', "LIST", "", "its attributes, as NAME=VALUE separated by spaces"),
-        value(
-            "healthchecks",
-            ' ',
-            "LIST",
-            "",
-            "health checks, as KEY:PERIOD:DURATION, separated by spaces",
-        ),
-        flag("multi-active", ' ', "", "several instances are active at once"),
-        value("timeout", ' ', "TIME", "", "how long to wait for the component"),
-        HELP,
-    ],
+    describe,
     own_statuses: &[
         (CrmExit::Nosuch, "the component is not defined or not registered"),
         (CrmExit::Timeout, "the component did not respond in time"),
     ],
 };
 
+fn describe() -> cli::Command {
+    cli::command("amf-control", "control a component of the availability service (AMF)")
+        .override_usage(
+            "\
+quorate amf-control COMPONENT define --csi NAME [OPTIONS]
+       quorate amf-control COMPONENT await|active|standby|quiesced|quiescing|unassign|terminate
+       quorate amf-control COMPONENT instantiate|cleanup|status|forget",
+        )
+        .before_help(
+            "\
+An internal command of the resource agent ocf:quorate:amf. `status` prints the component's state,
+followed by the recommended recovery and the reason if it has failed.",
+        )
+        .args([
+            value("csi", ' ', "NAME", "the name of the component service instance"),
+            value("attributes", ' ', "LIST", "its attributes, as NAME=VALUE separated by spaces"),
+            value(
+                "healthchecks",
+                ' ',
+                "LIST",
+                "health checks, as KEY:PERIOD:DURATION, separated by spaces",
+            ),
+            flag("multi-active", ' ', "several instances are active at once"),
+            value("timeout", ' ', "TIME", "how long to wait for the component"),
+            operands("WORD", "the component and the command"),
+        ])
+}
+
 pub(crate) fn main(args: &[String]) -> i32 {
-    COMMAND.run(options::parse(COMMAND.options, &args[1..]), |parsed| run(parsed).map(|()| 0))
+    COMMAND.run(&args[1..], |parsed| run(parsed).map(|()| 0))
 }
 
 /// Parses `KEY:PERIOD:DURATION`. The key may contain colons.

@@ -1,17 +1,14 @@
-//! The description of a command, from which its help, manual page and completions are generated.
+//! What the commands have in common: exit statuses, messages and option values.
 
 use std::io::Write;
 use std::time::Duration;
 
 use base::CrmExit;
 use base::interval::parse_span;
-use base::options::{Arg, Opt, Parsed, UsageError, flag};
+use cli::Parsed;
 
 use crate::arguments;
 use crate::failure::Failure;
-use crate::output::print;
-
-pub(crate) const HELP: Opt = flag("help", 'h', "", "show this help");
 
 /// The exit statuses that `quorate lock`, `kv` and `events` have in common.
 const STATUSES: &[(CrmExit, &str)] = &[
@@ -25,70 +22,38 @@ const STATUSES: &[(CrmExit, &str)] = &[
     (CrmExit::Quorum, "this node has no quorum, or a membership change interrupted the request"),
 ];
 
-pub struct Command {
+pub(crate) struct Command {
     pub name: &'static str,
-    pub about: &'static str,
-    pub usage: &'static [&'static str],
-    /// Paragraphs, separated by empty lines.
-    pub description: &'static str,
-    pub options: &'static [Opt],
+    pub describe: fn() -> cli::Command,
     /// This command's exit statuses in addition to `STATUSES`, each with its meaning.
-    pub(crate) own_statuses: &'static [(CrmExit, &'static str)],
-}
-
-/// An option as it is typed: `-n, --name VALUE`.
-pub fn spelling(option: &Opt) -> String {
-    let short = option.short.map(|short| format!("-{short}, ")).unwrap_or_default();
-    match option.arg {
-        Arg::None => format!("{short}--{}", option.long),
-        Arg::Required(arg) | Arg::Optional(arg) => format!("{short}--{} {arg}", option.long),
-    }
+    pub own_statuses: &'static [(CrmExit, &'static str)],
 }
 
 impl Command {
-    /// Each exit status of a failure with its meaning, in ascending order.
-    pub fn statuses(&self) -> Vec<(i32, &'static str)> {
-        let all = self.own_statuses.iter().chain(STATUSES);
-        let mut all: Vec<_> = all.map(|(status, meaning)| (status.code(), *meaning)).collect();
-        all.sort_unstable();
-        all
+    /// The description, with the exit statuses.
+    pub(crate) fn described(&self) -> cli::Command {
+        let mut all = Vec::from_iter(self.own_statuses.iter().chain(STATUSES));
+        all.sort_by_key(|(status, _)| status.code());
+        let lines = all.iter().map(|(status, text)| format!("\n  {:<4} {text}", status.code()));
+        (self.describe)().after_help(format!("Exit status:{}", lines.collect::<String>()))
     }
 
-    fn help(&self) -> String {
-        let options: Vec<_> = self.options.iter().map(|it| (spelling(it), it.help)).collect();
-        let width = options.iter().map(|(name, _)| name.len()).fold(22, usize::max);
-        let options = options.iter().map(|(name, help)| format!("  {name:<width$} {help}\n"));
-        let statuses =
-            self.statuses().into_iter().map(|(code, text)| format!("  {code:<4} {text}\n"));
-        format!(
-            "Usage: {}\n\n{}\n\n{}\nExit status:\n{}",
-            self.usage.join("\n       "),
-            self.description,
-            options.collect::<String>(),
-            statuses.collect::<String>()
-        )
-    }
-
-    /// Handles `--help` and errors around `work`, which returns the exit status.
+    /// Parses the words after the command's name, and reports the failure of `work`, which returns
+    /// the exit status.
     pub(crate) fn run(
         &self,
-        parsed: Result<Parsed, UsageError>,
+        words: &[String],
         work: impl FnOnce(&Parsed) -> Result<i32, Failure>,
     ) -> i32 {
-        let result = parsed.map_err(|error| Failure::usage(error.to_string())).and_then(|parsed| {
-            if !parsed.has(HELP.long) {
-                return work(&parsed);
-            }
-            print(self.help().as_bytes()).map(|()| CrmExit::Ok.code())
-        });
-        result.unwrap_or_else(|Failure { status, message }| {
-            if !message.is_empty() {
-                self.warn(&message);
-            }
-            if status == CrmExit::Usage.code() {
-                let _ = writeln!(std::io::stderr(), "Usage: {}", self.usage.join("\n       "));
-            }
-            status
+        cli::run(self.described(), &[&[self.name.to_owned()], words].concat(), |parsed| {
+            work(parsed).unwrap_or_else(|Failure { status, message }| {
+                if status == CrmExit::Usage.code() {
+                    self.warn(&format!("{message}; see --help"));
+                } else if !message.is_empty() {
+                    self.warn(&message);
+                }
+                status
+            })
         })
     }
 

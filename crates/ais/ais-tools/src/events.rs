@@ -5,46 +5,51 @@ use ais::{Bytes, Error};
 use ais_client::connection::nanos;
 use ais_client::{CLUSTER_CHANNEL, Channel, Content, Event, Filter, LOST_ID};
 use base::CrmExit;
-use base::options::{self, Parsed, flag, value};
+use cli::{Parsed, flag, operands, value};
 use serde_json::Value;
 
 use crate::arguments::{self, bytes};
-use crate::command::{Command, HELP, count, span};
+use crate::command::{Command, count, span};
 use crate::failure::Failure;
 use crate::output::{field, object, print_line};
 
 pub(crate) const COMMAND: Command = Command {
     name: "events",
-    about: "follow the cluster's events, or publish and follow your own",
-    usage: &[
-        "quorate events [OPTIONS] [KIND [NODE]]",
-        "quorate events [OPTIONS] --channel NAME [PATTERN...]",
-        "quorate events [OPTIONS] --channel NAME --publish TEXT [PATTERN...]",
-    ],
-    description: "\
-Prints each new event on one line. Without --channel these are the cluster's own events, as
-`quorate timeline` lists them, optionally only those of one kind and node.
-
-With --publish, the PATTERN arguments label the event. Otherwise they filter events: the first must
-equal the event's first pattern, and so on. An empty argument ('') matches any pattern.",
-    options: &[
-        value("channel", ' ', "NAME", "", "the channel to use; it is created if necessary"),
-        value("publish", ' ', "TEXT", "", "publish an event with this data and exit"),
-        value("retain", ' ', "TIME", "", "with --publish: keep it this long for later subscribers"),
-        value("count", ' ', "N", "", "exit after N events"),
-        flag("json", ' ', "", "print one JSON object per line"),
-        HELP,
-    ],
+    describe,
     own_statuses: &[(
         CrmExit::Indeterminate,
         "the membership changed; the event may have been published",
     )],
 };
 
+fn describe() -> cli::Command {
+    cli::command("events", "follow the cluster's events, or publish and follow your own")
+        .override_usage(
+            "\
+quorate events [OPTIONS] [KIND [NODE]]
+       quorate events [OPTIONS] --channel NAME [PATTERN...]
+       quorate events [OPTIONS] --channel NAME --publish TEXT [PATTERN...]",
+        )
+        .before_help(
+            "\
+Prints each new event on one line. Without --channel these are the cluster's own events, as
+`quorate timeline` lists them, optionally only those of one kind and node.
+
+With --publish, the PATTERN arguments label the event. Otherwise they filter events: the first must
+equal the event's first pattern, and so on. An empty argument ('') matches any pattern.",
+        )
+        .args([
+            value("channel", ' ', "NAME", "the channel to use; it is created if necessary"),
+            value("publish", ' ', "TEXT", "publish an event with this data and exit"),
+            value("retain", ' ', "TIME", "with --publish: keep it this long for later subscribers"),
+            value("count", ' ', "N", "exit after N events"),
+            flag("json", ' ', "print one JSON object per line"),
+            operands("PATTERN", "see above"),
+        ])
+}
+
 pub(crate) fn main(args: &[String]) -> i32 {
-    COMMAND.run(options::parse(COMMAND.options, &arguments::words(args)), |parsed| {
-        run(parsed).map(|()| 0)
-    })
+    COMMAND.run(&arguments::words(args), |parsed| run(parsed).map(|()| 0))
 }
 
 fn run(parsed: &Parsed) -> Result<(), Failure> {

@@ -10,56 +10,19 @@ use ais::protocol::checkpoints::Attributes;
 use ais_client::connection::{Connection, Evidence};
 use ais_client::{Change, Condition, Entry, Error, Store};
 use base::CrmExit;
-use base::options::{self, Parsed, flag, value};
 use base::os_error::with_remedy;
+use cli::{Parsed, flag, operand, value};
 use serde_json::{Map, Value, json};
 
 use crate::arguments::{self, bytes};
-use crate::command::{Command, HELP, count, number, span};
+use crate::command::{Command, count, number, span};
 use crate::deadline::within;
 use crate::failure::Failure;
 use crate::output::{BROKEN_PIPE, field, object, print, print_line};
 
 pub(crate) const COMMAND: Command = Command {
     name: "kv",
-    about: "read, write and watch a small key-value store that all nodes share",
-    usage: &[
-        "quorate kv [OPTIONS] get KEY",
-        "quorate kv [OPTIONS] put KEY [VALUE]",
-        "quorate kv [OPTIONS] delete KEY",
-        "quorate kv [OPTIONS] list [PREFIX]",
-        "quorate kv [OPTIONS] watch [PREFIX]",
-        "quorate kv [OPTIONS] stores",
-        "quorate kv [OPTIONS] dump >FILE",
-        "quorate kv [OPTIONS] restore <FILE",
-    ],
-    description: "\
-The store is in the memory of all nodes. It is lost when quorate-ais stops on all of them.
-
-`put` without a value reads it from standard input. `get` prints the value unchanged. `list` prints
-a key, a tab and the value on each line, with escapes. `watch` prints the existing keys and then each
-change, as `put KEY VALUE` or `delete KEY`. After missed changes it prints `reset` and all keys.
-
-`stores` prints the name, the number of keys and the bytes of the values of each store. `dump` prints
-all stores, or that of --store. `restore` sets the keys of a dump, and leaves other keys as they are.
-
-Without quorum, and while writes wait for fencing, a read may be stale. It then prints a warning,
-and JSON has \"stale\":true.",
-    options: &[
-        value("store", ' ', "NAME", "", "the store to use (default: default)"),
-        value("ttl", ' ', "TIME", "", "with put: delete the key after this time, such as 30s"),
-        flag("if-absent", ' ', "", "with put: only if the key does not exist"),
-        value("if-value", ' ', "VALUE", "", "with put or delete: only if the key has this value"),
-        value("if-revision", ' ', "N", "", "with put or delete: only if the key has this revision"),
-        value("if-token", ' ', "N", "", "with put or delete: only while this token's lock is held"),
-        flag("prefix", ' ', "", "with delete: delete each key that starts with KEY"),
-        flag("revision", ' ', "", "with get, list or watch: print the revision before the value"),
-        flag("fresh", ' ', "", "fail instead of reading data that may be stale"),
-        value("timeout", 'w', "TIME", "", "fail if the command has not ended in this time"),
-        value("count", ' ', "N", "", "with watch: exit after N lines"),
-        flag("json", ' ', "", "print JSON; with watch, one object per line"),
-        HELP,
-    ],
+    describe,
     own_statuses: &[
         (CrmExit::Nosuch, "the key does not exist"),
         (CrmExit::Indeterminate, "the membership changed; the request may have been applied"),
@@ -67,6 +30,55 @@ and JSON has \"stale\":true.",
         (CrmExit::Timeout, "--timeout has passed; a change may have been applied"),
     ],
 };
+
+fn describe() -> cli::Command {
+    let options = [
+        value("store", ' ', "NAME", "the store to use (default: default)"),
+        value("ttl", ' ', "TIME", "delete the key after this time, such as 30s"),
+        flag("if-absent", ' ', "only if the key does not exist"),
+        value("if-value", ' ', "VALUE", "only if the key has this value"),
+        value("if-revision", ' ', "N", "only if the key has this revision"),
+        value("if-token", ' ', "N", "only while this token's lock is held"),
+        flag("prefix", ' ', "delete each key that starts with KEY"),
+        flag("revision", ' ', "print the revision before the value"),
+        flag("fresh", ' ', "fail instead of reading data that may be stale"),
+        value("timeout", 'w', "TIME", "fail if the command has not ended in this time"),
+        value("count", ' ', "N", "exit after N lines"),
+        flag("json", ' ', "print JSON; with watch, one object per line"),
+    ];
+    let key = || operand("KEY", "the key").required(true);
+    let prefix = || operand("PREFIX", "only the keys that start with this");
+    let subcommands = [
+        cli::command("get", "print a key's value unchanged").arg(key()),
+        cli::command("put", "set a key").args([key(), operand("VALUE", "the value (default: standard input)")]),
+        cli::command("delete", "delete a key").arg(key()),
+        cli::command("list", "print a key, a tab and the value on each line, with escapes").arg(prefix()),
+        cli::command("watch", "print the existing keys, then each change")
+            .before_help("Prints `put KEY VALUE` or `delete KEY`. After missed changes it prints `reset` and all keys.")
+            .arg(prefix()),
+        cli::command("stores", "print the name, the number of keys and the bytes of each store"),
+        cli::command("dump", "print all stores, or that of --store"),
+        cli::command("restore", "set the keys of a dump on standard input, and leave other keys as they are"),
+    ];
+    let with_options = |command: cli::Command| {
+        let applies = |option: &&cli::Arg| {
+            let only = RESTRICTED.iter().find(|(name, _)| option.get_id() == name);
+            only.is_none_or(|(_, subcommands)| subcommands.contains(&command.get_name()))
+        };
+        let own = Vec::from_iter(options.iter().filter(applies));
+        command.args(own)
+    };
+    cli::command("kv", "read, write and watch a small key-value store that all nodes share")
+        .before_help(
+            "\
+The store is in the memory of all nodes. It is lost when quorate-ais stops on all of them.
+
+Without quorum, and while writes wait for fencing, a read may be stale. It then prints a warning,
+and JSON has \"stale\":true.",
+        )
+        .subcommand_required(true)
+        .subcommands(subcommands.map(with_options))
+}
 
 /// The options that apply only to some subcommands.
 const RESTRICTED: &[(&str, &[&str])] = &[
@@ -82,8 +94,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
 ];
 
 pub(crate) fn main(args: &[String]) -> i32 {
-    let parsed = options::parse(COMMAND.options, &arguments::words(args));
-    COMMAND.run(parsed, |parsed| {
+    COMMAND.run(&arguments::words(args), |parsed| {
         let (limit, own) = (span(parsed, "timeout")?, parsed.clone());
         within(limit, move || run(&own))?.ok_or_else(|| timed_out(parsed))?.map(|()| 0)
     })

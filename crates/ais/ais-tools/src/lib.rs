@@ -3,7 +3,7 @@
 
 mod amf;
 mod arguments;
-pub mod command;
+mod command;
 mod deadline;
 mod events;
 mod failure;
@@ -12,11 +12,6 @@ mod lock;
 mod output;
 
 use base::Applet;
-use command::Command;
-
-pub const LOCK: &Command = &lock::COMMAND;
-pub const KV: &Command = &kv::COMMAND;
-pub const EVENTS: &Command = &events::COMMAND;
 
 /// The commands of this crate.
 pub fn applets() -> Vec<Applet> {
@@ -27,4 +22,9 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: events::COMMAND.name, dir: "", run: events::main },
         Applet { name: amf::COMMAND.name, dir: "", run: amf::main },
     ]
+}
+
+/// The descriptions of the commands that only Quorate has.
+pub fn commands() -> Vec<cli::Command> {
+    vec![lock::COMMAND.described(), kv::COMMAND.described(), events::COMMAND.described()]
 }

@@ -17,21 +17,33 @@ use std::time::Duration;
 use ais::protocol::locks::Mode;
 use ais_client::Wait;
 use base::CrmExit;
-use base::options::{self, Arg, Opt, Parsed, UsageError, flag, hidden_alias, value};
+use cli::{Parsed, flag, operand, operands, value};
 
 use crate::arguments;
-use crate::command::{Command, HELP, number, span};
+use crate::command::{Command, number, span};
 use crate::failure::Failure;
 
 pub(crate) const COMMAND: Command = Command {
     name: "lock",
-    about: "run a command while holding a cluster-wide lock",
-    usage: &[
-        "quorate lock [OPTIONS] NAME COMMAND [ARGUMENT...]",
-        "quorate lock [OPTIONS] NAME -c TEXT",
-        "quorate lock --list [--json] [PREFIX]",
+    describe,
+    own_statuses: &[
+        (CrmExit::Oserr, "the command cannot be supervised, or its supervisor was killed"),
+        (CrmExit::Tempfail, "the lock is not free (--no-wait)"),
+        (CrmExit::Expired, "the lock was lost, and the command was stopped"),
+        (CrmExit::Timeout, "the lock was not granted in time"),
     ],
-    description: "\
+};
+
+fn describe() -> cli::Command {
+    cli::command("lock", "run a command while holding a cluster-wide lock")
+        .override_usage(
+            "\
+quorate lock [OPTIONS] NAME COMMAND [ARGUMENT...]
+       quorate lock [OPTIONS] NAME -c TEXT
+       quorate lock --list [--json] [PREFIX]",
+        )
+        .before_help(
+            "\
 Waits for the lock NAME, runs the command, and exits with the command's status. As with flock(1),
 the lock is held until the command and all its descendants have ended. Signals are forwarded to the
 command. QUORATE_LOCK_TOKEN in its environment is a number that rises with each grant.
@@ -45,74 +57,49 @@ this lock with --once-per in the current period, the command is skipped with sta
 
 --list prints for each lock its name, state, mode, node, process and token. SIGTERM to the listed
 process of a `quorate lock` reaches the command and all its descendants.",
-    options: &[
-        flag("shared", 's', "", "take a shared lock, which excludes only exclusive ones"),
-        flag("exclusive", 'x', "", "take an exclusive lock (default; also -e)"),
-        flag("no-wait", 'n', "", "fail if the lock is not free (also --nonblock, --nb)"),
-        value(
-            "timeout",
-            'w',
-            "TIME",
-            "",
-            "fail if the lock is not granted in this time (also --wait)",
-        ),
-        value(
-            "conflict-exit-code",
-            'E',
-            "N",
-            "",
-            "exit with N instead of 75 or 124, and if skipped",
-        ),
-        value("command", 'c', "TEXT", "", "run TEXT with $SHELL -c"),
-        flag(
-            "close",
-            'o',
-            "",
-            "release the lock when the command ends, even if descendants remain",
-        ),
-        flag("standby", ' ', "", "also wait for quorum, and for quorate-ais to start"),
-        value(
-            "once-per",
-            ' ',
-            "TIME",
-            "",
-            "run at most once per period in the cluster, such as 1d",
-        ),
-        flag("list", 'l', "", "list the locks with their holders and waiters"),
-        flag("verbose", ' ', "", "report the grant or the skip on standard error"),
-        flag("json", ' ', "", "print the name, mode and token as JSON before the command runs"),
-        HELP,
-    ],
-    own_statuses: &[
-        (CrmExit::Oserr, "the command cannot be supervised, or its supervisor was killed"),
-        (CrmExit::Tempfail, "the lock is not free (--no-wait)"),
-        (CrmExit::Expired, "the lock was lost, and the command was stopped"),
-        (CrmExit::Timeout, "the lock was not granted in time"),
-    ],
-};
-
-/// More spellings of flock(1). `--no-fork` has no effect: signals reach the command anyway.
-const UNLISTED: &[Opt] = &[
-    hidden_alias("exclusive", 'e', "exclusive", Arg::None),
-    hidden_alias("nonblock", ' ', "no-wait", Arg::None),
-    hidden_alias("nonblocking", ' ', "no-wait", Arg::None),
-    hidden_alias("nb", ' ', "no-wait", Arg::None),
-    hidden_alias("wait", ' ', "timeout", Arg::Required("TIME")),
-    flag("no-fork", 'F', "hidden", ""),
-];
-
-/// Parses options only up to COMMAND, the program to run. The remaining words are its arguments.
-fn parse(words: &[String]) -> Result<Parsed, UsageError> {
-    let known = [COMMAND.options, UNLISTED].concat();
-    for end in 1..words.len() {
-        if let Ok(mut parsed) = options::parse(&known, &words[..end])
-            && parsed.rest.len() == 2
-        {
-            parsed.rest.extend_from_slice(&words[end..]);
-            return Ok(parsed);
-        }
-    }
-    options::parse(&known, words)
+        )
+        .args([
+            flag("shared", 's', "take a shared lock, which excludes only exclusive ones"),
+            flag("exclusive", 'x', "take an exclusive lock (default; also -e)").short_alias('e'),
+            flag("no-wait", 'n', "fail if the lock is not free (also --nonblock, --nb)").aliases([
+                "nonblock",
+                "nonblocking",
+                "nb",
+            ]),
+            value(
+                "timeout",
+                'w',
+                "TIME",
+                "fail if the lock is not granted in this time (also --wait)",
+            )
+            .alias("wait"),
+            value(
+                "conflict-exit-code",
+                'E',
+                "N",
+                "exit with N instead of 75 or 124, and if skipped",
+            ),
+            value("command", 'c', "TEXT", "run TEXT with $SHELL -c"),
+            flag(
+                "close",
+                'o',
+                "release the lock when the command ends, even if descendants remain",
+            ),
+            flag("standby", ' ', "also wait for quorum, and for quorate-ais to start"),
+            value(
+                "once-per",
+                ' ',
+                "TIME",
+                "run at most once per period in the cluster, such as 1d",
+            ),
+            flag("list", 'l', "list the locks with their holders and waiters"),
+            flag("verbose", ' ', "report the grant or the skip on standard error"),
+            flag("json", ' ', "print the name, mode and token as JSON before the command runs"),
+            // flock(1) has it. It has no effect: signals reach the command anyway.
+            flag("no-fork", 'F', "").hide(true),
+            operand("NAME", "the lock's name"),
+            operands("COMMAND", "the program and its arguments").trailing_var_arg(true),
+        ])
 }
 
 /// What to lock and to run. The texts are [`arguments::words`].
@@ -180,7 +167,7 @@ fn mode_name(mode: Mode) -> &'static str {
 
 pub(crate) fn main(args: &[String]) -> i32 {
     let words = arguments::words(args);
-    COMMAND.run(parse(&words), |parsed| match parsed.has("list") {
+    COMMAND.run(&words, |parsed| match parsed.has("list") {
         true => list::run(parsed).map(|()| 0),
         false => front::run(&Job::new(parsed)?, &words),
     })
@@ -191,7 +178,7 @@ mod tests {
     use super::*;
 
     fn parse_line(line: &str) -> Parsed {
-        parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>()).unwrap()
+        cli::parse(describe(), &Vec::from_iter(line.split(' '))).unwrap()
     }
 
     #[test]

@@ -4,61 +4,92 @@ use std::io::Read;
 
 use admin::source::{CibLocation, OpenMode};
 use base::CrmExit;
-use base::options::{self, Opt, Parsed, flag, value};
 use base::text::escape_line;
+use cli::{Command, Parsed, flag, operand, value};
 use ring::rand::{SecureRandom, SystemRandom};
+use serde_json::json;
 use xml::Element;
 
-use crate::config::{Entry, Medium, Name};
+use crate::config::{Entry, Medium, Name, Target};
+use crate::formats::Format;
 use crate::message::{Content, hex};
-use crate::sender;
 use crate::settings::{Settings, key};
+use crate::{sender, webhook};
 
-const USAGE: &str = "\
-Usage: quorate alert add webhook URL [OPTIONS]
-       quorate alert add mail ADDRESS[,ADDRESS...] [OPTIONS]
-       quorate alert list
-       quorate alert test [NAME]
-       quorate alert remove NAME
-
-Sends a message when a problem begins and when it is resolved. `crm status problems` lists the
-problems. `test` sends a message from this node now.
-
-Options of `add`:
-      --level LEVELS        act (the default), wait or watch; separate several with commas
-      --name NAME           default: webhook or mail, with a number if that is taken
-      --link URL            a URL to add to each message, such as the web page's
-      --password-file FILE  webhook: the key for signatures (default: a new one, printed once)
-                            mail: the password of --user
-      --via HOST:PORT       mail: the SMTP server (default: this host's sendmail)
-      --tls MODE            mail: starttls, implicit or none (default: implicit on port 465,
-                            otherwise starttls)
-      --user USER           mail: the user name for the SMTP server
-      --from ADDRESS        mail: the sender (default: quorate@NODE)
-
-Exit status: 0 success, 1 failure, 64 invalid command line.
-";
+pub fn command() -> Command {
+    let common = [
+        value(
+            key::LEVEL,
+            ' ',
+            "LEVELS",
+            "the problems to send: act (default), wait or watch, with commas",
+        ),
+        flag(NO_INCIDENTS, ' ', "send only problems"),
+        value(key::NAME, ' ', "NAME", "default: webhook or mail, with a number if that is taken"),
+        value(key::LINK, ' ', "URL", "a URL to add to each message, such as the web page's"),
+        value(
+            key::CA_FILE,
+            ' ',
+            "FILE",
+            "trust the authorities in this file, which every node must have",
+        ),
+    ];
+    let webhook = cli::command("webhook", "post to a chat room, a pager or your own program")
+        .before_help(
+            "FORMAT is slack, teams, discord, google-chat, telegram, pagerduty, alertmanager or ntfy, or\n\
+             quorate for signed JSON with all details. By default, the address selects it.",
+        )
+        .args(&common)
+        .args([
+            operand("URL", "the address").required(true),
+            value(key::FORMAT, ' ', "FORMAT", "what the receiver expects"),
+            value(PASSWORD_FILE, ' ', "FILE", "PagerDuty's routing key, or the key for signatures (default: a new one)"),
+            value(AUTHORIZATION_FILE, ' ', "FILE", "the value of the header Authorization, such as `Bearer TOKEN`"),
+            value(PROXY, ' ', "URL", "an HTTP proxy: http://[USER:PASSWORD@]HOST:PORT"),
+            value(key::TIMEOUT, ' ', "TIME", "how long to wait for the reply (default 30s)"),
+        ]);
+    let mail = cli::command("mail", "send mail").args(common).args([
+        operand("ADDRESS", "the recipients, with commas").required(true),
+        value(key::VIA, ' ', "HOST:PORT", "the SMTP server (default: this host's sendmail)"),
+        value(
+            key::TLS,
+            ' ',
+            "MODE",
+            "starttls, implicit or none (default: implicit on port 465, else starttls)",
+        ),
+        value(key::USER, ' ', "USER", "the user name for the SMTP server"),
+        value(PASSWORD_FILE, ' ', "FILE", "the password of --user"),
+        value(key::FROM, ' ', "ADDRESS", "the sender (default: quorate@ and the node's full name)"),
+        value(
+            key::HELO,
+            ' ',
+            "NAME",
+            "the name with which to greet the server (default: the node's full name)",
+        ),
+    ]);
+    cli::command("alert", "send incidents and problems to a webhook or by mail")
+        .before_help("Sends one message for each incident, and one when a problem begins and when it is resolved.")
+        .subcommand_required(true)
+        .subcommands([
+            cli::command("add", "add an alert").subcommand_required(true).subcommands([webhook, mail]),
+            cli::command("list", "list the alerts").arg(cli::json()),
+            cli::command("test", "send a message from this node now").args([operand("ALERT", "its name (default: all)"), cli::json()]),
+            cli::command("remove", "remove an alert").arg(operand("ALERT", "its name").required(true)),
+        ])
+        .after_help("Exit status: 0 success, 1 failure, 64 invalid command line.")
+}
 
 /// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";
 const PASSWORD_FILE: &str = "password-file";
+const AUTHORIZATION_FILE: &str = "authorization-file";
+const PROXY: &str = "proxy";
+const NO_INCIDENTS: &str = "no-incidents";
 /// At most this many bytes are read from the password file.
 const PASSWORD_FILE_MAX: u64 = 4096;
 
-/// The options' help strings are empty because [`USAGE`] is the help text. Most options have the
-/// name of the setting that they set.
-const OPTIONS: &[Opt] = &[
-    value(key::LEVEL, ' ', "LEVELS", "", ""),
-    value(key::NAME, ' ', "NAME", "", ""),
-    value(key::LINK, ' ', "URL", "", ""),
-    value(PASSWORD_FILE, ' ', "FILE", "", ""),
-    value(key::VIA, ' ', "HOST:PORT", "", ""),
-    value(key::TLS, ' ', "MODE", "", ""),
-    value(key::USER, ' ', "USER", "", ""),
-    value(key::FROM, ' ', "ADDRESS", "", ""),
-    flag("help", 'h', "", ""),
-];
-const MAIL_ONLY: [&str; 4] = [key::VIA, key::TLS, key::USER, key::FROM];
+const MAIL_ONLY: [&str; 5] = [key::VIA, key::TLS, key::USER, key::FROM, key::HELO];
+const WEBHOOK_ONLY: [&str; 4] = [key::FORMAT, key::TIMEOUT, AUTHORIZATION_FILE, PROXY];
 
 enum Error {
     Usage(String),
@@ -66,7 +97,11 @@ enum Error {
 }
 
 pub fn run(argv: &[String]) -> i32 {
-    let (exit, why) = match dispatch(argv.get(1..).unwrap_or_default()) {
+    cli::run(command(), argv, perform)
+}
+
+fn perform(parsed: &Parsed) -> i32 {
+    let (exit, why) = match dispatch(parsed) {
         Ok(()) => return CrmExit::Ok.code(),
         Err(Error::Usage(why)) => (CrmExit::Usage, why),
         Err(Error::Failed(why)) => (CrmExit::Error, why),
@@ -75,23 +110,17 @@ pub fn run(argv: &[String]) -> i32 {
     exit.code()
 }
 
-fn dispatch(args: &[String]) -> Result<(), Error> {
+fn dispatch(parsed: &Parsed) -> Result<(), Error> {
     let usage = |why: &dyn std::fmt::Display| Error::Usage(format!("{why}; see --help"));
-    let parsed = options::parse(OPTIONS, args).map_err(|error| usage(&error))?;
-    if parsed.has("help") {
-        print!("{USAGE}");
-        return Ok(());
-    }
     let words: Vec<&str> = parsed.rest.iter().map(String::as_str).collect();
     let location = CibLocation::from_environment();
-    match (&words[..], parsed.items.first()) {
-        (["add", "webhook", url], _) => add(&location, Medium::Webhook, url, &parsed),
-        (["add", "mail", to], _) => add(&location, Medium::Mail, to, &parsed),
-        (["add", ..], _) => Err(usage(&"expected `add webhook URL` or `add mail ADDRESS`")),
+    match (&words[..], parsed.items.iter().find(|it| it.name != "json")) {
+        (["add", "webhook", url], _) => add(&location, Medium::Webhook, url, parsed),
+        (["add", "mail", to], _) => add(&location, Medium::Mail, to, parsed),
         (_, Some(option)) => Err(usage(&format!("--{} is an option of `add`", option.name))),
-        (["list"], _) => list(&location),
-        (["test"], _) => test(&location, None),
-        (["test", name], _) => test(&location, Some(name)),
+        (["list"], _) => list(&location, parsed.has("json")),
+        (["test"], _) => test(&location, None, parsed.has("json")),
+        (["test", name], _) => test(&location, Some(name), parsed.has("json")),
         (["remove", name], _) => remove(&location, name),
         _ => Err(usage(&"expected add, list, test [NAME] or remove NAME")),
     }
@@ -152,20 +181,38 @@ fn add(
     address: &str,
     parsed: &Parsed,
 ) -> Result<(), Error> {
-    if let Some(option) = MAIL_ONLY.iter().find(|o| medium != Medium::Mail && parsed.has(o)) {
-        return Err(Error::Usage(format!("--{option} applies only to mail")));
+    let foreign: &[&str] = if medium == Medium::Mail { &WEBHOOK_ONLY } else { &MAIL_ONLY };
+    if let Some(option) = foreign.iter().find(|option| parsed.has(option)) {
+        let other = if medium == Medium::Mail { "webhooks" } else { "mail" };
+        return Err(Error::Usage(format!("--{option} applies only to {other}")));
     }
-    let given = [key::LEVEL, key::NAME, key::LINK].into_iter().chain(MAIL_ONLY);
+    let given =
+        [key::LEVEL, key::NAME, key::LINK, key::FORMAT, key::TIMEOUT].into_iter().chain(MAIL_ONLY);
     let mut settings: Settings =
         given.filter_map(|name| Some((name.into(), parsed.value(name)?.into()))).collect();
     let address_key = if medium == Medium::Mail { key::TO } else { key::URL };
     settings.insert(address_key.into(), address.into());
-    let password = parsed.value(PASSWORD_FILE).map(read_password).transpose()?;
-    let new_key = (medium == Medium::Webhook && password.is_none()).then(new_key).transpose()?;
-    settings.extend(password.or(new_key.clone()).map(|secret| (key::PASSWORD.into(), secret)));
+    settings.extend(parsed.value(PROXY).map(|url| (key::PROXY.into(), url.into())));
+    settings.extend(parsed.has(NO_INCIDENTS).then(|| (key::INCIDENTS.into(), "no".into())));
+    settings.insert(key::SINCE.into(), events::At::now().to_string());
+    for (option, name) in [(PASSWORD_FILE, key::PASSWORD), (AUTHORIZATION_FILE, key::AUTHORIZATION)]
+    {
+        settings.extend(
+            parsed.value(option).map(read_password).transpose()?.map(|it| (name.into(), it)),
+        );
+    }
+    if let Some(file) = parsed.value(key::CA_FILE) {
+        webhook::read_certificates(file).map_err(Error::Failed)?;
+        let path =
+            std::path::absolute(file).map_err(|error| Error::Failed(format!("{file}: {error}")))?;
+        settings.insert(key::CA_FILE.into(), path.to_string_lossy().into_owned());
+    }
     let id = settings.entry(key::NAME.into()).or_insert_with(|| medium.word().into()).clone();
     let mut entry = Entry { id, medium, settings };
     let alert = entry.parse().map_err(Error::Usage)?;
+    let is_signed = matches!(&alert.target, Target::Webhook(it) if it.format == Format::Quorate);
+    let new_key = (is_signed && !parsed.has(PASSWORD_FILE)).then(new_key).transpose()?;
+    entry.settings.extend(new_key.clone().map(|secret| (key::PASSWORD.into(), secret)));
     let program = std::env::current_exe().map_err(|error| {
         Error::Failed(format!(
             "cannot find the folder of the alert programs: {error}; check that /proc is mounted"
@@ -199,9 +246,23 @@ fn add(
     Ok(())
 }
 
-fn list(location: &CibLocation) -> Result<(), Error> {
+fn list(location: &CibLocation, as_json: bool) -> Result<(), Error> {
     let mut source = location.open(TOOL, OpenMode::ReadOnly).map_err(unreadable)?;
     let entries = Entry::all(&source.document().map_err(unreadable)?);
+    if as_json {
+        let item = |entry: &Entry| match entry.parse() {
+            Ok(alert) => json!({
+                "name": entry.id,
+                "medium": entry.medium.word(),
+                "target": alert.target.to_string(),
+                "levels": Vec::from_iter(alert.levels.iter().map(|level| level.word())),
+                "incidents": alert.incidents_since.is_some(),
+            }),
+            Err(why) => json!({ "name": entry.id, "medium": entry.medium.word(), "error": why }),
+        };
+        println!("{}", json!({ "items": Vec::from_iter(entries.iter().map(item)) }));
+        return Ok(());
+    }
     if entries.is_empty() {
         println!("No alerts. Create one with `quorate alert add`.");
     }
@@ -229,7 +290,7 @@ fn remove(location: &CibLocation, name: &str) -> Result<(), Error> {
     })
 }
 
-fn test(location: &CibLocation, name: Option<&str>) -> Result<(), Error> {
+fn test(location: &CibLocation, name: Option<&str>, as_json: bool) -> Result<(), Error> {
     let view = admin::query::cluster_state(location, TOOL).map_err(unreadable)?;
     let mut entries = Entry::all(&view.cib);
     entries.retain(|entry| name.is_none_or(|name| entry.id == name));
@@ -240,18 +301,30 @@ fn test(location: &CibLocation, name: Option<&str>) -> Result<(), Error> {
     let send = |entry: &Entry| -> Result<String, String> {
         let (name, alert): (Name, _) = (entry.name()?, entry.parse()?);
         let message = sender::message(&view, &alert, Content::Test);
-        let result = alert.target.deliver(&message).map(|()| message.headline());
+        let result = match alert.target.deliver(&message) {
+            Ok(rejected) if rejected.is_empty() => Ok(message.headline()),
+            Ok(rejected) => {
+                Err(format!("{}; the other recipients got the message", rejected.join("; ")))
+            }
+            Err(failure) => Err(failure.why),
+        };
         if location.is_local() {
-            sender::record(&name, &result);
+            sender::record(&name, &result, &[]);
         }
         result.map(|_| format!("delivered to {}", alert.target))
     };
-    let mut failed = 0;
+    let (mut failed, mut items) = (0, Vec::new());
     for entry in &entries {
         let result = send(entry);
         failed += usize::from(result.is_err());
-        let (Ok(text) | Err(text)) = result;
-        println!("{}", escape_line(&format!("{}: {text}", entry.id)));
+        let (Ok(text) | Err(text)) = &result;
+        items.push(json!({ "name": entry.id, "delivered": result.is_ok(), "text": text }));
+        if !as_json {
+            println!("{}", escape_line(&format!("{}: {text}", entry.id)));
+        }
+    }
+    if as_json {
+        println!("{}", json!({ "items": items }));
     }
     match failed {
         0 => Ok(()),

@@ -2,7 +2,9 @@
 
 use std::fmt;
 use std::path::Path;
+use std::time::Duration;
 
+use events::At;
 use status::problems::Level;
 use xml::Element;
 
@@ -65,16 +67,37 @@ impl Medium {
     }
 }
 
+/// Why an attempt failed, and whether to make another.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Undelivered {
+    pub why: String,
+    pub retry: Retry,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retry {
+    /// The receiver has rejected the message itself.
+    Useless,
+    NotBefore(Duration),
+}
+
+impl From<String> for Undelivered {
+    fn from(why: String) -> Undelivered {
+        Undelivered { why, retry: Retry::NotBefore(Duration::ZERO) }
+    }
+}
+
 pub enum Target {
     Webhook(Webhook),
     Mail(Mail),
 }
 
 impl Target {
-    /// Makes one attempt. The error contains no secret.
-    pub fn deliver(&self, message: &Message) -> Result<(), String> {
+    /// Makes one attempt. Returns the errors for single recipients, if others got the message. No
+    /// error contains a secret.
+    pub fn deliver(&self, message: &Message) -> Result<Vec<String>, Undelivered> {
         match self {
-            Target::Webhook(webhook) => webhook.deliver(message),
+            Target::Webhook(webhook) => webhook.deliver(message).map(|()| Vec::new()),
             Target::Mail(mail) => mail.deliver(message),
         }
     }
@@ -93,6 +116,8 @@ impl fmt::Display for Target {
 pub struct Alert {
     /// Only problems of these urgency levels are reported.
     pub levels: Vec<Level>,
+    /// Incidents that last beyond this time are reported; `None` reports none.
+    pub incidents_since: Option<At>,
     /// An address to append to each message, such as the URL of `quorate web`.
     pub link: Option<String>,
     pub target: Target,
@@ -160,6 +185,15 @@ impl Entry {
         let levels = self.settings.get(key::LEVEL).map_or("act", String::as_str);
         Ok(Alert {
             levels: levels.split(',').map(level).collect::<Result<_, _>>()?,
+            incidents_since: match self.settings.get(key::INCIDENTS).map(String::as_str) {
+                Some("no") => None,
+                _ => Some(
+                    self.settings
+                        .get(key::SINCE)
+                        .and_then(|it| it.parse().ok())
+                        .unwrap_or_default(),
+                ),
+            },
             link: self.settings.get(key::LINK).cloned(),
             target: match self.medium {
                 Medium::Webhook => Target::Webhook(Webhook::parse(&self.settings)?),
@@ -200,7 +234,10 @@ mod tests {
         let via = (key::VIA, "mail.example:25");
         for (medium, pairs, expected) in [
             (Medium::Webhook, vec![(key::URL, "ftp://h/s3cret")], "http:// or https://"),
-            (Medium::Webhook, vec![(key::URL, "https://u:s3cret@h/")], "user"),
+            (Medium::Webhook, vec![url, (key::FORMAT, "irc")], "invalid format"),
+            (Medium::Webhook, vec![url, (key::FORMAT, "pagerduty")], "routing key"),
+            (Medium::Webhook, vec![url, (key::FORMAT, "telegram")], "chat_id"),
+            (Medium::Webhook, vec![url, (key::PROXY, "socks://s3cret")], "invalid proxy"),
             (Medium::Webhook, vec![(key::URL, "https://h:99999/s3cret")], "port"),
             (Medium::Webhook, vec![(key::URL, "https:///s3cret")], "invalid webhook"),
             (Medium::Webhook, vec![url, (key::LEVEL, "act,")], "invalid level"),

@@ -8,9 +8,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
+use status::incident::Incident;
 use status::problems::{Kind, Level, Problem};
 
+const INCIDENT: &str = "incident:";
 const HOUR_MS: i64 = 3_600_000;
+/// The limit on messages that are not [urgent](ProblemChanges::is_urgent).
 const MESSAGES_PER_HOUR: usize = 20;
 /// Only the worst problems are reported one by one. This bounds the ledger and the messages.
 const PROBLEMS_MAX: usize = 50;
@@ -48,7 +51,7 @@ pub struct Ledger {
 }
 
 /// The content of a message.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ProblemChanges {
     /// The problems that are new or worse, each with its start time.
     pub begun: Vec<Problem>,
@@ -56,11 +59,37 @@ pub struct ProblemChanges {
     pub over: Vec<(String, Reported)>,
     /// The number of messages that were held back. If it is not 0, `begun` lists all problems.
     pub held: u32,
+    /// Oldest first.
+    pub incidents: Vec<Incident>,
+    /// Whether the hourly limit holds the next message back.
+    pub is_last: bool,
+}
+
+/// What may be sent, besides the end of a problem.
+pub struct Due<'a> {
+    pub is_selected: &'a dyn Fn(&Problem) -> bool,
+    /// The incidents that no message has reported, as far as the journal of events shows.
+    pub incidents: &'a [Incident],
+}
+
+/// An incident's id among those of the problems.
+fn id_of(incident: &Incident) -> String {
+    format!("{INCIDENT}{}", incident.id)
 }
 
 impl ProblemChanges {
     pub fn is_empty(&self) -> bool {
-        self.begun.is_empty() && self.over.is_empty() && self.held == 0
+        self.begun.is_empty() && self.over.is_empty() && self.incidents.is_empty() && self.held == 0
+    }
+
+    /// Whether an administrator must act or no longer must, or a node has failed.
+    fn is_urgent(&self) -> bool {
+        let is_about_node = |it: &Incident| {
+            !it.fencing.is_empty() || it.failures.iter().any(|it| it.resource.is_none())
+        };
+        self.begun.iter().any(|problem| problem.level == Level::Act)
+            || self.over.iter().any(|(_, old)| old.level == Level::Act.word())
+            || self.incidents.iter().any(is_about_node)
     }
 }
 
@@ -77,7 +106,7 @@ pub struct Claim {
 pub enum Decision {
     Nothing,
     /// Publish the ledger, wait for competing claims, then call [`Ledger::confirm`].
-    Send(Claim),
+    Send(Box<Claim>),
     /// The hourly limit is reached. Publish the ledger, and decide again at this time.
     Hold {
         until_ms: i64,
@@ -109,17 +138,21 @@ impl Ledger {
     }
 
     /// Compares the current problems with those reported, and records the difference as a claim of
-    /// the local `node`. New problems count only if they have one of the `levels`.
+    /// the local `node`.
     pub fn decide(
         &mut self,
         problems: &[Problem],
-        levels: &[Level],
+        due: &Due<'_>,
         node: &str,
         now_ms: i64,
     ) -> Decision {
         self.sent.retain(|at| at.abs_diff(now_ms) < HOUR_MS.unsigned_abs());
+        // The journal of events says that an older incident was sent.
+        self.problems.retain(|id, (at, _)| {
+            !id.starts_with(INCIDENT) || at.0.abs_diff(now_ms) < HOUR_MS.unsigned_abs()
+        });
         let (before, stamp) = (self.clone(), self.stamp(node, now_ms));
-        let selected = problems.iter().filter(|problem| levels.contains(&problem.level));
+        let selected = problems.iter().filter(|problem| (due.is_selected)(problem));
         let selected: Vec<Problem> = selected
             .take(PROBLEMS_MAX)
             .map(|problem| {
@@ -134,8 +167,13 @@ impl Ledger {
             level.is_none_or(|level| problem.level < level)
         };
         let begun = selected.iter().filter(is_new_or_worse).cloned().collect();
-        let mut changes = ProblemChanges { begun, over: self.resolved(problems, node), held: 0 };
+        let incidents = due.incidents.iter().filter(|it| self.reported(&id_of(it)).is_none());
+        let (over, incidents) = (self.resolved(problems, node), incidents.cloned().collect());
+        let mut changes = ProblemChanges { begun, over, incidents, ..ProblemChanges::default() };
         self.record(&changes, &stamp);
+        if changes.is_urgent() {
+            return Decision::Send(Box::new(Claim { stamp, changes, before }));
+        }
         if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
             if !changes.is_empty() {
                 self.held = (stamp, self.held.1.saturating_add(1));
@@ -153,7 +191,8 @@ impl Ledger {
         }
         let after_last = self.sent.last().map_or(now_ms, |last| last.saturating_add(1));
         self.sent.insert(now_ms.max(after_last));
-        Decision::Send(Claim { stamp, changes, before })
+        changes.is_last = self.sent.len() >= MESSAGES_PER_HOUR;
+        Decision::Send(Box::new(Claim { stamp, changes, before }))
     }
 
     /// The reported problems that have ended. A resource's problem has not ended while another
@@ -192,6 +231,18 @@ impl Ledger {
             };
             self.problems.insert(problem.id.clone(), (stamp.clone(), Some(reported)));
         }
+        for incident in &changes.incidents {
+            let reported = Reported {
+                level: Level::Watch.word().into(),
+                subject: String::new(),
+                text: String::new(),
+                since: incident.since.s(),
+                // No node has this name, so none reports the entry as resolved. That includes 0.2.0.
+                local_to: Some(String::new()),
+                is_delivered: false,
+            };
+            self.problems.insert(id_of(incident), (stamp.clone(), Some(reported)));
+        }
         for (id, _) in &changes.over {
             self.problems.insert(id.clone(), (stamp.clone(), None));
         }
@@ -215,6 +266,7 @@ impl Ledger {
         let mut changes = claim.changes.clone();
         changes.begun.retain(|problem| is_won(&problem.id));
         changes.over.retain(|(id, _)| is_won(id));
+        changes.incidents.retain(|incident| is_won(&id_of(incident)));
         if self.held.0 != claim.stamp {
             changes.held = 0;
         }
@@ -258,6 +310,19 @@ mod tests {
 
     const ACT: &[Level] = &[Level::Act];
 
+    impl Ledger {
+        fn decide_for(
+            &mut self,
+            problems: &[Problem],
+            levels: &[Level],
+            node: &str,
+            now_ms: i64,
+        ) -> Decision {
+            let due = Due { is_selected: &|it| levels.contains(&it.level), incidents: &[] };
+            self.decide(problems, &due, node, now_ms)
+        }
+    }
+
     fn stopped(level: Level, resource: &str) -> Problem {
         problem(level, Kind::ResourceStopped, resource)
     }
@@ -270,7 +335,7 @@ mod tests {
     }
 
     fn step(ledger: &mut Ledger, problems: &[Problem], levels: &[Level], node: &str) -> String {
-        match ledger.decide(problems, levels, node, 1000) {
+        match ledger.decide_for(problems, levels, node, 1000) {
             Decision::Send(claim) => describe(&ledger.confirm(&claim)),
             Decision::Nothing => String::new(),
             Decision::Hold { .. } => "hold".into(),
@@ -317,8 +382,8 @@ mod tests {
     fn of_two_concurrent_claims_each_problem_is_sent_once() {
         let (mut one, mut two) = (Ledger::default(), Ledger::default());
         let both = [stopped(Level::Act, "web"), stopped(Level::Act, "db")];
-        let Decision::Send(first) = one.decide(&both, ACT, "n1", 1000) else { panic!() };
-        let Decision::Send(second) = two.decide(&both[..1], ACT, "n2", 1000) else { panic!() };
+        let Decision::Send(first) = one.decide_for(&both, ACT, "n1", 1000) else { panic!() };
+        let Decision::Send(second) = two.decide_for(&both[..1], ACT, "n2", 1000) else { panic!() };
         let merged = one.clone().merge(two.clone());
         assert_eq!(merged, two.merge(one));
         assert_eq!(describe(&merged.confirm(&first)), "+db");
@@ -328,7 +393,7 @@ mod tests {
     #[test]
     fn an_outdated_copy_does_not_reopen_a_problem_even_if_a_clock_is_behind() {
         let mut ledger = Ledger::default();
-        ledger.decide(&[stopped(Level::Act, "web")], ACT, "n1", 900_000);
+        ledger.decide_for(&[stopped(Level::Act, "web")], ACT, "n1", 900_000);
         let outdated = ledger.clone();
         assert_eq!(step(&mut ledger, &[], ACT, "n2"), "-web");
         assert_eq!(step(&mut outdated.merge(ledger), &[], ACT, "n1"), "");
@@ -339,7 +404,7 @@ mod tests {
         let mut ledger = Ledger::default();
         step(&mut ledger, &[stopped(Level::Act, "db")], ACT, "n1");
         let web = [stopped(Level::Act, "web")];
-        let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", 2000) else { panic!() };
+        let Decision::Send(claim) = ledger.decide_for(&web, ACT, "n1", 2000) else { panic!() };
         let published = ledger.clone();
         ledger.release(&claim, 3000);
         assert_eq!(step(&mut published.merge(ledger), &web, ACT, "n2"), "+web -db");
@@ -352,7 +417,7 @@ mod tests {
             [(false, false, "+web"), (false, true, ""), (true, false, "")]
         {
             let mut ledger = Ledger::default();
-            let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", 1000) else { panic!() };
+            let Decision::Send(claim) = ledger.decide_for(&web, ACT, "n1", 1000) else { panic!() };
             let published = ledger.clone();
             if is_delivered {
                 ledger.complete(&claim, 2000);
@@ -366,14 +431,39 @@ mod tests {
     #[test]
     fn messages_beyond_twenty_an_hour_are_counted_and_summarized() {
         let mut ledger = Ledger::default();
-        let web = [stopped(Level::Act, "web")];
-        let steps = (0..25).map(|n| step(&mut ledger, &web[..1 - n % 2], ACT, "n1"));
+        let web = [stopped(Level::Wait, "web")];
+        let steps = (0..25).map(|n| step(&mut ledger, &web[..1 - n % 2], &Level::ALL, "n1"));
         assert_eq!(steps.filter(|sent| sent != "hold").count(), 20);
-        let Decision::Hold { until_ms } = ledger.decide(&web, ACT, "n1", 5000) else { panic!() };
+        let mut urgent = ledger.clone();
+        for n in 0..30 {
+            let db = [stopped(Level::Act, "db")];
+            assert!(
+                step(&mut urgent, &db[..1 - n % 2], ACT, "n1").contains("db"),
+                "no limit holds `act` back"
+            );
+        }
+        let Decision::Hold { until_ms } = ledger.decide_for(&web, &Level::ALL, "n1", 5000) else {
+            panic!()
+        };
         assert_eq!(until_ms, 1000 + HOUR_MS);
-        let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", until_ms) else { panic!() };
+        let Decision::Send(claim) = ledger.decide_for(&web, &Level::ALL, "n1", until_ms) else {
+            panic!()
+        };
         assert_eq!(describe(&ledger.confirm(&claim)), "+web 5 held");
-        assert!(matches!(ledger.decide(&web, ACT, "n1", until_ms + 99), Decision::Nothing));
+        assert!(matches!(
+            ledger.decide_for(&web, &Level::ALL, "n1", until_ms + 99),
+            Decision::Nothing
+        ));
+    }
+
+    #[test]
+    fn an_incident_is_sent_once_and_never_resolved() {
+        let incidents = [Incident { id: "7".into(), ..Incident::default() }];
+        let (mut ledger, due) =
+            (Ledger::default(), Due { is_selected: &|_| true, incidents: &incidents });
+        let Decision::Send(claim) = ledger.decide(&[], &due, "n1", 1000) else { panic!() };
+        assert_eq!(ledger.confirm(&claim).incidents, incidents);
+        assert!(matches!(ledger.decide(&[], &due, "n2", 2000), Decision::Nothing));
     }
 
     #[test]
@@ -381,7 +471,7 @@ mod tests {
         let mut ledger = Ledger::default();
         for round in 0..30 {
             let many = (0..1000).map(|n| stopped(Level::Act, &format!("vm-{round}-{n}")));
-            ledger.decide(&many.collect::<Vec<_>>(), ACT, "n1", round * HOUR_MS);
+            ledger.decide_for(&many.collect::<Vec<_>>(), ACT, "n1", round * HOUR_MS);
             assert!(serde_json::to_string(&ledger).unwrap().len() < 20_000);
         }
     }

@@ -1,12 +1,14 @@
-//! Reports the cluster's problems (those of `crm status problems`) to webhooks and by mail.
+//! Reports the cluster's incidents and problems (those of `crm status problems`) to webhooks and by mail.
 //!
 //! `quorate alert add` writes an entry into the CIB's `alerts` section ([`config`]). On a cluster
 //! event, the executor runs the entry's alert program (Pacemaker's "alert agent"), which only wakes
-//! a background [`sender`]. The sender reads the problem list, and the [`ledger`] decides what is
+//! a background [`sender`]. The sender reads the incidents and the problem list, and the [`ledger`] decides what is
 //! new or resolved. The resulting [`message`] goes to a [`webhook`] or by [`mail`].
 
 mod command;
 mod config;
+mod formats;
+mod http;
 mod ledger;
 mod mail;
 mod message;
@@ -27,4 +29,8 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: config::WEBHOOK_PROGRAM, dir: "bin", run: wake::run },
         Applet { name: config::MAIL_PROGRAM, dir: "bin", run: wake::run },
     ]
+}
+
+pub fn commands() -> Vec<cli::Command> {
+    vec![command::command()]
 }

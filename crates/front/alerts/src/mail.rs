@@ -5,11 +5,14 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use lettre::address::Envelope;
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::authentication::Credentials;
-use lettre::transport::smtp::client::{Tls, TlsParameters, TlsParametersBuilder};
+use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
+use lettre::transport::smtp::extension::ClientId;
 use lettre::{Address, SmtpTransport, Transport};
 
+use crate::config::Undelivered;
 use crate::message::Message;
 use crate::settings::{Settings, key};
 
@@ -30,6 +33,9 @@ struct Server {
     port: u16,
     security: Security,
     login: Option<Credentials>,
+    /// The name with which this host greets the server.
+    helo: Option<String>,
+    ca_file: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,36 +85,75 @@ impl Server {
             (Some(user), Some(password)) => Some(Credentials::new(user.into(), password.into())),
             _ => return Err("--user and --password-file must be given together".into()),
         };
-        Ok(Server { host: host.into(), port, security, login })
+        Ok(Server {
+            host: host.into(),
+            port,
+            security,
+            login,
+            helo: settings.get(key::HELO).cloned(),
+            ca_file: settings.get(key::CA_FILE).cloned(),
+        })
     }
 
-    fn send(
-        &self,
-        mail: &lettre::Message,
-        tls: TlsParametersBuilder,
-    ) -> Result<(), lettre::transport::smtp::Error> {
-        let tls = match self.security {
-            Security::Implicit => Tls::Wrapper(tls.build()?),
-            Security::StartTls => Tls::Required(tls.build()?),
-            Security::None => Tls::None,
-        };
-        let mut builder = SmtpTransport::builder_dangerous(&self.host)
-            .port(self.port)
-            .tls(tls)
-            .timeout(Some(TIMEOUT));
-        if let Some(login) = &self.login {
-            builder = builder.credentials(login.clone());
+    fn transport(&self, node: &str) -> Result<SmtpTransport, String> {
+        let mut tls = TlsParameters::builder(self.host.clone());
+        for file in self.ca_file.iter() {
+            for certificate in crate::webhook::read_certificates(file)? {
+                let root = Certificate::from_der(certificate.to_vec())
+                    .map_err(|error| error.to_string())?;
+                tls = tls.add_root_certificate(root);
+            }
         }
-        builder.build().send(mail).map(|_| ())
+        let tls = match self.security {
+            Security::Implicit => tls.build().map(Tls::Wrapper),
+            Security::StartTls => tls.build().map(Tls::Required),
+            Security::None => Ok(Tls::None),
+        };
+        let builder = SmtpTransport::builder_dangerous(&self.host)
+            .port(self.port)
+            .tls(tls.map_err(|error| error.to_string())?)
+            .hello_name(ClientId::Domain(self.helo.clone().unwrap_or_else(|| full_name(node))))
+            .timeout(Some(TIMEOUT));
+        Ok(self.login.iter().fold(builder, |it, login| it.credentials(login.clone())).build())
     }
+
+    /// Returns the errors for single recipients, if others got the mail.
+    fn send(&self, mail: &lettre::Message, node: &str) -> Result<Vec<String>, String> {
+        let (transport, envelope) = (self.transport(node)?, mail.envelope());
+        let advised = |error: &dyn fmt::Display| {
+            format!(
+                "{error}; check the mail server, and the alert's addresses, --via, --tls and --user"
+            )
+        };
+        let error = match transport.send(mail) {
+            Ok(_) => return Ok(Vec::new()),
+            Err(error) if error.status().is_some() && envelope.to().len() > 1 => error,
+            Err(error) => return Err(advised(&error)),
+        };
+        // One rejected recipient ends the whole transaction, so each gets a transaction of its own.
+        let rejection = |to: &Address| {
+            let single = Envelope::new(envelope.from().cloned(), vec![to.clone()]).ok()?;
+            let error = transport.send_raw(&single, &mail.formatted()).err()?;
+            Some(format!("the mail server rejected {to}: {error}"))
+        };
+        let rejected: Vec<String> = envelope.to().iter().filter_map(rejection).collect();
+        if rejected.len() < envelope.to().len() { Ok(rejected) } else { Err(advised(&error)) }
+    }
+}
+
+/// The node's name with its domain, if the host knows one. Mail servers often require it.
+fn full_name(node: &str) -> String {
+    let output = Command::new("hostname").arg("--fqdn").output().map(|it| it.stdout);
+    let name = String::from_utf8_lossy(&output.unwrap_or_default()).trim().to_owned();
+    if name.starts_with(&format!("{node}.")) { name } else { node.to_owned() }
 }
 
 impl Mail {
     pub fn parse(settings: &Settings) -> Result<Mail, String> {
         let via = settings.get(key::VIA).map(|via| Server::parse(via, settings)).transpose()?;
-        let needs_server = [key::TLS, key::USER, key::PASSWORD];
+        let needs_server = [key::TLS, key::USER, key::PASSWORD, key::HELO, key::CA_FILE];
         if via.is_none() && needs_server.iter().any(|key| settings.contains_key(*key)) {
-            return Err("--tls, --user and --password-file require --via".into());
+            return Err("--tls, --user, --password-file, --helo and --ca-file require --via".into());
         }
         let to = settings.get(key::TO).map_or("", String::as_str);
         Ok(Mail {
@@ -118,27 +163,19 @@ impl Mail {
         })
     }
 
-    pub fn deliver(&self, message: &Message) -> Result<(), String> {
+    pub fn deliver(&self, message: &Message) -> Result<Vec<String>, Undelivered> {
         let mail = self.compose(message)?;
         let result = match &self.via {
-            Some(server) => {
-                let tls = TlsParameters::builder(server.host.clone());
-                server.send(&mail, tls).map_err(|error| {
-                    format!(
-                        "{error}; check the mail server, and the alert's addresses, --via, --tls \
-                         and --user"
-                    )
-                })
-            }
-            None => sendmail(Command::new(SENDMAIL), &mail),
+            Some(server) => server.send(&mail, &message.node),
+            None => sendmail(Command::new(SENDMAIL), &mail).map(|()| Vec::new()),
         };
-        result.map_err(|why| format!("cannot send mail to {self}: {why}"))
+        Ok(result.map_err(|why| format!("cannot send mail to {self}: {why}"))?)
     }
 
     fn compose(&self, message: &Message) -> Result<lettre::Message, String> {
         let from = match &self.from {
             Some(from) => from.clone(),
-            None => address(&format!("quorate@{}", message.node))
+            None => address(&format!("quorate@{}", full_name(&message.node)))
                 .map_err(|error| format!("{error}; set a sender with --from"))?,
         };
         let builder = lettre::Message::builder()
@@ -178,24 +215,26 @@ fn sendmail(mut command: Command, mail: &lettre::Message) -> Result<(), String> 
 
 #[cfg(test)]
 mod tests {
-    use lettre::transport::smtp::client::Certificate;
-
     use super::*;
     use crate::mocks::{TlsServer, answer_smtp, message, offer_starttls, serve, settings};
 
-    fn deliver(rcpt_reply: &'static str, more: &[(&str, &str)]) -> (Result<(), String>, String) {
+    fn deliver(
+        rcpt_reply: &'static str,
+        more: &[(&str, &str)],
+    ) -> (Result<Vec<String>, String>, String) {
         let (port, server) = serve(move |stream| answer_smtp(stream, "220 mock\r\n", rcpt_reply));
         let via = format!("127.0.0.1:{port}");
         let pairs = [(key::TO, "ops@example.com, dba@example.com"), (key::VIA, &via)];
         let result = Mail::parse(&settings(&[&pairs, more].concat())).unwrap().deliver(&message());
-        (result, server.join().unwrap())
+        (result.map_err(|it| it.why), server.join().unwrap())
     }
 
     #[test]
     fn the_headline_is_the_subject() {
         let (result, received) = deliver("250 OK", &[(key::TLS, "none")]);
-        assert_eq!(result, Ok(()));
+        assert_eq!(result, Ok(Vec::new()));
         for expected in [
+            "EHLO n1",
             "MAIL FROM:<quorate@n1>",
             "RCPT TO:<dba@example.com>",
             "Subject: shop: web has a problem.\n",
@@ -207,9 +246,27 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_is_an_error() {
-        let (result, _) = deliver("550 no such user", &[(key::TLS, "none")]);
-        assert!(result.unwrap_err().contains("no such user"));
+    fn a_rejected_recipient_does_not_silence_the_others() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let via = listener.local_addr().unwrap().to_string();
+        let server = std::thread::spawn(move || {
+            let sessions = listener.incoming().take(4);
+            sessions
+                .map(|it| answer_smtp(it.unwrap(), "220 mock\r\n", "550 no such user"))
+                .collect::<String>()
+        });
+        let deliver = |to| {
+            Mail::parse(&settings(&[(key::TO, to), (key::VIA, &via), (key::TLS, "none")]))
+                .unwrap()
+                .deliver(&message())
+        };
+        let [rejected] = &deliver("ops@example.com,dba@example.com").unwrap()[..] else { panic!() };
+        assert!(
+            rejected.contains("ops@example.com") && rejected.contains("no such user"),
+            "{rejected}"
+        );
+        assert!(deliver("ops@example.com").unwrap_err().why.contains("no such user"));
+        assert_eq!(server.join().unwrap().matches("Subject:").count(), 1);
     }
 
     #[test]
@@ -224,12 +281,8 @@ mod tests {
         for (security, is_trusted) in
             [("implicit", true), ("implicit", false), ("starttls", true), ("starttls", false)]
         {
-            let identity = TlsServer::new();
-            let mut tls = TlsParameters::builder("127.0.0.1".into());
-            if is_trusted {
-                let root = Certificate::from_der(identity.certificate.to_vec()).unwrap();
-                tls = tls.add_root_certificate(root);
-            }
+            let identity = TlsServer::new(false);
+            let trusted = if is_trusted { identity.clone() } else { TlsServer::new(false) };
             let (port, server) = serve(move |stream| match security {
                 "starttls" => answer_smtp(identity.accept(offer_starttls(stream)), "", "250 OK"),
                 _ => answer_smtp(identity.accept(stream), "220 mock\r\n", "250 OK"),
@@ -238,11 +291,12 @@ mod tests {
                 (key::TO, "ops@example.com"),
                 (key::VIA, &format!("127.0.0.1:{port}")),
                 (key::TLS, security),
+                (key::CA_FILE, trusted.file()),
                 (key::USER, "u"),
                 (key::PASSWORD, "p"),
             ]))
             .unwrap();
-            let result = mail.via.as_ref().unwrap().send(&mail.compose(&message()).unwrap(), tls);
+            let result = mail.deliver(&message());
             let received = server.join().unwrap();
             assert_eq!(result.is_ok(), is_trusted, "{security}: {result:?}");
             for line in ["AUTH PLAIN AHUAcA==", "Subject: shop"] {

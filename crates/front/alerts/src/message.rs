@@ -3,6 +3,7 @@
 use base::text::escape_line;
 use events::At;
 use serde_json::{Value, json};
+use status::incident::{FailureKind, Incident};
 use status::problems::{self, Problem};
 
 use crate::ledger::{ProblemChanges, Reported};
@@ -32,11 +33,19 @@ impl Message {
             Content::ProblemChanges(changes) if changes.held > 0 => {
                 format!("{} {}", held_text(changes), problems::headline(&changes.begun))
             }
-            Content::ProblemChanges(ProblemChanges { begun, over, .. }) => {
-                match (&begun[..], &over[..]) {
-                    ([], [(_, one)]) => self.resolved_text(one),
-                    ([], several) => format!("{} problems are resolved.", several.len()),
-                    (begun, _) => problems::headline(begun),
+            Content::ProblemChanges(ProblemChanges { begun, over, incidents, .. }) => {
+                let is_about_node =
+                    |it: &&Incident| it.failures.iter().all(|it| it.kind != FailureKind::Action);
+                let incident = incidents.iter().rfind(is_about_node).or(incidents.last());
+                let worst = begun.first().filter(|it| it.level == problems::Level::Act);
+                match (incident, &begun[..], &over[..]) {
+                    (Some(it), ..) if worst.is_none() => it.summary.clone(),
+                    (Some(it), ..) if is_about_node(&it) => {
+                        format!("{} {}", it.summary, problems::headline(begun))
+                    }
+                    (_, [], [(_, one)]) => self.resolved_text(one),
+                    (_, [], several) => format!("{} problems are resolved.", several.len()),
+                    (_, begun, _) => problems::headline(begun),
                 }
             }
         };
@@ -59,9 +68,18 @@ impl Message {
             if !changes.begun.is_empty() {
                 parts.push(problems::text(&changes.begun).trim_end().to_owned());
             }
-            if !changes.begun.is_empty() || changes.held > 0 || changes.over.len() > 1 {
+            for incident in &changes.incidents {
+                let lines = incident.report(None, self.at.0);
+                parts.push(Vec::from_iter(lines.iter().map(|line| escape_line(line))).join("\n"));
+            }
+            let is_headline =
+                changes.begun.is_empty() && changes.incidents.is_empty() && changes.held == 0;
+            if !is_headline || changes.over.len() > 1 {
                 let lines = changes.over.iter().map(|(_, old)| self.resolved_text(old));
                 parts.extend(lines.map(|line| escape_line(&line).into_owned()));
+            }
+            if changes.is_last {
+                parts.push("This alert has reached its hourly limit. It holds further messages back, unless you need to act or a node is lost.".into());
             }
         }
         parts.push(match self.quorate {
@@ -80,7 +98,8 @@ impl Message {
             Content::ProblemChanges(changes) if changes.held == 0 => {
                 let begun = changes.begun.iter().map(|p| json!([p.id, p.level.word(), p.since]));
                 let over = changes.over.iter().map(|(id, old)| json!([id, old.since]));
-                json!([self.cluster, begun.chain(over).collect::<Value>()])
+                let incidents = changes.incidents.iter().map(|it| json!(it.id));
+                json!([self.cluster, begun.chain(over).chain(incidents).collect::<Value>()])
             }
             _ => json!([self.cluster, self.node, self.at]),
         };
@@ -106,7 +125,12 @@ impl Message {
                         "text": self.resolved_text(old),
                     })
                 });
-                held.into_iter().chain(changes.begun.iter().map(begun_json)).chain(over).collect()
+                let incidents = changes
+                    .incidents
+                    .iter()
+                    .map(|it| json!({ "kind": "incident", "text": it.summary, "incident": it }));
+                let begun = changes.begun.iter().map(begun_json);
+                held.into_iter().chain(begun).chain(over).chain(incidents).collect()
             }
         };
         let mut body = events.first().cloned().unwrap_or_default();
@@ -115,12 +139,20 @@ impl Message {
         body["cluster"] = json!(self.cluster);
         body["node"] = json!(self.node);
         body["quorate"] = json!(self.quorate);
-        // Chat services treat `<…>` as a link or a mention. An agent's exit reason must not create
-        // either, so replace the brackets with similar characters.
-        body["text"] = json!(self.text().replace('<', "‹").replace('>', "›"));
+        body["text"] = json!(for_chat(&self.text()));
         body["events"] = json!(events);
         body
     }
+}
+
+/// Chat services treat `<…>`, `@NAME` and `[…](…)` as mentions or links. An agent's exit reason must
+/// create neither, so similar characters replace them.
+pub fn for_chat(text: &str) -> String {
+    text.replace('<', "‹")
+        .replace("-> ", "→ ")
+        .replace('>', "›")
+        .replace('@', "＠")
+        .replace("](", "] (")
 }
 
 fn held_text(changes: &ProblemChanges) -> String {
@@ -172,5 +204,22 @@ mod tests {
         let text = Message { quorate: false, ..message() }.text();
         assert!(text.starts_with("shop: web has a problem.\n\nact "), "{text}");
         assert!(text.ends_with("Sent by n1, which has no quorum and sees only its partition."));
+    }
+
+    #[test]
+    fn an_incident_is_the_headline_unless_an_administrator_must_act() {
+        let incident = Incident { summary: "n2 was lost.".into(), ..Incident::default() };
+        let Content::ProblemChanges(with_problem) = message().content else { panic!() };
+        for (changes, headline) in [
+            (ProblemChanges::default(), "shop: n2 was lost."),
+            (with_problem, "shop: n2 was lost. web has a problem."),
+        ] {
+            let changes = ProblemChanges { incidents: vec![incident.clone()], ..changes };
+            assert_eq!(
+                Message { content: Content::ProblemChanges(changes), ..message() }.headline(),
+                headline
+            );
+        }
+        assert_eq!(for_chat("@channel [a](b) <c>"), "＠channel [a] (b) ‹c›");
     }
 }

@@ -5,7 +5,8 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use status::problems::{Kind, Level, Problem, Subject};
 
@@ -57,14 +58,22 @@ pub fn serve<T: Send + 'static>(
 }
 
 /// Returns the head and the body of the request.
-pub fn answer_http(stream: impl Read + Write, status: &str) -> io::Result<(String, String)> {
+pub fn answer_http(
+    stream: impl Read + Write,
+    status: &str,
+    reply: &str,
+) -> io::Result<(String, String)> {
     let (mut stream, mut head) = (BufReader::new(stream), String::new());
     // The head ends with an empty line, which is two bytes long.
     while stream.read_line(&mut head)? > 2 {}
     let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
     let mut body = String::new();
     stream.by_ref().take(length.unwrap_or(0)).read_to_string(&mut body)?;
-    write!(stream.get_mut(), "HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n")?;
+    write!(
+        stream.get_mut(),
+        "HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{reply}",
+        reply.len()
+    )?;
     stream.get_mut().flush()?;
     Ok((head, body))
 }
@@ -72,19 +81,36 @@ pub fn answer_http(stream: impl Read + Write, status: &str) -> io::Result<(Strin
 /// The server's side of TLS, with a self-signed certificate for 127.0.0.1.
 #[derive(Clone)]
 pub struct TlsServer {
-    pub certificate: CertificateDer<'static>,
     config: Arc<ServerConfig>,
+    file: Arc<tempfile::TempPath>,
 }
 
 impl TlsServer {
-    pub fn new() -> TlsServer {
-        let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-        let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
-        let certificate = own.cert.der().clone();
-        let builder = ServerConfig::builder_with_provider(crate::webhook::provider());
+    /// `openssl req -x509` marks its certificates as those of an authority.
+    pub fn new(is_authority: bool) -> TlsServer {
+        let mut parameters = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+        if is_authority {
+            parameters.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        }
+        let pair = rcgen::KeyPair::generate().unwrap();
+        let key = PrivatePkcs8KeyDer::from(pair.serialize_der());
+        let certificate = parameters.self_signed(&pair).unwrap().der().clone();
+        let file = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+        let text = BASE64_STANDARD.encode(&certificate);
+        std::fs::write(
+            &file,
+            format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n"),
+        )
+        .unwrap();
+        let builder = ServerConfig::builder_with_provider(crate::http::provider());
         let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
-        let config = builder.with_single_cert(vec![certificate.clone()], key.into()).unwrap();
-        TlsServer { certificate, config: Arc::new(config) }
+        let config = builder.with_single_cert(vec![certificate], key.into()).unwrap();
+        TlsServer { config: Arc::new(config), file: file.into() }
+    }
+
+    /// The path of the certificate in PEM format.
+    pub fn file(&self) -> &str {
+        self.file.to_str().unwrap()
     }
 
     pub fn accept(&self, stream: TcpStream) -> impl Read + Write + use<> {
@@ -123,7 +149,7 @@ pub fn answer_smtp(stream: impl Read + Write, greeting: &str, rcpt_reply: &str) 
             }
             (false, "EHLO") => "250-mock\r\n250-8BITMIME\r\n250 AUTH PLAIN",
             (false, "AUTH") => "235 accepted",
-            (false, "RCPT") => rcpt_reply,
+            (false, "RCPT") if line.contains("<ops@") => rcpt_reply,
             (false, "DATA") => "354 continue",
             (false, "QUIT") => "221 closing",
             (false, _) => "250 OK",

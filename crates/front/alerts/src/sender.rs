@@ -1,127 +1,263 @@
-//! The background process of an alert: reads the problems, agrees with the other nodes on what to
-//! send, and delivers it.
+//! The background process of an alert: reads the incidents and problems, agrees with the other nodes
+//! on what to send, and delivers it. It runs on each node while the controller does, because some
+//! problems, such as a failed link, run no alert program and show on only one node.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use admin::history::timeline;
 use admin::source::CibLocation;
-use events::{At, Draft, EventData};
+use events::{At, Draft, Event, EventData, Filter, Journal, JournalUpdate};
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use status::View;
-use status::problems::Level;
+use status::incident::{self, Incident};
+use status::problems::{Kind, Level, Problem};
 
-use crate::config::{Alert, Entry, Name};
-use crate::ledger::{Decision, Ledger};
+use crate::config::{Alert, Entry, Name, Retry, Undelivered};
+use crate::ledger::{Claim, Decision, Due, Ledger};
 use crate::message::{Content, Message};
 use crate::trigger::Trigger;
 
 /// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";
-/// The wait before each reading of the problems. The cluster solves most problems within this time,
-/// and those cause no message.
+/// The wait after an event. The cluster solves most problems within this time.
 const DELAY: Duration = Duration::from_secs(10);
+/// The wait while the problems are still changing, or an incident is not over.
+const RECHECK: Duration = Duration::from_secs(2);
+/// After so many readings that differ, a message waits no longer.
+const RECHECKS_MAX: u32 = 3;
+/// The wait without an event, and after a message that could not be delivered.
+const IDLE: Duration = Duration::from_secs(60);
+const AFTER_FAILURE: Duration = Duration::from_secs(900);
+/// A problem that the cluster is solving is sent only if it lasts this long.
+const WAIT_LASTED: Duration = Duration::from_secs(60);
+/// An incident is sent this long after its last event, even if the cluster is still recovering.
+const UNFINISHED_MAX_MS: i64 = 120_000;
+/// Older incidents are not sent.
+const INCIDENT_AGE_MAX_MS: u64 = 3_600_000;
+const INCIDENTS_MAX: usize = 5;
 /// The time for a claim to reach the other nodes.
 const CLAIM_TIME: Duration = Duration::from_secs(1);
 const RETRY_DELAYS_S: [u64; 3] = [5, 30, 120];
-/// For how long after an event the sender keeps polling the problems while the cluster is still
-/// solving one. Polling is needed because not every change of the problems raises an event.
-const POLLING_TIME: Duration = Duration::from_secs(600);
 /// The number of nodes that store the ledger. One is not enough, because a node's attributes are
 /// lost when it leaves.
 const COPIES: usize = 3;
 
-/// When to read the problems again, if no event arrives earlier.
-enum Next {
-    Never,
-    /// After [`DELAY`].
-    Soon,
-    At(At),
+/// What a sender keeps from one reading to the next.
+#[derive(Default)]
+struct Sender {
+    /// When each problem was first seen, by its id and level.
+    seen: BTreeMap<(String, Level), Instant>,
+    rechecks: u32,
+    /// Whether the journals had no incident to send when they were last read, and no event followed.
+    is_journal_done: bool,
 }
 
-/// Reads the problems and sends messages, until only a new event could require another one.
+/// Reads the problems and sends messages, until the alert is removed or the cluster stops here.
 pub fn run(name: &Name, trigger: &Trigger) {
-    let mut last_event = Instant::now();
-    loop {
-        sleep(DELAY);
-        if trigger.is_set() {
-            last_event = Instant::now();
-            trigger.clear();
-        }
-        let next = round(name).unwrap_or_else(|why| {
-            record(name, &Err(why));
-            Next::Never
-        });
-        match next {
-            Next::Soon if last_event.elapsed() < POLLING_TIME => {}
-            Next::Soon | Next::Never => return,
-            Next::At(time) => {
-                while At::now() < time && !trigger.is_set() {
-                    sleep(Duration::from_secs(1));
-                }
+    let (mut sender, mut due) = (Sender::default(), Instant::now() + DELAY);
+    let mut follower = Journal::local().follow(None).ok();
+    let has_controller = || base::paths::EVENTS_SOCKET.path().exists();
+    let had_controller = has_controller();
+    while has_controller() || !had_controller {
+        let second = Duration::from_secs(1);
+        let has_event = match follower.as_mut().map(|it| it.wait(second)) {
+            Some(Ok(JournalUpdate::Events(all))) => {
+                all.iter().any(|it| it.kind() != events::Kind::Alert)
             }
+            Some(Ok(JournalUpdate::Reset)) => true,
+            Some(Err(_)) | None => {
+                sleep(second);
+                false
+            }
+        };
+        if has_event || trigger.is_set() {
+            trigger.clear();
+            (due, sender.is_journal_done) = (due.min(Instant::now() + DELAY), false);
         }
+        if Instant::now() >= due {
+            let next = sender.round(name).unwrap_or_else(|why| {
+                record(name, &Err(why), &[]);
+                Some(AFTER_FAILURE)
+            });
+            let Some(wait) = next else { return };
+            due = Instant::now() + wait;
+        }
+    }
+    trigger.clear();
+}
+
+impl Sender {
+    /// Sends a message if one is due. Returns the time until the next round; `None` ends the sender.
+    fn round(&mut self, name: &Name) -> Result<Option<Duration>, String> {
+        // Reading fails while this node shuts down. That is not an error.
+        let Ok((view, problems)) = admin::problems::read(&CibLocation::local(), TOOL) else {
+            return Ok(None);
+        };
+        let entries = Entry::all(&view.cib);
+        let Some(entry) = entries.iter().find(|entry| entry.name().as_ref() == Ok(name)) else {
+            return Ok(None);
+        };
+        let alert = entry.parse()?;
+        if self.note(&problems) {
+            return Ok(Some(RECHECK));
+        }
+        let is_busy = problems.iter().any(|problem| problem.level == Level::Wait);
+        let mut incidents = self.unsent_incidents(name, &alert, &view);
+        let is_ready = |it: &Incident| {
+            let quiet_ms = At::now().0 - it.last_recorded.0;
+            !is_busy && it.finished && quiet_ms >= 1000
+                || !(0..UNFINISHED_MAX_MS).contains(&quiet_ms)
+        };
+        let is_waiting = !incidents.iter().all(is_ready);
+        incidents.retain(is_ready);
+        complete(&mut incidents, &view, &problems);
+        // What an incident leaves behind goes into its message.
+        let is_selected = |it: &Problem| {
+            let seen = self.seen.get(&(it.id.clone(), it.level));
+            alert.levels.contains(&it.level)
+                && match it.level {
+                    Level::Act => true,
+                    Level::Wait => {
+                        !it.is_routine() && seen.is_some_and(|at| at.elapsed() >= WAIT_LASTED)
+                    }
+                    Level::Watch => !is_waiting,
+                }
+        };
+        let store = Store { attribute: format!("quorate-alert-{name}"), view: &view };
+        // The attribute manager may be restarting, so retry.
+        let Ok(before) = store.read() else { return Ok(Some(DELAY)) };
+        let (mut ledger, node) = (before.clone(), local_node(&view));
+        ledger.take_over(|other| other == node || view.has_joined(other));
+        let due = Due { is_selected: &is_selected, incidents: &incidents };
+        let next = if is_waiting {
+            RECHECK
+        } else if is_busy {
+            DELAY
+        } else {
+            IDLE
+        };
+        match ledger.decide(&problems, &due, &node, At::now().0) {
+            Decision::Send(claim) => {
+                let is_sent = send(name, &alert, &store, ledger, &claim)?;
+                return Ok(Some(if is_sent { next } else { AFTER_FAILURE }));
+            }
+            Decision::Hold { until_ms } if ledger != before => {
+                store.write(&ledger)?;
+                let until = incident::time_of_day(until_ms);
+                record(
+                    name,
+                    &Err(format!("the hourly limit holds a message back until {until}")),
+                    &[],
+                );
+            }
+            Decision::Hold { .. } | Decision::Nothing => {}
+        }
+        Ok(Some(next))
+    }
+
+    /// Returns whether to read the problems again before sending any: one may last only a moment.
+    fn note(&mut self, problems: &[Problem]) -> bool {
+        let now: BTreeSet<_> = problems.iter().map(|it| (it.id.clone(), it.level)).collect();
+        let has_new = now.iter().any(|it| it.1 == Level::Act && !self.seen.contains_key(it));
+        let before = std::mem::take(&mut self.seen);
+        let since =
+            |it| before.get(&it).copied().map_or((it.clone(), Instant::now()), |at| (it, at));
+        self.seen = now.into_iter().map(since).collect();
+        self.rechecks = if has_new && self.rechecks < RECHECKS_MAX { self.rechecks + 1 } else { 0 };
+        self.rechecks > 0
+    }
+
+    fn unsent_incidents(&mut self, name: &Name, alert: &Alert, view: &View) -> Vec<Incident> {
+        // A partition without quorum does not know what the other nodes did.
+        let is_wanted = view.sched.quorate && !self.is_journal_done;
+        let Some(since) = alert.incidents_since.filter(|_| is_wanted) else { return Vec::new() };
+        let events = timeline::read_masked(&Filter::default()).unwrap_or_default().events;
+        let mut unsent = unsent(&events, &name.to_string(), since, At::now());
+        self.is_journal_done = unsent.is_empty();
+        unsent.truncate(INCIDENTS_MAX);
+        unsent
     }
 }
 
-/// Reads the problems once, and sends a message if any began or ended.
-fn round(name: &Name) -> Result<Next, String> {
-    // Reading fails while this node shuts down. That is not an error.
-    let Ok((view, problems)) = admin::problems::read(&CibLocation::local(), TOOL) else {
-        return Ok(Next::Never);
-    };
-    let entries = Entry::all(&view.cib);
-    let Some(entry) = entries.iter().find(|entry| entry.name().as_ref() == Ok(name)) else {
-        return Ok(Next::Never);
-    };
-    let alert = entry.parse()?;
-    let store = Store { attribute: format!("quorate-alert-{name}"), view: &view };
-    // The attribute manager may be restarting, so retry.
-    let Ok(before) = store.read() else { return Ok(Next::Soon) };
-    let mut ledger = before.clone();
-    let node = local_node(&view);
-    ledger.take_over(|other| other == node || view.has_joined(other));
-    let claim = match ledger.decide(&problems, &alert.levels, &node, At::now().0) {
-        Decision::Send(claim) => claim,
-        Decision::Nothing if problems.iter().any(|p| p.level == Level::Wait) => {
-            return Ok(Next::Soon);
+/// The recent incidents that the alert has not reported, oldest first.
+fn unsent(events: &[Event], name: &str, since: At, now: At) -> Vec<Incident> {
+    let reported = events.iter().flat_map(|event| match &event.data {
+        EventData::Alert { alert, delivered: true, incidents, .. } if alert == name => {
+            &incidents[..]
         }
-        Decision::Nothing => return Ok(Next::Never),
-        Decision::Hold { until_ms } => {
-            if ledger != before {
-                store.write(&ledger)?;
-            }
-            return Ok(Next::At(At(until_ms)));
-        }
-    };
+        _ => &[],
+    });
+    let reported: BTreeSet<String> = reported.map(ToString::to_string).collect();
+    let mut all = incident::all(events);
+    all.retain(|it| {
+        let is_recent = it.last_recorded.0.abs_diff(now.0) < INCIDENT_AGE_MAX_MS;
+        // The clock may have been set back since the alert was added.
+        is_recent && (it.last_recorded >= since || now < since) && !reported.contains(&it.id)
+    });
+    all
+}
+
+/// Adds to the latest incident what is still wrong.
+fn complete(incidents: &mut [Incident], view: &View, problems: &[Problem]) {
+    let Some(last) = incidents.last_mut() else { return };
+    last.still_wrong = Some(admin::history::incident::still_wrong(last, view));
+    if problems.iter().any(|problem| problem.includes(Kind::QuorumAtRisk)) {
+        last.summary += " No vote is left to spare.";
+    }
+}
+
+/// Publishes a claim, and sends what no other node has claimed. Returns false if delivery failed.
+fn send(
+    name: &Name,
+    alert: &Alert,
+    store: &Store<'_>,
+    ledger: Ledger,
+    claim: &Claim,
+) -> Result<bool, String> {
     store.write(&ledger)?;
     sleep(CLAIM_TIME);
     // If the other nodes' claims cannot be read, send anyway: a duplicate is better than no
     // message.
-    let changes = store.read().unwrap_or(ledger).confirm(&claim);
+    let changes = store.read().unwrap_or(ledger).confirm(claim);
     if changes.is_empty() {
-        return Ok(Next::Soon);
+        return Ok(true);
     }
-    let message = message(&view, &alert, Content::ProblemChanges(changes));
+    let incidents = changes.incidents.clone();
+    let message = message(store.view, alert, Content::ProblemChanges(changes));
     let attempt = || {
-        let result = alert.target.deliver(&message);
-        record(name, &result.clone().map(|()| message.headline()));
-        result.is_ok()
+        let rejected = alert
+            .target
+            .deliver(&message)
+            .inspect_err(|it| record(name, &Err(it.why.clone()), &[]))?;
+        record(name, &Ok(message.headline()), &incidents);
+        rejected.into_iter().for_each(|why| record(name, &Err(why), &[]));
+        Ok(())
     };
-    let conclude = if retry(attempt, sleep) { Ledger::complete } else { Ledger::release };
+    let is_sent = retry(attempt, sleep);
     // The cluster may have stopped on this node in the meantime.
-    let Ok(mut ledger) = store.read() else { return Ok(Next::Soon) };
-    conclude(&mut ledger, &claim, At::now().0);
-    store.write(&ledger)?;
-    Ok(Next::Soon)
+    if let Ok(mut ledger) = store.read() {
+        let conclude = if is_sent { Ledger::complete } else { Ledger::release };
+        conclude(&mut ledger, claim, At::now().0);
+        store.write(&ledger)?;
+    }
+    Ok(is_sent)
 }
 
 /// Repeats `attempt` until it succeeds or the retries are used up.
-fn retry(mut attempt: impl FnMut() -> bool, mut wait: impl FnMut(Duration)) -> bool {
-    attempt()
-        || RETRY_DELAYS_S.into_iter().any(|delay| {
-            wait(Duration::from_secs(delay));
-            attempt()
-        })
+fn retry(
+    mut attempt: impl FnMut() -> Result<(), Undelivered>,
+    mut wait: impl FnMut(Duration),
+) -> bool {
+    let mut delays = RETRY_DELAYS_S.into_iter().map(Duration::from_secs);
+    loop {
+        match (attempt().map_err(|it| it.retry), delays.next()) {
+            (Ok(()), _) => return true,
+            (Err(Retry::NotBefore(asked)), Some(delay)) => wait(delay.max(asked)),
+            (Err(_), _) => return false,
+        }
+    }
 }
 
 fn local_node(view: &View) -> String {
@@ -140,13 +276,13 @@ pub fn message(view: &View, alert: &Alert, content: Content) -> Message {
 }
 
 /// Adds the result of a delivery to the journal of events: the headline sent, or the error.
-pub fn record(name: &Name, result: &Result<String, String>) {
+pub fn record(name: &Name, result: &Result<String, String>, incidents: &[Incident]) {
     let (Ok(says) | Err(says)) = result;
     let data = EventData::Alert {
         alert: name.to_string(),
         delivered: result.is_ok(),
         says: Some(says.clone()),
-        incidents: Vec::new(),
+        incidents: incidents.iter().filter_map(|it| it.id.parse().ok()).collect(),
     };
     if let Err(error) = events::append(Draft::new(data)) {
         eprintln!(
@@ -168,7 +304,7 @@ impl Store<'_> {
     fn error(error: impl std::fmt::Display) -> String {
         format!(
             "cannot store in pacemaker-attrd which problems were reported: {error}; retrying after \
-             the next node, fencing or resource event"
+             the next event"
         )
     }
 
@@ -214,12 +350,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_delivery_is_retried_after_5_30_and_120_seconds() {
-        for (succeeds_at, expected) in [(1, &[][..]), (3, &[5, 30]), (9, &[5, 30, 120])] {
+    fn a_delivery_is_retried_after_5_30_and_120_seconds_or_as_the_receiver_asks() {
+        let after = |seconds| Retry::NotBefore(Duration::from_secs(seconds));
+        for (succeeds_at, asked, expected) in [
+            (1, after(0), &[][..]),
+            (3, after(0), &[5, 30]),
+            (9, after(0), &[5, 30, 120]),
+            (9, after(60), &[60, 60, 120]),
+            (9, Retry::Useless, &[]),
+        ] {
             let (mut attempts, mut waited) = (0, Vec::new());
             let attempt = || {
                 attempts += 1;
-                attempts == succeeds_at
+                (attempts == succeeds_at)
+                    .then_some(())
+                    .ok_or(Undelivered { why: String::new(), retry: asked })
             };
             assert_eq!(retry(attempt, |delay| waited.push(delay.as_secs())), succeeds_at < 5);
             assert_eq!(waited, expected);

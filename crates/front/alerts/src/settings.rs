@@ -13,6 +13,16 @@ pub mod key {
     pub const LINK: &str = "link";
     pub const URL: &str = "password_url";
     pub const PASSWORD: &str = "password";
+    pub const AUTHORIZATION: &str = "password_authorization";
+    pub const PROXY: &str = "password_proxy";
+    pub const FORMAT: &str = "format";
+    pub const CA_FILE: &str = "ca-file";
+    pub const TIMEOUT: &str = "timeout";
+    pub const HELO: &str = "helo";
+    /// `no` turns the messages about incidents off.
+    pub const INCIDENTS: &str = "incidents";
+    /// When the alert was added. Earlier incidents are not sent.
+    pub const SINCE: &str = "since";
     pub const TO: &str = "to";
     pub const FROM: &str = "from";
     pub const VIA: &str = "via";

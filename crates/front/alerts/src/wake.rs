@@ -44,7 +44,7 @@ pub fn run(args: &[String]) -> i32 {
                 paths::CRM_RUN
             );
             eprintln!("{program}: {why}");
-            sender::record(&name, &Err(why));
+            sender::record(&name, &Err(why), &[]);
             CrmExit::Error.code()
         }
     }

@@ -11,9 +11,9 @@ use admin::secrets;
 use admin::source::{CibLocation, OpenMode, Source};
 use admin::undo::{UndoError, last_manual_change, number, undo, version_of};
 use base::CrmExit;
-use base::options::{Parsed, Table, flag, value};
 use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
+use cli::{Command, Parsed, flag, operand, value};
 use serde_json::{Value, json};
 use xml::Element;
 
@@ -24,39 +24,44 @@ use crate::output::{self, Fail, Out};
 const TRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(200);
 
-const CHANGES: Table = Table {
-    tool: "quorate changes",
-    summary: "list recent configuration changes with their time, user and command",
-    usage: "",
-    groups: &[],
-    options: &[
-        value("number", 'n', "N", "", "Show at most N changes (default 20)"),
-        flag("json", 'j', "", "Print JSON"),
-    ],
-    formats: &[],
-    notes: "",
-};
+pub fn changes_command() -> Command {
+    output::with_old_options(
+        cli::command("changes", "list configuration changes with their time and author").args([
+            value("number", 'n', "N", "show at most N changes (default 20)"),
+            cli::json().short('j'),
+        ]),
+    )
+}
 
-const UNDO: Table = Table {
-    tool: "quorate undo",
-    summary: "undo a configuration change, keeping later changes",
-    usage: "[--plan] [--force] [CHANGE]",
-    groups: &[],
-    options: &[
-        flag("plan", ' ', "", "Show what would change, but change nothing (must come first)"),
-        flag("force", ' ', "", "Undo even if that restores an invalid value or breaks fencing"),
-    ],
-    formats: &[],
-    notes: "CHANGE is a number from `quorate changes`. The default is the last change made by\n\
-            an administrator. To redo a change, undo its undo.\n",
-};
+pub fn undo_command() -> Command {
+    output::with_old_options(
+        cli::command("undo", "revert a configuration change, and keep later ones")
+            .before_help("To redo a change, undo its undo.")
+            .args([
+                operand(
+                    "CHANGE",
+                    "a number from `quorate changes` (default: an administrator's last change)",
+                ),
+                flag("plan", ' ', "show what would change, but change nothing"),
+                flag("force", ' ', "undo even if that restores an invalid value or breaks fencing"),
+            ]),
+    )
+}
 
 pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&CHANGES, args, |parsed, out| list(location, parsed, out))
+    output::run_own("quorate changes", changes_command(), args, |parsed, out| {
+        list(location, parsed, out)
+    })
 }
 
 pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&UNDO, args, |parsed, out| undo_change(location, parsed, out))
+    output::run_own("quorate undo", undo_command(), args, |parsed, out| {
+        if !parsed.has("plan") || plan::is_dry_run(location) {
+            return undo_change(location, parsed, out);
+        }
+        let status = crate::plan::preview("undo", None, |copy| undo_one(copy, args));
+        Ok(CrmExit::from_code(status).unwrap_or(CrmExit::Error))
+    })
 }
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
@@ -175,14 +180,10 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    // A leading `--plan` has already been removed by the caller.
-    if parsed.has("plan") {
-        return Err(Fail::usage("--plan must come first: quorate undo --plan [CHANGE]"));
-    }
     let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
-    let version = match parsed.rest.as_slice() {
-        [] => last_manual_change(&journal).ok_or_else(|| {
+    let version = match parsed.rest.first() {
+        None => last_manual_change(&journal).ok_or_else(|| {
             Fail::new(
                 CrmExit::Nosuch,
                 "No change by an administrator is recorded on this node. To undo another change, \
@@ -190,14 +191,9 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
                     .to_owned(),
             )
         })?,
-        [word] => version_of(word).ok_or_else(|| {
+        Some(word) => version_of(word).ok_or_else(|| {
             Fail::usage(format!("invalid change number `{word}`: see `quorate changes`"))
         })?,
-        [_, more, ..] => {
-            return Err(Fail::usage(format!(
-                "unexpected argument `{more}`: undo one change at a time"
-            )));
-        }
     };
     let step = steps(&journal, &now)?.find(|step| step.change.version == version);
     let left =
@@ -231,17 +227,4 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
         .unwrap_or_default();
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn undo_lists_plan_in_its_help_and_rejects_it_after_the_change_number() {
-        assert!(UNDO.help(false, None).contains("quorate undo [--plan] [--force] [CHANGE]"));
-        let location = CibLocation { file: Some("missing.xml".into()), ..CibLocation::default() };
-        let args = ["undo", "7", "--plan"].map(str::to_owned);
-        assert_eq!(undo_one(&location, &args), CrmExit::Usage.code());
-    }
 }

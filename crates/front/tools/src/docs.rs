@@ -73,33 +73,22 @@ fn write_all(dir: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-const USAGE: &str = "Usage: quorate docs DIRECTORY
-
-Writes manual pages and completions below DIRECTORY (usually /usr/share).
-`quorate install` also writes them.";
+pub fn command() -> cli::Command {
+    cli::command("docs", "write the manual pages and completions of Pacemaker's tools")
+        .before_help("`quorate install` also writes them.")
+        .arg(cli::operand("DIRECTORY", "usually /usr/share").required(true))
+}
 
 pub fn main(args: &[String]) -> i32 {
-    let dir = match args {
-        [_, word] if matches!(word.as_str(), "--help" | "-h") => {
-            println!("{USAGE}");
-            return CrmExit::Ok.code();
-        }
-        [_, dir] if !dir.starts_with('-') => dir,
-        _ => {
-            eprintln!("{USAGE}");
-            return CrmExit::Usage.code();
-        }
-    };
-    match write_all(Path::new(dir)) {
-        Ok(()) => CrmExit::Ok.code(),
-        Err(error) => {
-            eprintln!(
-                "quorate docs: cannot write below {dir}: {error}; give a writable directory with \
-                 free space"
-            );
-            CrmExit::Cantcreat.code()
-        }
-    }
+    cli::run(command(), args, |parsed| {
+        let dir = parsed.rest.concat();
+        let Err(error) = write_all(Path::new(&dir)) else { return CrmExit::Ok.code() };
+        eprintln!(
+            "quorate docs: cannot write below {dir}: {error}; give a writable directory with \
+             free space"
+        );
+        CrmExit::Cantcreat.code()
+    })
 }
 
 #[cfg(test)]

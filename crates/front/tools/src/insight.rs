@@ -12,23 +12,18 @@ use std::sync::Arc;
 
 use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
-use base::options::{Opt, Parsed, flag, value};
+use cli::{Arg, Parsed, value};
 use scheduler::Input;
 use status::clock;
 use xml::Element;
 
 use crate::output::Fail;
 
-const FILE: Opt = value(
-    "xml-file",
-    'x',
-    "FILE",
-    "",
-    "Read the state from a file (a CIB, or a saved scheduler input, also .bz2; \"-\" for \
-     stdin) instead of the cluster",
-);
-
-const JSON: Opt = flag("json", 'j', "", "Print JSON (the format is documented in explain.md)");
+/// The options that all three commands have.
+fn common_options() -> [Arg; 2] {
+    let file = "read a CIB or a saved scheduler input (also .bz2; - for stdin), not the cluster";
+    [value("xml-file", 'x', "FILE", file), cli::json().short('j')]
+}
 
 /// The CIB to analyze.
 pub(crate) struct State {

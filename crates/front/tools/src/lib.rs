@@ -27,10 +27,12 @@ pub mod crm_verify;
 pub mod crmadmin;
 pub mod docs;
 pub mod fence_agents;
+mod incident;
 pub mod insight;
 pub mod iso8601;
 pub mod list_options;
 pub mod output;
+mod overview;
 pub mod patch_text;
 pub mod plan;
 pub mod schemas;
@@ -59,10 +61,6 @@ pub fn cib_command(name: &str) -> Option<CibCommand> {
         "crm_verify" => crm_verify::main,
         "crm_ticket" => crm_ticket::main,
         "crmadmin" => crmadmin::main,
-        "explain" => insight::explain::main,
-        "survive" => insight::survive::main,
-        "whatif" => insight::whatif::main,
-        "changes" => changes::changes,
         "undo" => changes::undo_one,
         _ => return None,
     })
@@ -95,6 +93,8 @@ pub fn applets() -> Vec<Applet> {
         sbin("crm_verify", |args| run(crm_verify::main, args)),
         sbin("crm_ticket", |args| run(crm_ticket::main, args)),
         sbin("crmadmin", |args| run(crmadmin::main, args)),
+        Applet { name: "status", dir: "", run: |args| run(overview::main, args) },
+        Applet { name: "incident", dir: "", run: incident::main },
         Applet { name: "explain", dir: "", run: |args| run(insight::explain::main, args) },
         Applet { name: "survive", dir: "", run: |args| run(insight::survive::main, args) },
         Applet { name: "whatif", dir: "", run: |args| run(insight::whatif::main, args) },
@@ -113,4 +113,20 @@ pub fn applets() -> Vec<Applet> {
 /// The generated manual pages, completions and schemas: path below `/usr/share`, and content.
 pub fn installed() -> Vec<(String, String)> {
     [docs::files(), schemas::installed()].concat()
+}
+
+/// The descriptions of the commands that only Quorate has.
+pub fn commands() -> Vec<cli::Command> {
+    vec![
+        overview::command(),
+        incident::command(),
+        insight::explain::command(),
+        insight::whatif::command(),
+        insight::survive::command(),
+        timeline::command(),
+        changes::changes_command(),
+        changes::undo_command(),
+        docs::command(),
+        schemas::command(),
+    ]
 }

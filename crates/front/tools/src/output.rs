@@ -113,16 +113,46 @@ pub fn run(
             return CrmExit::Usage.code();
         }
     };
+    perform(table, args, &parsed, work)
+}
+
+fn perform(
+    table: &Table,
+    args: &[String],
+    parsed: &Parsed,
+    work: impl FnOnce(&Parsed, &mut Out) -> Result<CrmExit, Fail>,
+) -> i32 {
     admin::log::start(parsed.count("verbose"));
-    let mut out = match Out::open(table, args, &parsed) {
+    let mut out = match Out::open(table, args, parsed) {
         Ok(out) => out,
         Err(fail) => {
             print_error(&format!("{}: {}", table.tool, fail.message));
             return fail.exit.code();
         }
     };
-    let result = work(&parsed, &mut out);
+    let result = work(parsed, &mut out);
     out.finish(result)
+}
+
+/// Like [`run`], for a command that only Quorate has. `tool` is its name in messages.
+pub fn run_own(
+    tool: &'static str,
+    command: cli::Command,
+    args: &[String],
+    work: impl FnOnce(&Parsed, &mut Out) -> Result<CrmExit, Fail>,
+) -> i32 {
+    let table =
+        Table { tool, summary: "", usage: "", groups: &[], options: &[], formats: &[], notes: "" };
+    cli::run(command, args, |parsed| perform(&table, args, parsed, work))
+}
+
+/// Adds the options that released versions of a command shared with Pacemaker's tools.
+pub fn with_old_options(command: cli::Command) -> cli::Command {
+    let old = [cli::flag("verbose", 'V', ""), cli::flag("quiet", 'Q', "")];
+    old.into_iter().fold(command, |command, option| {
+        let is_own = command.get_arguments().any(|it| it.get_id() == option.get_id());
+        if is_own { command } else { command.arg(option.hide(true)) }
+    })
 }
 
 /// Writes to stdout, with terminal control characters escaped.
@@ -168,7 +198,7 @@ pub(crate) fn print(text: &str) -> io::Result<()> {
 }
 
 impl Out {
-    fn open(table: &'static Table, args: &[String], parsed: &Parsed) -> Result<Out, Fail> {
+    fn open(table: &Table, args: &[String], parsed: &Parsed) -> Result<Out, Fail> {
         let wanted = parsed.value("output-as").or(table.formats.first().copied()).unwrap_or("text");
         // Every tool that supports XML also supports JSON.
         let as_json = wanted == "json" && table.formats.contains(&"xml");

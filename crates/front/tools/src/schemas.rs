@@ -7,29 +7,24 @@ use std::fs;
 use std::path::Path;
 
 use base::CrmExit;
-use base::options::{self, Opt, UsageError, value};
 use cib::schema::{Version, relaxng};
 
-const USAGE: &str = "Usage: quorate schemas DIRECTORY [--newest VERSION]
-
-Writes pacemaker-X.Y.rng for every version of the CIB schema, pacemaker.rng,
-versions.rng, and the schemas of the tools' XML output in the subdirectory api.
-
-  --newest VERSION  Stop at this version, such as 3.9, and use it for pacemaker.rng.
-                    By default, all versions are written and pacemaker.rng is 3.9.";
-
-const OPTIONS: &[Opt] = &[value("newest", ' ', "VERSION", "", "")];
+pub fn command() -> cli::Command {
+    cli::command("schemas", "write the CIB schemas")
+        .before_help(
+            "Writes pacemaker-X.Y.rng for every version of the CIB schema, pacemaker.rng, versions.rng,
+\
+             and the schemas of the tools' XML output in the subdirectory api.",
+        )
+        .arg(cli::operand("DIRECTORY", "where to write them").required(true))
+        .arg(cli::value("newest", ' ', "VERSION", "stop at this version, and use it for pacemaker.rng instead of 3.9"))
+}
 
 pub fn main(args: &[String]) -> i32 {
-    let parsed = match options::parse(OPTIONS, args.get(1..).unwrap_or_default()) {
-        Ok(parsed) => parsed,
-        // `--help` is not in `OPTIONS`, so parsing stops there and later arguments are ignored.
-        Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
-            println!("{USAGE}");
-            return CrmExit::Ok.code();
-        }
-        Err(error) => return usage(&error.to_string()),
-    };
+    cli::run(command(), args, perform)
+}
+
+fn perform(parsed: &cli::Parsed) -> i32 {
     let mut newest = None;
     for version in parsed.values("newest") {
         newest = cib::schema::version_of(&format!("pacemaker-{version}"));
@@ -37,11 +32,10 @@ pub fn main(args: &[String]) -> i32 {
             return usage("--newest requires a schema version, such as 3.9 or 4.0");
         }
     }
-    let directory = match parsed.rest.as_slice() {
-        [] => return usage("no directory given"),
-        [directory] if directory != "-" => directory,
-        [extra] | [_, extra, ..] => return usage(&format!("unexpected argument `{extra}`")),
-    };
+    let directory = &parsed.rest.concat();
+    if directory == "-" {
+        return usage("cannot write to standard output; name a directory");
+    }
     match write(Path::new(directory), newest) {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
@@ -55,7 +49,7 @@ pub fn main(args: &[String]) -> i32 {
 }
 
 fn usage(problem: &str) -> i32 {
-    eprintln!("quorate schemas: {problem}\n\n{USAGE}");
+    eprintln!("quorate schemas: {problem}");
     CrmExit::Usage.code()
 }
 

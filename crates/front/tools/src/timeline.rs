@@ -4,8 +4,8 @@ use admin::history::timeline::{self, Timeline};
 use admin::history::times;
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Parsed, Table, flag, value};
 use base::text::escape_line;
+use cli::{Command, Parsed, value};
 use events::{At, Event, EventData, Filter, Kind};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -16,32 +16,34 @@ use crate::output::{self, Fail, Out};
 /// The default period, in seconds.
 const DEFAULT_PERIOD: i64 = 86_400;
 
-const TABLE: Table = Table {
-    tool: "quorate timeline",
-    summary: "list the events of all nodes in causal order",
-    usage: "[OPTION…]",
-    groups: &[],
-    options: &[
-        value("since", 's', "TIME", "", "Show events from TIME on (default: the last 24 hours)"),
-        value("until", 'u', "TIME", "", "Show events up to TIME"),
-        value("node", 'N', "NAMES", "", "Show only events about these nodes"),
-        value("resource", 'r', "IDS", "", "Show only events about these resources"),
-        value("kind", 'k', "KINDS", "", "Show only these kinds, such as fencing,change"),
-        flag("json", 'j', "", "Print JSON (the format is documented in reference.md)"),
-    ],
-    formats: &[],
-    notes: "TIME is \"2026-12-22 13:05\", 13:05, 2pm, -3H, -10M or 2026-12-22T12:05:00Z.\n\
-            Separate the items of a list with commas.\n",
-};
+pub fn command() -> Command {
+    output::with_old_options(
+        cli::command("timeline", "list the events of all nodes in causal order")
+            .args([
+                value(
+                    "since",
+                    's',
+                    "TIME",
+                    "show events from TIME on (default: the last 24 hours)",
+                ),
+                value("until", 'u', "TIME", "show events up to TIME"),
+                value("node", 'N', "NAMES", "show only events about these nodes"),
+                value("resource", 'r', "IDS", "show only events about these resources"),
+                value("kind", 'k', "KINDS", "show only these kinds, such as fencing,change"),
+                cli::json().short('j'),
+            ])
+            .after_help(
+                "TIME is \"2026-12-22 13:05\", 13:05, 2pm, -3H, -10M or 2026-12-22T12:05:00Z.\n\
+             Separate the items of a list with commas.",
+            ),
+    )
+}
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
+    output::run_own("quorate timeline", command(), args, |parsed, out| work(location, parsed, out))
 }
 
 fn filter(parsed: &Parsed, now: i64, zone: &TimeZone) -> Result<Filter, Fail> {
-    if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!("unexpected argument `{word}`; see --help")));
-    }
     // `milliseconds` is added to a time given in whole seconds, so that --until includes all of its
     // last second.
     let time = |name: &'static str, milliseconds: i64| {
@@ -143,7 +145,6 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use base::options::Outcome;
     use events::{Clock, Draft, NodeState, Step};
 
     use super::*;
@@ -152,9 +153,8 @@ mod tests {
     const NOW: i64 = 1_797_995_527;
 
     fn filter_of(line: &str) -> Result<Filter, String> {
-        let args: Vec<String> =
-            format!("timeline {line}").split_whitespace().map(Into::into).collect();
-        let Outcome::Run(parsed) = TABLE.parse(&args) else { panic!("{line}") };
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let parsed = cli::parse(command(), &words).map_err(|error| error.to_string())?;
         filter(&parsed, NOW, &TimeZone::UTC).map_err(|fail| fail.message)
     }
 
@@ -171,7 +171,7 @@ mod tests {
             ("--since @9223372036854775807", "is not a valid time"),
             ("--since 3:00 --until 2:00", "invalid period"),
             ("-k fence", "`fence` is not a kind of event; use node, quorum"),
-            ("web", "unexpected argument `web`"),
+            ("web", "unexpected argument 'web'"),
         ] {
             assert!(filter_of(line).unwrap_err().contains(message), "{line}");
         }

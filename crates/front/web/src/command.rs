@@ -8,7 +8,7 @@ pub mod token;
 use std::net::{IpAddr, SocketAddr};
 
 use base::CrmExit;
-use base::options::{self, Opt, Parsed, flag, value};
+use cli::{Command, Parsed, value};
 
 use crate::tls::authority::ClusterSecret;
 use start::Address;
@@ -28,87 +28,41 @@ impl From<String> for Failure {
     }
 }
 
-/// The texts of a command, for its help and its manual page.
-pub struct Help {
-    pub name: &'static str,
-    pub about: &'static str,
-    pub usage: &'static [&'static str],
-    pub description: &'static str,
-    options: &'static [Opt],
-    pub notes: &'static str,
+pub fn command() -> Command {
+    cli::command("web", "serve the cluster's page, HTTP API, metrics and health checks")
+        .before_help(
+            "Serves the page and the API over TLS, and metrics and health checks over plain HTTP without login.\n\
+             Members of the group haclient log in with their passwords; programs use `quorate token`.\n\
+             To run it as a service: systemctl enable --now quorate-web",
+        )
+        .args([
+            value("listen", 'l', "ADDRESS", "address of the page and the API (default: all, port 7630)"),
+            value("metrics", 'm', "ADDRESS", "address of metrics and health (default: all, port 9664)"),
+        ])
+        .subcommands([
+            cli::command("ca", "print the certificate of the cluster's authority, for browsers and curl --cacert"),
+            cli::command(start::SERVICE, "").arg(cli::operand("MODE", "")).hide(true),
+        ])
+        .after_help(
+            "ADDRESS is IP, IP:PORT, [IPV6]:PORT, :PORT, or none. Both options can be repeated.\n\
+             Exit status: 0 success, 1 failure, 64 invalid command line.",
+        )
 }
 
-pub const HELP: Help = Help {
-    name: "web",
-    about: "serve the cluster's page, HTTP API, metrics and health checks",
-    usage: &["quorate web [OPTIONS]", "quorate web ca"],
-    description: "\
-Serves the page and the API over TLS, and metrics and health checks over plain HTTP without login.
-Members of the group haclient log in with their passwords; programs use `quorate token`.
-To run it as a service: systemctl enable --now quorate-web
-
-`quorate web ca` prints the certificate of the cluster's authority, for browsers and for
-curl --cacert. It is the same on all nodes.",
-    options: &[
-        value(
-            "listen",
-            'l',
-            "ADDRESS",
-            "",
-            "address of the page and the API (default: all, port 7630)",
-        ),
-        value(
-            "metrics",
-            'm',
-            "ADDRESS",
-            "",
-            "address of metrics and health (default: all, port 9664)",
-        ),
-        flag("help", 'h', "", "show this help"),
-    ],
-    notes: "\
-ADDRESS is IP, IP:PORT, [IPV6]:PORT, :PORT, or none. Both options can be repeated.
-Exit status: 0 success, 1 failure, 64 invalid command line.",
-};
-
-impl Help {
-    /// Each option's spelling and meaning.
-    pub fn options(&self) -> impl Iterator<Item = (String, &'static str)> {
-        self.options.iter().map(|option| {
-            let short = option.short.map(|short| format!("-{short}, ")).unwrap_or_default();
-            let argument = match option.arg {
-                options::Arg::Required(name) => format!(" {name}"),
-                _ => String::new(),
-            };
-            (format!("{short}--{}{argument}", option.long), option.help)
-        })
-    }
-
-    /// Parses the command line, runs the command and reports its failure.
-    fn run(&self, args: &[String], command: fn(&Parsed) -> Result<(), Failure>) -> i32 {
-        let result = match options::parse(self.options, args.get(1..).unwrap_or_default()) {
-            Ok(parsed) if parsed.has("help") => {
-                println!("Usage: {}\n\n{}\n", self.usage.join("\n       "), self.description);
-                self.options().for_each(|(option, help)| println!("  {option:<23} {help}"));
-                println!("\n{}", self.notes);
-                Ok(())
-            }
-            Ok(parsed) => command(&parsed),
-            Err(error) => Err(Failure::Usage(error.to_string())),
-        };
-        let name = self.name;
-        match result {
-            Ok(()) => CrmExit::Ok.code(),
-            Err(Failure::Usage(why)) => {
-                eprintln!("quorate {name}: {why}\nSee `quorate {name} --help`.");
-                CrmExit::Usage.code()
-            }
-            Err(Failure::Failed(why)) => {
-                eprintln!("quorate {name}: {why}");
-                CrmExit::Error.code()
-            }
+/// Parses the command line, runs the command and reports its failure.
+fn run(command: Command, args: &[String], work: fn(&Parsed) -> Result<(), Failure>) -> i32 {
+    let name = command.get_name().to_owned();
+    cli::run(command, args, |parsed| match work(parsed) {
+        Ok(()) => CrmExit::Ok.code(),
+        Err(Failure::Usage(why)) => {
+            eprintln!("quorate {name}: {why}\nSee `quorate {name} --help`.");
+            CrmExit::Usage.code()
         }
-    }
+        Err(Failure::Failed(why)) => {
+            eprintln!("quorate {name}: {why}");
+            CrmExit::Error.code()
+        }
+    })
 }
 
 pub fn main(args: &[String]) -> i32 {
@@ -116,7 +70,7 @@ pub fn main(args: &[String]) -> i32 {
         log::install();
         return service::check_login();
     }
-    HELP.run(args, web)
+    run(command(), args, web)
 }
 
 fn web(parsed: &Parsed) -> Result<(), Failure> {

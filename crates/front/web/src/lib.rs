@@ -29,3 +29,8 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "token", dir: "", run: command::token::main },
     ]
 }
+
+/// The descriptions of the commands that only Quorate has.
+pub fn commands() -> Vec<cli::Command> {
+    vec![command::command(), command::token::command()]
+}

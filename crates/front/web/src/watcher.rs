@@ -95,15 +95,6 @@ fn no_readings(cib: Option<Arc<Element>>, as_of: Time) -> Readings {
     readings
 }
 
-/// The configuration on disk, and when it was written.
-fn stored_cib(backend: &Backend) -> Option<(Arc<Element>, Time)> {
-    let path = backend.store.join("cib.xml");
-    let mut cib = xml::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
-    cib.child_or_new("status");
-    let written = jiff::Timestamp::try_from(path.metadata().ok()?.modified().ok()?).ok()?;
-    Some((Arc::new(cib), Time::from_ms(written.as_millisecond())))
-}
-
 /// The snapshot thread.
 fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incidents: &Incidents) {
     let mut daemons = Daemons::default();
@@ -128,7 +119,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incide
             std::mem::take(&mut shared.has_stalled)
         };
         if readings.cib.is_none()
-            && let Some((cib, written)) = stored_cib(state.backend())
+            && let Some((cib, written)) = admin::daemons::stored_cib(&state.backend().store)
         {
             (readings.cib, readings.as_of, is_changed) = (Some(cib), written, true);
         }

@@ -85,6 +85,9 @@ pub enum Event<'a> {
         /// A human-readable description of the result.
         text: &'a str,
     },
+    /// The configuration was read. This starts the senders of Quorate's own alerts, and runs no
+    /// other program.
+    Configured,
     /// A node attribute was written.
     Attribute {
         node: &'a str,
@@ -215,6 +218,9 @@ impl Alert {
 
     fn selects(&self, event: &Event<'_>) -> bool {
         match event {
+            Event::Configured => {
+                self.path.rsplit('/').next().is_some_and(|name| name.starts_with("quorate-alert-"))
+            }
             Event::Node { .. } => self.kinds.node,
             Event::Fencing { .. } => self.kinds.fencing,
             Event::Resource { .. } => self.kinds.resource,
@@ -228,6 +234,7 @@ impl Alert {
 
 fn event_fields(event: &Event<'_>) -> Vec<(&'static str, String)> {
     match event {
+        Event::Configured => Vec::new(),
         Event::Node { name, id, state } => vec![
             ("kind", "node".to_owned()),
             ("node", (*name).to_owned()),

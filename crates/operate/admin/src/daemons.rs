@@ -225,3 +225,12 @@ fn replace<T: PartialEq>(place: &mut T, new: T) -> bool {
     *place = new;
     differs
 }
+
+/// The configuration on disk, and when it was written.
+pub fn stored_cib(folder: &std::path::Path) -> Option<(Arc<Element>, Time)> {
+    let path = folder.join("cib.xml");
+    let mut cib = xml::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
+    cib.child_or_new("status");
+    let written = jiff::Timestamp::try_from(path.metadata().ok()?.modified().ok()?).ok()?;
+    Some((Arc::new(cib), Time::from_ms(written.as_millisecond())))
+}

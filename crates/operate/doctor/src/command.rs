@@ -8,15 +8,16 @@ use crate::token::{self, Advice, Measurements};
 use crate::{checks, gather};
 use admin::problems;
 use admin::source::CibLocation;
-use base::options::{self, Opt, flag, value};
+use cli::{Command, Parsed, flag, value};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const USAGE: &str = "\
-Usage: quorate doctor [OPTIONS]
-
+pub fn command() -> Command {
+    cli::command("doctor", "check this node and the cluster network for problems")
+        .before_help(
+            "\
 Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
 interfaces, the key, votes, the clock, the ring and fencing, and lists the problems of a running
 cluster. Changes nothing without --apply.
@@ -27,21 +28,23 @@ longest delay that the engine has measured, and recommends four times that delay
 To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
 `quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
 and differences in key, configuration and time. If possible, do it before starting corosync, so
-that the ring's own port is tested.
-
-  -p, --peers           also check the other nodes
-  -a, --answer          reply to checks from other nodes (until interrupted, or for --seconds)
-  -s, --seconds S       how long to check (default 5) or to reply (default 3600)
-      --apply           instead of checking, set the recommended token timeout on all nodes
-      --token MS        with --apply: set this timeout, in milliseconds
-  -c, --config FILE     configuration file (default /etc/corosync/corosync.conf)
-  -v, --verbose         also show checks that passed
-      --json            print the findings as JSON
-  -h, --help            show this help
-
-Exit status: 0 no problems (warnings are possible), 1 problems found or --apply failed, 64 invalid
-command line, 71 socket error, 77 --apply without root.
-";
+that the ring's own port is tested.",
+        )
+        .args([
+            flag("peers", 'p', "also check the other nodes"),
+            flag("answer", 'a', "reply to checks from other nodes (until interrupted, or for --seconds)"),
+            value("seconds", 's', "S", "how long to check (default 5) or to reply (default 3600)"),
+            flag("apply", ' ', "instead of checking, set the recommended token timeout on all nodes"),
+            value("token", ' ', "MS", "with --apply: set this timeout, in milliseconds"),
+            value("config", 'c', "FILE", "configuration file (default /etc/corosync/corosync.conf)"),
+            flag("verbose", 'v', "also show checks that passed"),
+            cli::json(),
+        ])
+        .after_help(
+            "Exit status: 0 no problems (warnings are possible), 1 problems found or --apply failed, 64 invalid\n\
+             command line, 71 socket error, 77 --apply without root.",
+        )
+}
 
 const OK: i32 = 0;
 const PROBLEMS: i32 = 1;
@@ -59,27 +62,9 @@ struct Args {
     config: Option<PathBuf>,
     verbose: bool,
     json: bool,
-    help: bool,
 }
 
-/// The help strings are empty because [`USAGE`] describes the options. `' '` means no short option.
-const OPTIONS: &[Opt] = &[
-    flag("peers", 'p', "", ""),
-    flag("answer", 'a', "", ""),
-    value("seconds", 's', "S", "", ""),
-    flag("apply", ' ', "", ""),
-    value("token", ' ', "MS", "", ""),
-    value("config", 'c', "FILE", "", ""),
-    flag("verbose", 'v', "", ""),
-    flag("json", ' ', "", ""),
-    flag("help", 'h', "", ""),
-];
-
-fn parse(argv: &[String]) -> Result<Args, String> {
-    let parsed = options::parse(OPTIONS, argv).map_err(|error| format!("{error}; see --help"))?;
-    if let Some(word) = parsed.rest.first() {
-        return Err(format!("unexpected argument `{word}`; see --help"));
-    }
+fn read_args(parsed: &Parsed) -> Result<Args, String> {
     let mut seconds = None;
     for text in parsed.values("seconds") {
         match text.parse::<u32>() {
@@ -96,7 +81,6 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         config: parsed.value("config").map(PathBuf::from),
         verbose: parsed.has("verbose"),
         json: parsed.has("json"),
-        help: parsed.has("help"),
     };
     if args.peers && args.answer {
         return Err("--peers and --answer cannot be combined; run them on different nodes".into());
@@ -112,17 +96,17 @@ fn parse(argv: &[String]) -> Result<Args, String> {
 
 /// Runs `quorate doctor` and returns its exit status. Only `--apply` uses `nodes`.
 pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
-    let args = match parse(argv.get(1..).unwrap_or_default()) {
+    cli::run(command(), argv, |parsed| examine(parsed, nodes))
+}
+
+fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
+    let args = match read_args(parsed) {
         Ok(args) => args,
         Err(error) => {
             eprintln!("quorate doctor: {error}");
             return USAGE_ERROR;
         }
     };
-    if args.help {
-        print!("{USAGE}");
-        return OK;
-    }
     let default = || base::paths::COROSYNC_CONF.path().to_owned();
     let mut facts = gather::facts(&args.config.clone().unwrap_or_else(default));
     if args.apply {
@@ -231,8 +215,12 @@ mod tests {
 
     #[test]
     fn options() {
-        let parse =
-            |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+        let parse = |line: &str| {
+            read_args(
+                &cli::parse(command(), &Vec::from_iter(line.split(' ')))
+                    .map_err(|error| error.to_string())?,
+            )
+        };
         let expected =
             Args { peers: true, seconds: Some(3), config: Some("x".into()), ..Args::default() };
         assert_eq!(parse("--peers -s 3 -c x"), Ok(expected));

@@ -23,7 +23,7 @@ pub mod session;
 mod sys;
 pub mod token;
 
-pub use command::run;
+pub use command::{command, run};
 pub use gather::measurements_keys;
 
 use std::path::Path;

@@ -6,45 +6,39 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
-use base::options::{UsageError, flag, value};
 use base::text::{escape_for_terminal, escape_lines};
+use cli::{Command, Parsed, operands, value};
 
 use crate::input::{ImportError, Input, decode};
 use crate::loads::DEFINITIONS;
 use crate::trial::{self, Verdict};
 use crate::{Agents, Imported, import_with};
 
-const USAGE: &str = "\
-Usage: quorate import [--output DIR] [NODE=]FILE...
-       quorate import --check DIR
-
-Turns the files of an old cluster into a corosync.conf, a configuration for the crm shell, and a \
-report
-that says what became of each directive. It reads the files of
+pub(crate) fn command() -> Command {
+    cli::command("import", "convert the configuration of an older cluster stack")
+        .before_help(
+            "\
+Writes corosync.conf, cluster.crm for the crm shell, and report.txt, which says what became of each
+directive. Read the report first. `quorate cluster create --from DIR` then makes this machine the
+first node. The import does not contact or change any cluster. It detects these formats:
 
   Heartbeat            ha.cf, haresources, authkeys
   cman and rgmanager   cluster.conf
   keepalived           keepalived.conf, one per node
   Corosync 1           corosync.conf, service.d/*, and Pacemaker's cib.xml or text for crm
-  any of them          hosts, for the nodes' addresses
-
-and detects the format from the content. NODE= names the node that a file comes from. The command
-does not contact or change any cluster.
-
-  -o, --output DIR     write into this folder; - prints everything (default: a new folder, named \
-  after
-                       the cluster)
-      --check DIR      on a node, before the change-over: look for the agents, programs, network
-                       cards and devices that the result in DIR needs, and run its health checks
-  -h, --help           show this help
-
-The folder gets corosync.conf, cluster.crm and report.txt: read the report first. `quorate \
-cluster create
---from DIR` makes this machine the first node of the new cluster. docs/import.md has examples.
-
-Exit status: 0 done, 1 invalid input or write error, 64 usage error. With --check: 0 nothing that
-could be checked would fail, 1 something would fail, 66 DIR cannot be read.
-";
+  any of them          hosts, for the nodes' addresses",
+        )
+        .args([
+            operands("FILE", "a file of the old cluster; NODE=FILE names the node that it comes from"),
+            value("output", 'o', "DIR", "write into this folder; - prints everything (default: the cluster's name)"),
+            value("check", ' ', "DIR", "on a node, before the change-over: check what the result in DIR needs"),
+            cli::json().help("with --check: print JSON").requires("check"),
+        ])
+        .after_help(
+            "Exit status: 0 done, 1 invalid input or write error, 64 usage error. With --check: 0 nothing that\n\
+             could be checked would fail, 1 something would fail, 66 DIR cannot be read.",
+        )
+}
 
 /// Default output directory for a cluster without a name.
 const UNNAMED: &str = "cluster";
@@ -54,37 +48,30 @@ struct Options {
     output: Option<String>,
     check: Option<String>,
     files: Vec<String>,
-    help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Options, String> {
-    let known = [
-        value("output", 'o', "DIR", "", ""),
-        value("check", ' ', "DIR", "", ""),
-        flag("help", 'h', "", ""),
-    ];
-    let parsed = base::options::parse(&known, args).map_err(|error| match error {
-        UsageError::MissingArgument(option) => format!("`{option}` needs a folder"),
-        UsageError::Unknown(option) => format!("unknown option `{option}`; see --help"),
-        UsageError::UnexpectedArgument(_) => error.to_string(),
-    })?;
+fn read_options(parsed: &Parsed) -> Result<Options, String> {
     let output = parsed.value("output").map(str::to_owned);
     let check = parsed.value("check").map(str::to_owned);
-    let options = Options { output, check, help: parsed.has("help"), files: parsed.rest };
+    let options = Options { output, check, files: parsed.rest.clone() };
     if options.output.as_ref().is_some_and(String::is_empty) {
         return Err("`--output` needs a folder".to_owned());
     }
     if options.check.is_some() && (options.output.is_some() || !options.files.is_empty()) {
         return Err("`--check` takes only the folder that an import wrote".to_owned());
     }
-    if options.files.is_empty() && options.check.is_none() && !options.help {
+    if options.files.is_empty() && options.check.is_none() {
         return Err("no input files; --help lists the supported ones".to_owned());
     }
     Ok(options)
 }
 
 pub(crate) fn run(args: &[String]) -> i32 {
-    let options = match parse(args.get(1..).unwrap_or_default()) {
+    cli::run(command(), args, work)
+}
+
+fn work(parsed: &Parsed) -> i32 {
+    let options = match read_options(parsed) {
         Ok(options) => options,
         Err(why) => {
             eprintln!("quorate import: {}", escape_for_terminal(&why));
@@ -95,8 +82,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
         result.map(|()| CrmExit::Ok).map_err(|why| (CrmExit::Error, why))
     };
     let result = match &options.check {
-        _ if options.help => done(print(USAGE)),
-        Some(folder) => check(Path::new(folder)),
+        Some(folder) => check(Path::new(folder), parsed.has("json")),
         None => done(perform(&options)),
     };
     let exit = result.unwrap_or_else(|(exit, why)| {
@@ -107,7 +93,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
 }
 
 /// Checks the result of an import on this node.
-fn check(folder: &Path) -> Result<CrmExit, (CrmExit, String)> {
+fn check(folder: &Path, as_json: bool) -> Result<CrmExit, (CrmExit, String)> {
     let read = |name: &str| {
         let path = folder.join(name);
         read(&path, &path.display().to_string()).map_err(|error| {
@@ -127,6 +113,10 @@ fn check(folder: &Path) -> Result<CrmExit, (CrmExit, String)> {
     let count = |wanted: Verdict| found.iter().filter(|(verdict, _)| *verdict == wanted).count();
     let (failed, unchecked) = (count(Verdict::Fails), count(Verdict::Unchecked));
     text += &format!("On this node, {failed} would fail, and {unchecked} could not be checked.\n");
+    if as_json {
+        let row = |(verdict, what): &(Verdict, String)| serde_json::json!({ "verdict": verdict.to_string(), "text": what });
+        text = format!("{}\n", serde_json::Value::from_iter(found.iter().map(row)));
+    }
     print(&text).map_err(|why| (CrmExit::Error, why))?;
     Ok(if failed == 0 { CrmExit::Ok } else { CrmExit::Error })
 }
@@ -318,7 +308,12 @@ mod tests {
 
     #[test]
     fn command_lines() {
-        let parse = |line: &str| parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+        let parse = |line: &str| {
+            read_options(
+                &cli::parse(command(), &Vec::from_iter(line.split(' ')))
+                    .map_err(|error| error.to_string())?,
+            )
+        };
         let options = parse("--output=x a n=b -- -c").unwrap();
         assert_eq!((options.output.as_deref(), options.files.len()), (Some("x"), 3));
         assert_eq!(parse("-o - a").unwrap().output.as_deref(), Some("-"));

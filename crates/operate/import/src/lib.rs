@@ -213,3 +213,8 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, ImportError> {
         )),
     }
 }
+
+/// The descriptions of the commands that only Quorate has.
+pub fn commands() -> Vec<cli::Command> {
+    vec![command::command()]
+}

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
-use base::options::{self, Opt, flag, value};
+use cli::{Command, Parsed, flag, value};
 
 use crate::contents::{Content, Entry, Product, contents};
 use crate::files::{self, below, with_path};
@@ -14,33 +14,54 @@ use crate::prefix::Prefix;
 use crate::settings::{self, Selection};
 use crate::{extras, program};
 
-const INSTALL: &str = "\
-Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--now]]
-
+/// The descriptions of `install` and `uninstall`.
+pub fn commands() -> [Command; 2] {
+    let place = [
+        value("root", ' ', "DIR", "work below DIR; if DIR has no etc/passwd, only on the files"),
+        value(
+            "prefix",
+            ' ',
+            "PREFIX",
+            "the installation's folder: /usr (default), /usr/local, /opt/quorate, ...",
+        ),
+    ];
+    let more = [
+        value(
+            "enable",
+            ' ',
+            "SERVICE",
+            "start at boot: corosync pacemaker corosync-notifyd quorate-web quorate-ais",
+        )
+        .num_args(1..)
+        .allow_hyphen_values(false),
+        flag("now", ' ', "with --enable: also start them now"),
+        flag(
+            "no-files",
+            ' ',
+            "for packages: only create the missing user, group, folders, keys and settings",
+        ),
+        value(
+            "settings",
+            ' ',
+            "FILE,...",
+            "for packages: create only these settings if they are missing",
+        ),
+    ];
+    let install = cli::command("install", "install Quorate on this host").before_help(
+        "\
 Installs this executable with its commands, units, agents, schemas, manual pages and completions,
 and creates the user, the group and the folders that a cluster needs. Only the first installation
 creates settings in /etc, and it keeps existing ones. It is safe to run again; a newer executable
 updates the installation. The C libraries are installed if `make` has built them into the folder
-`libraries` next to this executable, and `quorate-dev` if it is next to it.
-
-  --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
-  --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
-  --enable SERVICE...  start these services at boot: corosync pacemaker corosync-notifyd
-                       quorate-web quorate-ais
-  --now                with --enable: also start them now
-  --no-files           only create the missing user, group, folders, keys and settings (for
-                       packages, which contain the files)
-  --settings FILE,...  create only these settings if they are missing (for packages)
-
-To remove the installation, run `quorate uninstall`.
-";
-
-const UNINSTALL: &str = "\
-Usage: quorate uninstall [--root DIR] [--prefix PREFIX]
-
-Removes the files that `quorate install` wrote. Settings in /etc, the cluster configuration, logs
-and the user hacluster are kept.
-";
+`libraries` next to this executable, and `quorate-dev` if it is next to it.",
+    );
+    let uninstall = cli::command("uninstall", "remove Quorate from this host").before_help(
+        "Removes the files that `quorate install` wrote. Settings in /etc, the cluster configuration, logs\n\
+         and the user hacluster are kept.",
+    );
+    let hidden = more.clone().map(|option| option.hide(true));
+    [install.args(&place).args(more), uninstall.args(place).args(hidden)]
+}
 
 const NEED_COROSYNC_CONF: [&str; 3] = ["corosync", "corosync-notifyd", "pacemaker"];
 
@@ -52,41 +73,9 @@ struct Args {
     now: bool,
     no_files: bool,
     settings: Option<Vec<PathBuf>>,
-    help: bool,
 }
 
-/// The options' help strings are empty because [`INSTALL`] and [`UNINSTALL`] are the help texts.
-const OPTIONS: &[Opt] = &[
-    value("root", ' ', "DIR", "", ""),
-    value("prefix", ' ', "PREFIX", "", ""),
-    value("enable", ' ', "SERVICE", "", ""),
-    flag("now", ' ', "", ""),
-    flag("no-files", ' ', "", ""),
-    value("settings", ' ', "FILES", "", ""),
-    flag("help", 'h', "", ""),
-];
-
-/// Rewrites `--enable A B` as `--enable A --enable B`: the parser takes one value per option.
-fn expand_service_lists(argv: &[String]) -> Vec<&str> {
-    let mut words = Vec::new();
-    let mut in_list = false;
-    for word in argv {
-        if word.starts_with('-') {
-            in_list = word.starts_with("--enable");
-        } else if in_list && words.last() != Some(&"--enable") {
-            words.push("--enable");
-        }
-        words.push(word.as_str());
-    }
-    words
-}
-
-fn parse(argv: &[String]) -> Result<Args, String> {
-    let parsed =
-        options::parse(OPTIONS, &expand_service_lists(argv)).map_err(|error| error.to_string())?;
-    if let Some(word) = parsed.rest.first() {
-        return Err(format!("unexpected argument `{word}`"));
-    }
+fn read_args(parsed: &Parsed) -> Result<Args, String> {
     let args = Args {
         root: parsed.values("root").filter(|root| !root.is_empty()).last().unwrap_or("/").into(),
         prefix: parsed.values("prefix").map(Prefix::parse).collect::<Result<Vec<_>, _>>()?.pop(),
@@ -96,7 +85,6 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         settings: parsed.value("settings").map(|list| {
             list.split(',').filter(|path| !path.is_empty()).map(PathBuf::from).collect()
         }),
-        help: parsed.has("help"),
     };
     if args.now && args.enable.is_empty() {
         return Err("--now requires --enable SERVICE".into());
@@ -104,21 +92,12 @@ fn parse(argv: &[String]) -> Result<Args, String> {
     Ok(args)
 }
 
-/// Parses the options, runs `work`, and maps its error to an exit status.
-fn run(
-    argv: &[String],
-    name: &str,
-    usage: &str,
-    work: impl FnOnce(&Args) -> io::Result<()>,
-) -> i32 {
-    let args = match parse(&argv[1..]) {
-        Ok(args) if args.help => {
-            print!("{usage}");
-            return CrmExit::Ok.code();
-        }
+/// Runs `work`, and maps its error to an exit status.
+fn run(parsed: &Parsed, name: &str, work: impl FnOnce(&Args) -> io::Result<()>) -> i32 {
+    let args = match read_args(parsed) {
         Ok(args) => args,
         Err(problem) => {
-            eprintln!("quorate {name}: {problem}\n\n{usage}");
+            eprintln!("quorate {name}: {problem}; see --help");
             return CrmExit::Usage.code();
         }
     };
@@ -136,12 +115,14 @@ fn run(
 
 /// `quorate install`.
 pub fn install(argv: &[String], product: &Product) -> i32 {
-    run(argv, "install", INSTALL, |args| do_install(args, product))
+    let [command, _] = commands();
+    cli::run(command, argv, |parsed| run(parsed, "install", |args| do_install(args, product)))
 }
 
 /// `quorate uninstall`.
 pub fn uninstall(argv: &[String], product: &Product) -> i32 {
-    run(argv, "uninstall", UNINSTALL, |args| do_uninstall(args, product))
+    let [_, command] = commands();
+    cli::run(command, argv, |parsed| run(parsed, "uninstall", |args| do_uninstall(args, product)))
 }
 
 fn do_install(args: &Args, product: &Product) -> io::Result<()> {
@@ -426,7 +407,11 @@ mod tests {
     }
 
     fn parse_line(line: &str) -> Result<Args, String> {
-        parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+        let [command, _] = commands();
+        read_args(
+            &cli::parse(command, &Vec::from_iter(line.split(' ')))
+                .map_err(|error| error.to_string())?,
+        )
     }
 
     #[test]
@@ -447,12 +432,12 @@ mod tests {
     #[test]
     fn invalid_options_are_rejected_with_a_reason() {
         for (line, reason) in [
-            ("--prefix", "Missing argument for --prefix"),
+            ("--prefix", "a value is required"),
             ("--prefix usr", "absolute"),
             ("--now", "--enable SERVICE"),
-            ("--now=1", "no argument is expected"),
-            ("corosync", "unexpected argument `corosync`"),
-            ("--enable corosync --now pacemaker", "unexpected argument `pacemaker`"),
+            ("--now=1", "unexpected value"),
+            ("corosync", "unexpected argument 'corosync'"),
+            ("--enable corosync --now pacemaker", "unexpected argument 'pacemaker'"),
         ] {
             let error = parse_line(line).unwrap_err();
             assert!(error.contains(reason), "{line}: {error}");

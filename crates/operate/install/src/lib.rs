@@ -21,7 +21,7 @@ mod folders;
 mod program;
 mod settings;
 
-pub use command::{install, uninstall};
+pub use command::{commands, install, uninstall};
 pub use contents::{Content, Entry, Product, contents};
 pub use extras::DEV_PROGRAM;
 pub use prefix::Prefix;

@@ -70,16 +70,33 @@ fn fresh_tree() -> io::Result<PathBuf> {
     Ok(place)
 }
 
-const DEMO_USAGE: &str = "\
-Usage: quorate demo [--keep] [--plain]
-
-Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power
-of the active node, and reports the downtime. Needs no other packages and no root privileges.
-
-  --keep    leave the cluster running; open a shell with `quorate lab enter HOST`, and stop it with
-            `quorate lab stop`
-  --plain   do not use namespaces (see below)
-";
+/// The descriptions of `demo` and `lab`.
+pub fn commands() -> [cli::Command; 2] {
+    use cli::{command, flag, operand, operands};
+    let plain = || flag("plain", ' ', "do not use namespaces");
+    let demo = command("demo", "watch a web server fail over between three simulated hosts")
+        .before_help(
+            "Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power\n\
+             of the active node, and reports the downtime. Needs no other packages and no root privileges.",
+        )
+        .args([flag("keep", ' ', "leave the cluster running, for `quorate lab enter` and `quorate lab stop`"), plain()]);
+    let lab = command("lab", "run persistent test hosts in namespaces")
+        .subcommand_required(true)
+        .subcommands([
+            command("up", "start hosts").args([
+                operand("N", "their number, up to 99 (default 3)"),
+                operand("CONF", "their corosync.conf"),
+                plain(),
+            ]),
+            command("hosts", "list the hosts").arg(cli::json()),
+            command("enter", "run a shell or a command on a host").args([
+                operand("HOST", "its name; `client` is a host outside the cluster").required(true),
+                operands("COMMAND", "the command").trailing_var_arg(true).allow_hyphen_values(true),
+            ]),
+            command("stop", "stop all hosts"),
+        ]);
+    [demo, lab].map(|it| it.after_help(PLAIN_HOSTS.trim()))
+}
 
 /// Help text about plain hosts.
 pub const PLAIN_HOSTS: &str = "
@@ -89,32 +106,14 @@ same daemons. Plain hosts have no network interfaces of their own, cannot simula
 and run everything as one user. A power cut kills all processes of a host.
 ";
 
-const LAB_USAGE: &str = "\
-Usage: quorate lab up [--plain] [N [CONF]] start N hosts (default 3); CONF is their corosync.conf
-       quorate lab hosts                   list the hosts
-       quorate lab enter HOST [COMMAND...] run a shell or COMMAND on HOST; `client` is a host
-                                           outside the cluster
-       quorate lab stop                    stop all hosts
-";
+pub(crate) fn demo(args: &[String]) -> i32 {
+    let [command, _] = commands();
+    cli::run(command, args, |parsed| run_lab("demo", &[], parsed.has("keep"), parsed.has("plain")))
+}
 
 /// Whether the first argument is a help option.
 pub fn asks_for_help(args: &[String]) -> bool {
     args.get(1).is_some_and(|word| matches!(word.as_str(), "--help" | "-h" | "help"))
-}
-
-/// `quorate demo [--keep] [--plain]`.
-pub(crate) fn demo(args: &[String]) -> i32 {
-    if asks_for_help(args) {
-        print!("{DEMO_USAGE}{PLAIN_HOSTS}");
-        return 0;
-    }
-    let (is_plain, rest) = without_plain(&args[1..]);
-    let keep = rest.iter().any(|arg| arg == "--keep");
-    if let Some(other) = rest.iter().find(|arg| *arg != "--keep") {
-        eprintln!("quorate demo: invalid argument `{other}`; the options are --keep and --plain");
-        return 64;
-    }
-    run_lab("demo", &[], keep, is_plain)
 }
 
 /// Returns whether `--plain` was given, and the remaining arguments.
@@ -396,20 +395,26 @@ pub(crate) fn exec(args: &[String]) -> i32 {
 
 /// `quorate lab up [N [CONF]] | hosts | enter HOST [COMMAND…] | stop`: manages a persistent lab.
 pub(crate) fn lab(args: &[String]) -> i32 {
-    if asks_for_help(args) {
-        print!("{LAB_USAGE}{PLAIN_HOSTS}");
-        return 0;
-    }
-    // Parse `--plain` only for `up`: after `enter`, it belongs to the user's command.
-    let (is_plain, rest) = match args.get(1) {
-        Some(word) if word == "up" => without_plain(&args[1..]),
-        _ => (false, args[1..].to_vec()),
-    };
+    let [_, command] = commands();
+    cli::run(command, args, manage)
+}
+
+fn manage(parsed: &cli::Parsed) -> i32 {
+    let (is_plain, rest) = (parsed.has("plain"), &parsed.rest);
     let words: Vec<&str> = rest.iter().map(String::as_str).collect();
     match words[..] {
         ["up"] => run_lab("up", &["3".to_owned()], true, is_plain),
         ["up", number, ..] if number.parse().is_ok_and(|n: usize| (1..=99).contains(&n)) => {
             run_lab("up", &rest[1..], true, is_plain)
+        }
+        ["hosts"] if parsed.has("json") => {
+            // Host names need no escapes.
+            let host = |(pid, name)| format!(r#"{{"name":"{name}","pid":{pid}}}"#);
+            println!(
+                r#"{{"items":[{}]}}"#,
+                Vec::from_iter(running_hosts().into_iter().map(host)).join(",")
+            );
+            0
         }
         ["hosts"] => {
             for (pid, name) in running_hosts() {
@@ -462,7 +467,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
             0
         }
         _ => {
-            eprint!("{LAB_USAGE}");
+            eprintln!("quorate lab: invalid number of hosts; expected 1 to 99");
             64
         }
     }

@@ -1,9 +1,8 @@
 //! The `quorate cluster` command: options, prompts and output.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::ops::RangeInclusive;
 
-use base::options::{self, Arg, Opt, UsageError, flag, value};
+use cli::{Command, Parsed, flag, operand, operands, value};
 use doctor::finding::{self, Finding, Level};
 use doctor::token;
 
@@ -14,41 +13,84 @@ use crate::{
     create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
 
-const USAGE: &str = "\
-Usage: quorate cluster COMMAND
-
-  create NAME            create a cluster on this host and print a join code for the next host
-  create --from DIR      the same, from the files that `quorate import` wrote to DIR
-  join ADDRESS [CODE]    join the cluster of the node at ADDRESS, with the code it printed
-  code                   print a new join code, valid for one host and for ten minutes
-  leave                  remove this host from its cluster
-  remove NODE...         remove other nodes, even if they are down
-  rename NAME            rename the cluster
-  add-fence              suggest fence devices for this host
-  add-fence AGENT [NAME=VALUE]...
-                         test a fence device and add it to the cluster if it works; use - as a
-                         VALUE to be prompted for it
-
-  -l, --link ADDRESS     with create and join: local address or interface for cluster traffic;
-                         repeat for redundant links (default: one link per network)
-      --from DIR         with create: a folder with corosync.conf and cluster.crm
-      --token MS         with create NAME: the token timeout in milliseconds (default 1000, for a
-                         LAN); a failed node is detected after 2.2 times this time
-      --remote           with join: join as a remote node, which runs resources but has no vote
-  -n, --node NODE[=NAME] with add-fence: a node that the device can fence, and its name on the
-                         device; repeat for each node
-      --name ID          with add-fence: the resource id of the device
-  -y, --yes              do not ask for confirmation; continue despite warnings
-  -f, --force            with leave: do not notify the other nodes; with remove: confirm that the
-                         nodes are powered off although the cluster could not fence them
-  -q, --quiet            with code: print only this host's address and the code
-  -h, --help             show this help
-
-Hosts join over TLS on TCP port 5405; ssh is not needed. For a tutorial, see docs/first-cluster.md.
-
-Exit status: 0 success, 1 failure (nothing was changed unless the message says so), 64 invalid
-command line, 77 permission denied.
-";
+pub(crate) fn command() -> Command {
+    let link = || {
+        value(
+            "link",
+            'l',
+            "ADDRESS",
+            "a local address or interface; repeat for redundant links (default: one per network)",
+        )
+    };
+    let yes = || flag("yes", 'y', "do not ask for confirmation; continue despite warnings");
+    let subcommands = [
+        cli::command(
+            "create",
+            "create a cluster on this host, and print a join code for the next host",
+        )
+        .args([
+            operand("NAME", "the cluster's name"),
+            value("from", ' ', "DIR", "use the files that `quorate import` wrote to DIR"),
+            link(),
+            value(
+                "token",
+                ' ',
+                "MS",
+                "the token timeout (default 1000); a failure is detected after 2.2 times this",
+            ),
+            yes(),
+        ]),
+        cli::command("join", "join the cluster of another host").args([
+            operand("ADDRESS", "the node that printed the code").required(true),
+            // A code may be typed as separate groups.
+            operands("CODE", "the join code (default: ask for it)"),
+            link(),
+            flag("remote", ' ', "join as a remote node, which runs resources but has no vote"),
+            yes(),
+        ]),
+        cli::command("code", "print a new join code, valid for one host and for ten minutes")
+            .arg(flag("quiet", 'q', "print only this host's address and the code")),
+        cli::command("leave", "remove this host from its cluster")
+            .args([flag("force", 'f', "do not notify the other nodes"), yes()]),
+        cli::command("remove", "remove other nodes, even if they are down").args([
+            operands("NODE", "the nodes' names").required(true),
+            flag(
+                "force",
+                'f',
+                "confirm that they are powered off, although the cluster could not fence them",
+            ),
+        ]),
+        cli::command("rename", "rename the cluster")
+            .arg(operand("NAME", "the new name").required(true)),
+        cli::command(
+            "add-fence",
+            "test a fence device and add it, or suggest devices for this host",
+        )
+        .args([
+            operand("AGENT", "the fence agent; without it, devices are suggested"),
+            operands("NAME=VALUE", "its parameters; the VALUE - prompts for it"),
+            value(
+                "node",
+                'n',
+                "NODE[=NAME]",
+                "a node that it can fence, and its name on the device; repeat for each",
+            ),
+            value("name", ' ', "ID", "the resource id of the device"),
+        ]),
+        // systemd units run these. `door` is the join server.
+        cli::command("member", "").hide(true),
+        cli::command("door", "").hide(true),
+    ];
+    cli::command("cluster", "create a cluster, and add or remove nodes")
+        .before_help("Hosts join over TLS on TCP port 5405; ssh is not needed.")
+        .subcommand_required(true)
+        .arg_required_else_help(true)
+        .subcommands(subcommands)
+        .after_help(
+            "Exit status: 0 success, 1 failure (nothing was changed unless the message says so), 64 invalid\n\
+             command line, 77 permission denied.",
+        )
+}
 
 const OK: i32 = 0;
 const FAILED: i32 = 1;
@@ -69,41 +111,19 @@ struct Args {
     remote: bool,
     from: Option<String>,
     token: Option<String>,
-    help: bool,
 }
-
-/// The options' help strings are empty because [`USAGE`] is the help text.
-const OPTIONS: &[Opt] = &[
-    value("link", 'l', "ADDRESS", "", ""),
-    value("from", ' ', "DIR", "", ""),
-    value("token", ' ', "MS", "", ""),
-    flag("remote", ' ', "", ""),
-    value("node", 'n', "NODE", "", ""),
-    value("name", ' ', "ID", "", ""),
-    flag("yes", 'y', "", ""),
-    flag("force", 'f', "", ""),
-    flag("quiet", 'q', "", ""),
-    flag("help", 'h', "", ""),
-];
 
 /// Strips the value from a flag such as `--yes=ANYTHING`, which released versions accept.
 fn without_flag_value(word: &str) -> &str {
-    let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::None);
     match word.split_once('=') {
-        Some((name, _)) if name.strip_prefix("--").is_some_and(is_flag) => name,
+        Some((name @ ("--yes" | "--force" | "--quiet" | "--remote" | "--help"), _)) => name,
         _ => word,
     }
 }
 
-fn parse(argv: &[String]) -> Result<Args, UsageError> {
-    let words: Vec<&str> = argv.iter().map(|word| without_flag_value(word)).collect();
-    let parsed = options::parse(OPTIONS, &words)?;
-    // Reject a lone `-` as an unknown option, unless the command line contains `--`.
-    if parsed.rest.iter().any(|word| word == "-") && !words.contains(&"--") {
-        return Err(UsageError::Unknown("-".into()));
-    }
-    let mut operands = parsed.rest.iter().skip_while(|word| word.is_empty()).cloned();
-    Ok(Args {
+fn read_args(parsed: &Parsed) -> Args {
+    let mut operands = parsed.rest.iter().cloned();
+    Args {
         command: operands.next().unwrap_or_default(),
         words: operands.collect(),
         links: parsed.values("link").map(str::to_owned).collect(),
@@ -115,31 +135,17 @@ fn parse(argv: &[String]) -> Result<Args, UsageError> {
         remote: parsed.has("remote"),
         from: parsed.value("from").map(str::to_owned),
         token: parsed.value("token").map(str::to_owned),
-        help: parsed.has("help"),
-    })
+    }
 }
 
 pub(crate) fn run(argv: &[String]) -> i32 {
-    let args = match parse(argv.get(1..).unwrap_or_default()) {
-        Ok(args) => args,
-        Err(error) => return usage_error(&format!("{error}; see --help")),
-    };
-    if args.help {
-        print!("{USAGE}");
-        return OK;
-    }
-    if args.command.is_empty() {
-        print!("{USAGE}");
-        return USAGE_ERROR;
-    }
-    let Some((_, counts)) = COMMANDS.iter().find(|(name, _)| *name == args.command) else {
-        return usage_error(&format!("unknown command `{}`; see --help", args.command));
-    };
-    if !counts.contains(&args.words.len()) {
-        return usage_error(&format!(
-            "wrong number of arguments for `{}`; see --help",
-            args.command
-        ));
+    let argv: Vec<String> = argv.iter().map(|word| without_flag_value(word).to_owned()).collect();
+    cli::run(command(), &argv, |parsed| check_and_perform(&read_args(parsed)))
+}
+
+fn check_and_perform(args: &Args) -> i32 {
+    if args.words.iter().any(|word| word == "-") {
+        return usage_error("invalid argument `-`; see --help");
     }
     if args.from.is_some() && args.command != "create" {
         return usage_error("`--from` can only be used with `create`");
@@ -152,7 +158,7 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     if args.token.is_some() && (args.command != "create" || args.from.is_some()) {
         return usage_error("`--token` can only be used with `create NAME`, without `--from`");
     }
-    if let Err(reason) = token_timeout(&args) {
+    if let Err(reason) = token_timeout(args) {
         return usage_error(&reason);
     }
     if args.remote && args.command != "join" {
@@ -162,7 +168,7 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         eprintln!("quorate cluster: permission denied; run this command as root");
         return NOT_ALLOWED;
     }
-    match perform(&args) {
+    match perform(args) {
         Ok(()) => OK,
         Err(reason) => {
             eprintln!("quorate cluster: {}", base::text::escape_lines(&reason));
@@ -170,21 +176,6 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         }
     }
 }
-
-/// Subcommands and the number of arguments that each accepts. A join code may be typed as up to
-/// eight separate groups. `member` and `door` (the join server) are internal; systemd units run
-/// them by these names.
-const COMMANDS: [(&str, RangeInclusive<usize>); 9] = [
-    ("add-fence", 0..=99),
-    ("create", 0..=1),
-    ("join", 1..=9),
-    ("code", 0..=0),
-    ("leave", 0..=0),
-    ("remove", 1..=usize::MAX),
-    ("rename", 1..=1),
-    ("member", 0..=0),
-    ("door", 0..=0),
-];
 
 fn perform(args: &Args) -> Result<(), String> {
     let first = args.words.first().map_or("", String::as_str);
@@ -437,8 +428,10 @@ mod tests {
 
     #[test]
     fn options() {
-        let parse =
-            |line: &str| parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+        let parse = |line: &str| {
+            let words = Vec::from_iter(line.split_whitespace().map(without_flag_value));
+            cli::parse(command(), &words).map(|parsed| read_args(&parsed)).map_err(drop)
+        };
         let expected = Args {
             command: "create".into(),
             words: vec!["web".into()],
@@ -449,7 +442,7 @@ mod tests {
         assert_eq!(parse("create web -l 10.0.0.1 --link=eth1 -y"), Ok(expected));
         assert_eq!(parse("remove --yes -- -x").unwrap().words, ["-x"]);
         assert!(parse("leave --yes=1").unwrap().yes);
-        for bad in ["create -", "create x --link", "--what"] {
+        for bad in ["create x y", "create x --link", "--what"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
     }

@@ -54,3 +54,8 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "cluster", dir: "", run: command::run },
     ]
 }
+
+/// The descriptions of the commands that only Quorate has.
+pub fn commands() -> Vec<cli::Command> {
+    vec![command::command(), doctor::command()]
+}

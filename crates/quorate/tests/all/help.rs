@@ -43,6 +43,10 @@ fn every_command_of_our_own_has_help() {
         let output = quorate(&[name, "--help"]);
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success() && text.contains("Usage:"), "{name}: {output:?}");
+        assert_eq!(quorate(&["help", name]).stdout, output.stdout, "{name}");
+        let version = quorate(&[name, "--version"]).stdout;
+        let is_dev = ["acceptance", "sim", "bench"].contains(&name);
+        assert!(is_dev || version.starts_with(b"Quorate "), "{name}");
     }
 }
 
@@ -80,6 +84,7 @@ const PRINTING: &[&str] = &[
     "pacemaker-controld metadata",
     "pacemakerd --features",
     "sim --seeds 0..1 --nodes 1",
+    "status",
     "survive",
     "whatif --node-down n1",
 ];

@@ -21,7 +21,7 @@ use serde_json::Value;
 
 use super::acquire::{ANSWER_TIME, Admission, acquire};
 use super::descendants::{Descendants, KILL_DELAY};
-use super::{COMMAND, Job, mode_name, parse, system};
+use super::{COMMAND, Job, mode_name, system};
 use crate::arguments::{self, bytes, os_string};
 use crate::deadline::within;
 use crate::failure::Failure;
@@ -83,7 +83,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
     let words = arguments::words(args);
     let (link, words) =
         words.split_first().map_or((None, &[][..]), |(fd, rest)| (fd.parse().ok(), rest));
-    COMMAND.run(parse(words), |parsed| {
+    COMMAND.run(words, |parsed| {
         let job = Job::new(parsed)?;
         let mut inherited =
             system::take_inherited().map_err(|error| job.cannot_supervise(&error))?;

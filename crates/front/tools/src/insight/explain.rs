@@ -2,46 +2,37 @@
 
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Parsed, Table, value};
+use cli::{Command, Parsed, flag, operands, value};
 use scheduler::explain::{Subject, json, text};
 use scheduler::{Input, PlanOptions};
 use serde_json::Value;
 
-use super::{FILE, JSON, State, node_named};
+use super::{State, common_options, node_named};
 use crate::output::{self, Fail, Out};
 
-const TABLE: Table = Table {
-    tool: "quorate explain",
-    summary: "explain a resource's placement, an action or a node's state",
-    usage: "[OPTION…] RESOURCE|NODE|ACTION…",
-    groups: &[],
-    options: &[
-        value(
-            "on",
-            'n',
-            "NODE",
-            "",
-            "Explain why the resource does or does not run on this node, or select the action on \
-             it",
-        ),
-        FILE,
-        JSON,
-    ],
-    formats: &[],
-    notes: "",
-};
+pub fn command() -> Command {
+    output::with_old_options(
+        cli::command("explain", "explain the cluster's decisions about a resource, action or node")
+            .arg(
+                operands("NAME", "a resource, a node, or an action such as vip_start_0 or #12")
+                    .required(true),
+            )
+            .arg(value(
+                "on",
+                'n',
+                "NODE",
+                "explain why the resource does or does not run there, or select the action there",
+            ))
+            .arg(flag("verbose", 'V', "show every score"))
+            .args(common_options()),
+    )
+}
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
+    output::run_own("quorate explain", command(), args, |parsed, out| work(location, parsed, out))
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    if parsed.rest.is_empty() {
-        return Err(Fail::usage(
-            "name a resource, a node or an action (like `vip_start_0`, or `#12` for its number in \
-             the transition)",
-        ));
-    }
     let state = State::read(location, "explain", parsed)?;
     let input = Input { trace: true, ..state.input() };
     let plan = scheduler::schedule(&state.cib, PlanOptions { input, ..PlanOptions::default() });

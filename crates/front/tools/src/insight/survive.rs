@@ -8,37 +8,39 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use admin::insight::survival_json;
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Parsed, Table, flag, value};
+use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
 use scheduler::explain::list;
 use scheduler::ids::NodeIx;
 use scheduler::survive::{Baseline, Quorum, Verdict};
 
-use super::{FILE, JSON, State};
+use super::{State, common_options};
 use crate::output::{self, Fail, Out};
 
-#[rustfmt::skip]
-const TABLE: Table = Table {
-    tool: "quorate survive",
-    summary: "simulate node failures and list the resources that would stop running",
-    usage: "[OPTION…]",
-    groups: &[],
-    options: &[
-        value("failures", 'k', "K", "", "Maximum number of simultaneous node failures (1 or 2; default 1)"),
-        flag("keep-quorum", ' ', "", "Assume that quorum is never lost (as with a quorum device or no-quorum-policy=ignore)"),
-        value("threads", ' ', "N", "", "Number of threads (default: one per CPU)"),
-        FILE,
-        JSON,
-    ],
-    formats: &[],
-    notes: "",
-};
+pub fn command() -> Command {
+    output::with_old_options(
+        cli::command("survive", "check which node failures the cluster can survive")
+            .args([
+                value("failures", 'k', "K", "the most nodes that fail at once: 1 (default) or 2"),
+                flag(
+                    "keep-quorum",
+                    ' ',
+                    "assume that quorum is never lost, as with a quorum device",
+                ),
+                value("threads", ' ', "N", "the number of threads (default: one per processor)"),
+                flag("verbose", 'V', "list every resource that moves or stops"),
+                flag("quiet", 'Q', "show no progress"),
+            ])
+            .args(common_options())
+            .after_help("Exit status: 0 all failures are survived, 1 some are not."),
+    )
+}
 
 /// More simultaneous failures would take too long to simulate and are rarely of interest.
 const FAILURES_MAX: usize = 2;
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
+    output::run_own("quorate survive", command(), args, |parsed, out| work(location, parsed, out))
 }
 
 fn number(
@@ -58,9 +60,6 @@ fn number(
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!("unexpected argument `{word}`; see --help")));
-    }
     let failures = number(parsed, "failures", 1..=FAILURES_MAX)?.unwrap_or(1);
     let threads = number(parsed, "threads", 1..=1024)?
         .or_else(|| std::thread::available_parallelism().ok().map(NonZero::get))

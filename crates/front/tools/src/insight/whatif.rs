@@ -3,7 +3,7 @@
 use admin::insight::Report;
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
+use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
 use scheduler::explain::list;
 use scheduler::model::Role;
@@ -11,43 +11,43 @@ use scheduler::simulate::OpSpec;
 use scheduler::whatif::{Change, EventError, Events, apply};
 use xml::Element;
 
-use super::{FILE, JSON, State, read_document};
-use crate::crm_simulate::events;
+use super::{State, common_options, read_document};
 use crate::output::{self, Fail, Out};
 
-const TABLE: Table = Table {
-    tool: "quorate whatif",
-    summary: "show how the cluster would react to events",
-    usage: "EVENT…",
-    groups: &[],
-    options: &[
-        events::NODE_DOWN,
-        events::NODE_FAIL,
-        value("standby", 's', "NODE", "", "The node is put into standby"),
-        value("online", 'u', "NODE", "", "The node comes online and leaves standby"),
-        value(
-            "resource-fail",
-            'r',
-            "RSC[@NODE]",
-            "",
-            "The resource fails: its monitor finds it not running (where it runs, or on NODE)",
-        ),
-        events::OP_FAIL,
-        value("cib", 'c', "FILE", "", "Use the configuration in this file with the current status"),
-        value("quorum", 'q', "yes|no", "", "The partition gains or loses quorum"),
-        events::TICKET_GRANT,
-        value("ticket-revoke", ' ', "TICKET", "", "The ticket is revoked"),
-        hidden_alias("node-up", ' ', "online", Arg::Required("")),
-        flag("all", 'a', "", "List the final placement of all resources, not only the changes"),
-        FILE,
-        JSON,
-    ],
-    formats: &[],
-    notes: "",
-};
+pub fn command() -> Command {
+    output::with_old_options(
+        cli::command("whatif", "predict how the cluster would react to an event")
+            .args([
+                value("node-down", 'd', "NODE", "the node leaves cleanly"),
+                value("node-fail", 'f', "NODE", "the node fails"),
+                value("standby", 's', "NODE", "the node is put into standby"),
+                value("online", 'u', "NODE", "the node comes online and leaves standby")
+                    .alias("node-up"),
+                value(
+                    "resource-fail",
+                    'r',
+                    "RSC[@NODE]",
+                    "a monitor finds the resource not running",
+                ),
+                value("op-fail", 'F', "OPSPEC", "this action fails: RSC_TASK_INTERVAL@NODE=RC"),
+                value(
+                    "cib",
+                    'c',
+                    "FILE",
+                    "use the configuration in this file with the current status",
+                ),
+                value("quorum", 'q', "yes|no", "the partition gains or loses quorum"),
+                value("ticket-grant", 'g', "TICKET", "the ticket is granted"),
+                value("ticket-revoke", ' ', "TICKET", "the ticket is revoked"),
+                flag("all", 'a', "list where all resources end, not only those that change"),
+            ])
+            .args(common_options())
+            .after_help("Exit status: 0 all that should run would run, 1 something would not."),
+    )
+}
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
-    output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
+    output::run_own("quorate whatif", command(), args, |parsed, out| work(location, parsed, out))
 }
 
 fn parse_events(parsed: &Parsed) -> Result<Events, Fail> {
@@ -105,11 +105,6 @@ fn event_failure(error: EventError) -> Fail {
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    if let Some(word) = parsed.rest.first() {
-        return Err(Fail::usage(format!(
-            "unexpected argument `{word}`; give events as options, such as --node-fail"
-        )));
-    }
     let events = parse_events(parsed)?;
     let op_fail = parsed
         .values("op-fail")

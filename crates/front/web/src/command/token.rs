@@ -1,41 +1,38 @@
 //! `quorate token`.
 
-use base::options::{Parsed, flag, value};
 use base::paths;
+use cli::{Command, Parsed, flag, operand, value};
 use jiff::Timestamp;
 use pacemaker_client::account;
 use serde_json::json;
 
-use super::{Failure, Help, TLS_PORT};
+use super::{Failure, TLS_PORT};
 use crate::auth::{AuthError, NewToken, Role, TokenKey, parse_lifetime, registry};
 use crate::tls::authority::ClusterSecret;
 
-pub const HELP: Help = Help {
-    name: "token",
-    about: "create, list and remove tokens for the HTTP API and for wall screens",
-    usage: &[
-        "quorate token add NAME --role ROLE [--for TIME] [--link]",
-        "quorate token list [--json]",
-        "quorate token remove NAME",
-    ],
-    description: "\
-`add` prints a token once; it is stored nowhere. Programs send it to `quorate web` on any node, in
-the header `Authorization: Bearer TOKEN`. Only root can add tokens.",
-    options: &[
-        value("role", 'r', "ROLE", "", "read, operate or administer"),
-        value(
-            "for",
-            'f',
-            "TIME",
-            "",
-            "lifetime in s, min, h, d, w or y (default 90d, at most 366d)",
-        ),
-        flag("link", ' ', "", "print a link that logs a browser in; needs --role read"),
-        flag("json", ' ', "", "print the list as JSON"),
-        flag("help", 'h', "", "show this help"),
-    ],
-    notes: "Exit status: 0 success, 1 failure, 64 invalid command line.",
-};
+pub fn command() -> Command {
+    let name = || operand("NAME", "the token's name").required(true);
+    let add =
+        cli::command("add", "create a token and print it once; only root can do this").args([
+            name(),
+            value("role", 'r', "ROLE", "read, operate or administer"),
+            value(
+                "for",
+                'f',
+                "TIME",
+                "lifetime in s, min, h, d, w or y (default 90d, at most 366d)",
+            ),
+            flag("link", ' ', "print a link that logs a browser in; needs --role read"),
+        ]);
+    cli::command("token", "create, list and remove tokens for the HTTP API and for wall screens")
+        .before_help(
+            "A token is stored nowhere. Programs send it to `quorate web` on any node, in the header\n\
+             `Authorization: Bearer TOKEN`.",
+        )
+        .subcommand_required(true)
+        .subcommands([add, cli::command("list", "list the tokens").arg(cli::json()), cli::command("remove", "make a token invalid").arg(name())])
+        .after_help("Exit status: 0 success, 1 failure, 64 invalid command line.")
+}
 
 const DEFAULT_LIFETIME: &str = "90d";
 
@@ -49,7 +46,7 @@ impl From<AuthError> for Failure {
 }
 
 pub fn main(args: &[String]) -> i32 {
-    HELP.run(args, token)
+    super::run(command(), args, token)
 }
 
 fn token(parsed: &Parsed) -> Result<(), Failure> {

@@ -214,6 +214,7 @@ impl Controller {
         }
         let now = self.now.unix_seconds;
         self.alerts = output.map(|found| Alerts::read(found, now)).unwrap_or_default();
+        self.cx().alert(&crate::alerts::Event::Configured);
         let context = scheduler::Input { now, ..scheduler::Input::default() };
         let options = output.map(|found| scheduler::rules::options(found, context));
         let options = options.unwrap_or_default();

@@ -89,7 +89,8 @@ pub fn read() -> Result<(Vec<Incident>, Vec<Unreachable>), String> {
     Ok((all, timeline.unreachable))
 }
 
-fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
+/// [`incident::still_wrong`], without secrets.
+pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
     let wrong = incident::still_wrong(incident, view);
     let secrets = (!wrong.is_empty()).then(|| crate::secrets::of(&[&view.cib])).unwrap_or_default();
     wrong.iter().map(|text| secrets.redact(text)).collect()

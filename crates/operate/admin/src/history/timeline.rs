@@ -13,6 +13,9 @@ use xml::Element;
 /// How long a node may take to answer one request.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Why the journal of an offline node was not read.
+pub const OFFLINE: &str = "it is offline";
+
 /// The events of the whole cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Timeline {
@@ -59,7 +62,7 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
     }
     let (online, offline): (Vec<_>, Vec<_>) =
         nodes.into_iter().filter(|(node, _)| !is_here(node)).partition(|(_, online)| *online);
-    offline.into_iter().for_each(|(node, _)| reader.skip(node, "it is offline".to_owned()));
+    offline.into_iter().for_each(|(node, _)| reader.skip(node, OFFLINE.to_owned()));
     reader.fetch_all(online.into_iter().map(|(node, _)| node));
     reader.unreachable.sort_by(|one, other| one.node.cmp(&other.node));
     Ok(Timeline { events: reader.collection.into_events(), unreachable: reader.unreachable })

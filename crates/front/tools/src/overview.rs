@@ -1,0 +1,149 @@
+//! `quorate status`: is everything running, what is wrong, and what to do. It reads the same daemons
+//! into the same model as the API.
+
+mod screen;
+
+use std::io::IsTerminal;
+use std::sync::Arc;
+use std::time::Duration;
+
+use admin::daemons::{Daemons, stored_cib};
+use admin::history::timeline;
+use admin::source::{CibLocation, OpenMode};
+use cli::{Command, Parsed, flag, operand};
+use events::{Filter, Journal};
+use serde_json::json;
+use status::incident;
+use status::model::{Level, Model};
+use status::problems::Problem;
+use status::readings::{Readings, Survival};
+
+use crate::output::{self, print_error};
+
+/// The exit statuses of monitoring plugins.
+const OK: i32 = 0;
+const WARNING: i32 = 1;
+const CRITICAL: i32 = 2;
+const UNKNOWN: i32 = 3;
+
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// With `--watch`, the status is computed at least every so many intervals, because rules and
+/// failure timeouts depend on the time.
+const RECHECK_INTERVALS: u32 = 60;
+
+pub fn command() -> Command {
+    cli::command("status", "show whether everything runs, what is wrong, and what to do")
+        .args([
+            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources"]),
+            flag("watch", 'w', "keep showing the current status; end with Ctrl-C"),
+            cli::json().help("print JSON, as the API's /status or /PART does"),
+        ])
+        .after_help(
+            "Exit status: 0 no problem, 1 the cluster is recovering or at risk, 2 you need to act,\n\
+             3 the status cannot be read. Set NO_COLOR to turn colour off.",
+        )
+}
+
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    cli::run(command(), args, |parsed| {
+        show(location, parsed).unwrap_or_else(|why| {
+            print_error(&format!("quorate status: {why}"));
+            UNKNOWN
+        })
+    })
+}
+
+fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
+    let is_terminal = std::io::stdout().is_terminal();
+    let has_colour = is_terminal && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
+    let part = parsed.rest.first().map(String::as_str);
+    let (mut daemons, mut readings) = (Daemons::default(), Readings::default());
+    for round in 0_u32.. {
+        if read(location, &mut daemons, &mut readings)? || round.is_multiple_of(RECHECK_INTERVALS) {
+            let (model, problems) = evaluate(location, &mut readings);
+            let text = match (parsed.has("json"), part) {
+                (true, None) => format!("{}\n", json!(model.status)),
+                (true, Some("problems")) => items(json!(model.problems)),
+                (true, Some("nodes")) => items(json!(model.nodes)),
+                (true, Some(_)) => items(json!(model.resources)),
+                (false, _) => screen::Screen { model: &model, problems: &problems, has_colour }
+                    .text(part, readings.incidents.last()),
+            };
+            if !parsed.has("watch") {
+                output::print_best_effort(&text);
+                return Ok(match model.status.level {
+                    None => OK,
+                    Some(Level::Wait | Level::Watch) => WARNING,
+                    Some(Level::Act) => CRITICAL,
+                });
+            }
+            let clear = if is_terminal && !parsed.has("json") { "\x1b[H\x1b[2J" } else { "" };
+            output::print(&format!("{clear}{text}"))
+                .map_err(|error| format!("could not write output: {error}"))?;
+        }
+        daemons.pause(WATCH_INTERVAL);
+    }
+    Ok(OK)
+}
+
+fn items(items: serde_json::Value) -> String {
+    format!("{}\n", json!({ "items": items, "next": null }))
+}
+
+/// Updates the readings, and returns whether they have changed.
+fn read(
+    location: &CibLocation,
+    daemons: &mut Daemons,
+    readings: &mut Readings,
+) -> Result<bool, String> {
+    if !location.is_local() {
+        let cib = location.open("quorate", OpenMode::ReadOnly).and_then(|mut it| it.document());
+        let cib = cib.map_err(|rc| format!("cannot read the CIB: {rc}"))?;
+        let is_changed = readings.cib.as_deref() != Some(&cib);
+        *readings = Readings::of_cib(cib, &base::paths::host_name());
+        return Ok(is_changed);
+    }
+    if readings.node.is_empty() {
+        readings.node = base::paths::host_name();
+        readings.observed.node = Some(readings.node.clone());
+    }
+    let is_changed = daemons.read(readings, true);
+    if !readings.is_running() && qb::access::advice().is_some() {
+        return Err("the cluster's daemons have denied access".into());
+    }
+    if readings.cib.is_none()
+        && let Some((cib, written)) = stored_cib(base::paths::CIB.path())
+    {
+        (readings.cib, readings.as_of) = (Some(cib), written);
+    }
+    // A remote node has none of these daemons, and Corosync admits only some users.
+    if readings.engine.is_none() && readings.is_running() {
+        readings.observed.daemons_down.clear();
+    }
+    Ok(is_changed)
+}
+
+/// Adds what the web server works out in the background: incidents and simulated failures.
+fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Problem>) {
+    let cib = readings.cib.clone();
+    let secrets = admin::secrets::of(&Vec::from_iter(cib.as_deref()));
+    if location.is_local() {
+        let mut events = timeline::read(&Filter::default()).unwrap_or_default().events;
+        events.iter_mut().for_each(|event| secrets.redact_event(event));
+        readings.incidents = Arc::new(incident::all(&events));
+        readings.observed.lost = incident::lost_nodes(&readings.incidents);
+        let last = Journal::local().tail(1).unwrap_or_default().pop();
+        readings.cursor = last.map(|record| record.event.id).unwrap_or_default();
+    }
+    let mask = |all: &mut [Problem]| all.iter_mut().for_each(|it| secrets.redact_problem(it));
+    readings.observed.not_survived.clear();
+    let (model, problems) = readings.evaluate(cib.as_deref(), &secrets, mask);
+    let idle = cib.as_ref().filter(|_| model.status.live && model.status.at_rest);
+    match idle.and_then(|cib| Survival::simulate(cib, readings.quorum_after_a_loss(), || false)) {
+        Some(survival) if !survival.not_survived.is_empty() => {
+            readings.observed.not_survived = survival.not_survived;
+            readings.evaluate(cib.as_deref(), &secrets, mask)
+        }
+        _ => (model, problems),
+    }
+}

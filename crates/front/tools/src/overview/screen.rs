@@ -1,0 +1,153 @@
+//! The text of `quorate status`.
+
+use base::text::escape_line;
+use status::incident::{Incident, span};
+use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, Time};
+use status::problems::{self, Problem};
+
+/// Limits that keep the overview on one screen.
+const PROBLEMS_MAX: usize = 3;
+const RESOURCES_MAX: usize = 15;
+const NODES_NAMED_MAX: usize = 4;
+/// An older incident is not shown.
+const RECENT_MS: i64 = 86_400_000;
+
+const RED: &str = "1;31";
+const YELLOW: &str = "1;33";
+const GREEN: &str = "32";
+
+pub(super) struct Screen<'a> {
+    pub model: &'a Model,
+    pub problems: &'a [Problem],
+    pub has_colour: bool,
+}
+
+impl Screen<'_> {
+    pub(super) fn text(&self, part: Option<&str>, incident: Option<&Incident>) -> String {
+        let parts = match part {
+            Some("problems") => vec![problems::text(self.problems)],
+            Some("nodes") => vec![table(self.model.nodes.iter().map(node_row))],
+            Some(_) => vec![self.resources(usize::MAX)],
+            None => vec![
+                self.head(),
+                self.worst_problems(),
+                self.resources(RESOURCES_MAX),
+                incident.and_then(last_incident).unwrap_or_default(),
+            ],
+        };
+        Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")
+    }
+
+    fn paint(&self, colour: &str, text: &str) -> String {
+        if self.has_colour { format!("\x1b[{colour}m{text}\x1b[0m") } else { text.to_owned() }
+    }
+
+    fn head(&self) -> String {
+        let status = &self.model.status;
+        let colour = match status.level {
+            None => GREEN,
+            Some(Level::Act) => RED,
+            Some(_) => YELLOW,
+        };
+        let name = status.cluster.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
+        let headline = self.paint(colour, &escape_line(&format!("{name}{}", status.headline)));
+        if !status.live {
+            return format!("{headline}\n");
+        }
+        let counts = status.nodes.iter().filter(|(_, count)| **count > 0).rev();
+        let nodes: Vec<String> = counts.map(|(state, count)| format!("{count} {state}")).collect();
+        let mut facts = vec![format!("Nodes: {}.", nodes.join(", "))];
+        let quorum = &status.quorum;
+        if let (Some(votes), Some(expected), Some(needed)) =
+            (quorum.votes, quorum.expected, quorum.needed)
+        {
+            facts.push(format!("Votes: {votes} of {expected}, {needed} needed."));
+        }
+        facts.push(match (status.fencing.enabled, status.fencing.devices) {
+            (Some(false), _) => "Fencing: disabled.".into(),
+            (_, 0) => "Fencing: no device.".into(),
+            (_, all) => format!("Fence devices: {} of {all} running.", status.fencing.answering),
+        });
+        format!("{headline}\n{}\n", facts.join(" "))
+    }
+
+    fn worst_problems(&self) -> String {
+        let (shown, rest) = self.problems.split_at(self.problems.len().min(PROBLEMS_MAX));
+        let mut text = if shown.is_empty() { String::new() } else { problems::text(shown) };
+        if !rest.is_empty() {
+            text += &format!("and {} more: quorate status problems\n", rest.len());
+        }
+        text
+    }
+
+    /// The services. Beyond `limit`, those that run are left out first.
+    fn resources(&self, limit: usize) -> String {
+        let is_service =
+            |it: &&Resource| it.members.is_empty() && (!it.fence_device || limit == usize::MAX);
+        let mut all: Vec<&Resource> = self.model.resources.iter().filter(is_service).collect();
+        if !self.model.status.live && limit != usize::MAX {
+            // They may run in another partition.
+            return String::new();
+        }
+        let is_healthy = |it: &Resource| {
+            it.state == ResourceState::Running || it.wanted == ResourceRole::Stopped
+        };
+        if all.len() > limit {
+            all.sort_by_key(|it| is_healthy(it));
+        }
+        let rest = all.split_off(all.len().min(limit));
+        let lines = table(all.iter().map(|it| resource_row(it)));
+        let paint = |(line, it): (&str, &&Resource)| match is_healthy(it) {
+            true => format!("{line}\n"),
+            false => self.paint(RED, line) + "\n",
+        };
+        let mut text: String = lines.lines().zip(&all).map(paint).collect();
+        if !rest.is_empty() {
+            text += &format!("and {} more: quorate status resources\n", rest.len());
+        }
+        text
+    }
+}
+
+fn last_incident(incident: &Incident) -> Option<String> {
+    let age = Time::now().ms() - incident.last_recorded.0;
+    let summary = escape_line(&incident.summary);
+    (age < RECENT_MS).then(|| format!("Last incident, {} ago: {summary}\n", span(age)))
+}
+
+fn node_row(node: &Node) -> [String; 3] {
+    let flags = [
+        (node.dc, "DC"),
+        (node.standby, "standby"),
+        (node.maintenance, "maintenance"),
+        (!node.clean, "must be fenced"),
+    ];
+    let flags = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word);
+    [node.name.clone(), node.state.word().into(), Vec::from_iter(flags).join(", ")]
+}
+
+fn resource_row(resource: &Resource) -> [String; 3] {
+    let state = match (resource.state, resource.wanted) {
+        (ResourceState::Stopped, ResourceRole::Stopped) => "disabled",
+        _ if !resource.managed => "unmanaged",
+        (state, _) => state.word(),
+    };
+    let mut instances = Vec::from_iter(&resource.instances);
+    instances.sort_by_key(|it| it.role != ResourceRole::Promoted);
+    let named = instances.iter().take(NODES_NAMED_MAX).map(|it| match it.role {
+        ResourceRole::Promoted => format!("{} (promoted)", it.node),
+        _ => it.node.clone(),
+    });
+    let more = instances.len().checked_sub(NODES_NAMED_MAX).filter(|more| *more > 0);
+    let nodes = named.chain(more.map(|more| format!("and {more} more")));
+    [resource.id.clone(), state.into(), Vec::from_iter(nodes).join(", ")]
+}
+
+/// One line for each row, with aligned columns.
+fn table(rows: impl Iterator<Item = [String; 3]>) -> String {
+    let rows: Vec<[String; 3]> =
+        rows.map(|row| row.map(|it| escape_line(&it).into_owned())).collect();
+    let [a, b] = [0, 1].map(|at| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0));
+    let line = |[name, state, rest]: &[String; 3]| format!("{name:a$}  {state:b$}  {rest}");
+    rows.iter().map(|row| line(row).trim_end().to_owned() + "\n").collect()
+}
