@@ -99,6 +99,12 @@ fn shrunk_clusters_give_the_recorded_outputs() {
     assert!(files.len() > 10, "only {} clusters", files.len());
     files.retain(|file| {
         let cib = xml::parse(&fs::read_to_string(file).unwrap()).unwrap();
+        if std::env::var_os("QUORATE_RECORD").is_some()
+            && !file.with_extension("pacemaker").exists()
+        {
+            let outputs = Simulators::find(&scratch).unwrap().pacemaker(&cib);
+            fs::write(file.with_extension("pacemaker"), outputs.text()).unwrap();
+        }
         let wanted = Outputs::parse(&fs::read_to_string(file.with_extension("pacemaker")).unwrap());
         !wanted.differences(&ours(&scratch, &cib)).is_empty()
     });
