@@ -174,6 +174,10 @@ host_paths! {
     WEB_KEY = "/etc/quorate/web/key.pem";
     /// Further names and addresses for the certificate that the cluster issues.
     WEB_NAMES = "/etc/quorate/web/names";
+    /// While one of these files exists, PAM lets only root log in.
+    NOLOGIN = "/run/nologin";
+    /// See [`NOLOGIN`].
+    NOLOGIN_PERMANENT = "/etc/nologin";
     /// The PAM service of `quorate web`, if the administrator has created one.
     WEB_PAM_SERVICE = "/etc/pam.d/quorate-web";
     /// The socket of the privileged part of `quorate web`.

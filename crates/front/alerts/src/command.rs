@@ -36,8 +36,8 @@ pub fn command() -> Command {
     ];
     let webhook = cli::command("webhook", "post to a chat room, a pager or your own program")
         .before_help(
-            "FORMAT is slack, teams, discord, google-chat, telegram, pagerduty, alertmanager or ntfy, or\n\
-             quorate for signed JSON with all details. By default, the address selects it.",
+            "FORMAT is slack, teams, discord, google-chat, telegram, pagerduty, alertmanager or ntfy.\n\
+             The format quorate is signed JSON with all details. By default, the address selects it.",
         )
         .args(&common)
         .args([

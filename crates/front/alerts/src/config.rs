@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::path::Path;
-use std::time::Duration;
 
 use events::At;
 use status::problems::Level;
@@ -11,6 +10,7 @@ use xml::Element;
 use crate::mail::Mail;
 use crate::message::Message;
 use crate::settings::{Settings, key};
+use crate::undelivered::Undelivered;
 use crate::webhook::Webhook;
 
 pub const WEBHOOK_PROGRAM: &str = "quorate-alert-webhook";
@@ -64,26 +64,6 @@ impl Medium {
             Medium::Webhook => WEBHOOK_PROGRAM,
             Medium::Mail => MAIL_PROGRAM,
         }
-    }
-}
-
-/// Why an attempt failed, and whether to make another.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Undelivered {
-    pub why: String,
-    pub retry: Retry,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Retry {
-    /// The receiver has rejected the message itself.
-    Useless,
-    NotBefore(Duration),
-}
-
-impl From<String> for Undelivered {
-    fn from(why: String) -> Undelivered {
-        Undelivered { why, retry: Retry::NotBefore(Duration::ZERO) }
     }
 }
 

@@ -17,6 +17,7 @@ mod mocks;
 mod sender;
 mod settings;
 mod trigger;
+mod undelivered;
 mod wake;
 mod webhook;
 

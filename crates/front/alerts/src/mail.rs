@@ -12,9 +12,9 @@ use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{Address, SmtpTransport, Transport};
 
-use crate::config::Undelivered;
 use crate::message::Message;
 use crate::settings::{Settings, key};
+use crate::undelivered::Undelivered;
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -14,10 +14,11 @@ use status::View;
 use status::incident::{self, Incident};
 use status::problems::{Kind, Level, Problem};
 
-use crate::config::{Alert, Entry, Name, Retry, Undelivered};
+use crate::config::{Alert, Entry, Name};
 use crate::ledger::{Claim, Decision, Due, Ledger};
 use crate::message::{Content, Message};
 use crate::trigger::Trigger;
+use crate::undelivered::{Retry, Undelivered};
 
 /// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";

@@ -9,11 +9,11 @@ use ring::hmac;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-use crate::config::{Retry, Undelivered};
 use crate::formats::{Format, Post};
 use crate::http::{self, Address};
 use crate::message::{Message, hex};
 use crate::settings::{Settings, key};
+use crate::undelivered::{Retry, Undelivered};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest timeout, and the longest wait that a receiver can ask for.

@@ -74,7 +74,7 @@ fn run_action(
     if !in_maintenance && !force {
         return Err("Not in maintenance mode.".into());
     }
-    let metadata = crate::ra::metadata(&agents, &primitive.agent);
+    let metadata = crate::ra::metadata(agents, &primitive.agent);
     if metadata.is_none_or(|metadata| metadata.action(action).is_none()) {
         return Err(format!("action '{action}' not supported by {}", primitive.agent));
     }

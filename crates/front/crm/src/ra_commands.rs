@@ -54,7 +54,7 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 ));
                 return Outcome::Failed;
             };
-            let Some(metadata) = ra::metadata(&installed, &name) else {
+            let Some(metadata) = ra::metadata(installed, &name) else {
                 return Outcome::Failed;
             };
             console::out(&ra::info(&metadata, &name));

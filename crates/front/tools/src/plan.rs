@@ -168,7 +168,9 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
         |step: &&String| ["clear ", "restart ", "fence "].iter().any(|it| step.starts_with(it));
     let requests =
         predicted.forecast.steps.iter().filter(is_requested).filter(|_| !effects.is_empty());
-    let away = predicted.forecast.away_s.iter();
+    // The estimate is 0 if no earlier action shows how long one takes.
+    let away = predicted.forecast.away_s.iter().filter(|(_, seconds)| **seconds >= 0.05);
+    let is_restart = predicted.forecast.steps.iter().any(|step| step.starts_with("restart "));
     let sections = [
         ("This would change (nothing was changed now)", changes),
         ("This would be done (nothing was done now)", requests.cloned().collect()),
@@ -183,7 +185,14 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     ];
     let sections = sections.iter().filter(|(_, lines)| !lines.is_empty());
     let text = sections.map(|(title, lines)| format!("{title}:\n  {}\n\n", lines.join("\n  ")));
-    text.collect::<String>() + &whatif::text(&predicted.report, false)
+    let reaction = whatif::text(&predicted.report, false);
+    // The command does a restart itself, so the simulation has no action for it.
+    let reaction = if is_restart {
+        reaction.replace("The cluster has nothing to do.\n\n", "")
+    } else {
+        reaction
+    };
+    text.collect::<String>() + &reaction
 }
 
 #[cfg(test)]

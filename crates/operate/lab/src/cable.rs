@@ -116,7 +116,7 @@ fn raise_priority() {
 fn forward(ends: &[OwnedFd; 2], impairment: &Impairment, seed: u64) {
     raise_priority();
     let mut numbers = Xorshift(seed | 1);
-    let mut rng = move |bound: u32| ((numbers.next() >> 32) as u32) % bound.max(1);
+    let mut rng = move |bound: u32| ((numbers.draw() >> 32) as u32) % bound.max(1);
     let mut waiting = Waiting::new();
     let mut frames = 0u64;
     let mut buffer = vec![0u8; FRAME_MAX];

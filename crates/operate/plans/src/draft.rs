@@ -1,6 +1,6 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Section, commands, configure, simulate};
+use crate::{Effect, FenceAction, Host, Op, Section, commands, configure};
 use admin::attributes::NodeMode;
 use admin::cluster::Cluster;
 use admin::error::AdminError;
@@ -270,7 +270,7 @@ impl Draft<'_> {
 
     fn leave_mode(&mut self, node: &str, mode: NodeMode) -> Result<()> {
         let name = mode.attribute();
-        if simulate::has_transient(&self.cib, node, name) {
+        if has_transient(&self.cib, node, name) {
             // The attribute manager does not apply the caller's ACLs, so write access to the node
             // is checked here. `require_fencing` checks exactly that.
             self.host.require_fencing(self.real, node).map_err(|_| Error::denied())?;
@@ -410,4 +410,12 @@ pub fn confirm_off_warning(node: &str) -> String {
         "If {node} still runs, two nodes may write to the same data and destroy it. Check that it \
          has no power."
     )
+}
+
+fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
+    let states = cib.child("status").into_iter().flat_map(Element::children);
+    let own = states.filter(|state| state.get("uname") == Some(node));
+    let mut pairs =
+        own.filter_map(|it| it.child("transient_attributes")).flat_map(Element::descendants);
+    pairs.any(|pair| pair.get("name") == Some(name))
 }

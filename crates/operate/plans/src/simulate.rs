@@ -15,14 +15,6 @@ use xml::Element;
 
 use status::secrets::Secrets;
 
-pub(crate) fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
-    let states = cib.child("status").into_iter().flat_map(Element::children);
-    let own = states.filter(|state| state.get("uname") == Some(node));
-    let mut pairs =
-        own.filter_map(|it| it.child("transient_attributes")).flat_map(Element::descendants);
-    pairs.any(|pair| pair.get("name") == Some(name))
-}
-
 /// What the cluster would do after a change.
 pub struct Prediction {
     /// The resources, nodes, constraints and option sets that change.
@@ -81,7 +73,7 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
         else {
             continue;
         };
-        let has_score = state.nodes.iter().any(|node| node.attrs.get(&*name).is_some());
+        let has_score = state.nodes.iter().any(|node| node.attrs.get(&name).is_some());
         let runs = leaves.iter().any(|leaf| !state.rscs[*leaf].active.is_empty());
         let was_enabled = was.find_resource(id).is_some_and(|old| !was.is_disabled(old));
         if has_score || runs || was_enabled || state.is_disabled(clone) {

@@ -139,7 +139,7 @@ fn a_full_disk_is_an_error() {
     {
         let mut command = folder.command("quorate", &[&["import"], args].concat());
         let output = command.stdout(fs::File::create("/dev/full").unwrap()).output().unwrap();
-        assert_eq!(output.status.code(), Some(1), "{args:?}");
+        assert_eq!(output.status.code(), Some(if args == ["--help"] { 74 } else { 1 }), "{args:?}");
         assert!(String::from_utf8_lossy(&output.stderr).contains("No space left"), "{output:?}");
     }
 }

@@ -63,7 +63,7 @@ fn outputs_match_the_golden_files() {
 fn exit_statuses_and_messages() {
     let input = here().join("shop.xml");
     for (words, exit, message) in [
-        ("explain", 64, "name a resource"),
+        ("explain", 64, "<NAME>"),
         ("explain nope", 105, "there is no resource, node or action `nope`"),
         ("explain web --on nope", 105, "there is no node `nope`"),
         ("explain #0", 105, "`#0`"),
@@ -72,7 +72,7 @@ fn exit_statuses_and_messages() {
         ("whatif --resource-fail nope", 105, "there is no resource `nope`"),
         ("whatif --resource-fail report", 64, "does not run"),
         ("whatif --quorum maybe", 64, "neither yes nor no"),
-        ("whatif alpha", 64, "give events as options"),
+        ("whatif alpha", 64, "alpha"),
         ("whatif --op-fail x", 64, "Invalid operation spec"),
         ("whatif --cib /does/not/exist", 66, "/does/not/exist"),
         ("survive --failures 3", 64, "not a number from 1 to 2"),

@@ -73,6 +73,13 @@ fn documented_commands_and_options_exist() {
             let mut of: Vec<&str> = vec![first];
             if *first == "quorate" {
                 of.extend(words.get(1).filter(|word| !word.starts_with('-')));
+                for word in words.iter().skip(2).take(2) {
+                    let list = ask(&[&of[..], &["--help"]].concat()).1;
+                    if !list.contains("Commands:") || !list.contains(&format!("\n  {word} ")) {
+                        break;
+                    }
+                    of.push(word);
+                }
             }
             let key: Vec<String> = of.iter().map(|word| (*word).to_owned()).collect();
             let (is_there, help) = helps.entry(key).or_insert_with(|| help(&of));

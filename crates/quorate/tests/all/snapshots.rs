@@ -90,6 +90,11 @@ fn upgrades() {
 }
 
 #[test]
+fn plans() {
+    check("plans");
+}
+
+#[test]
 fn import() {
     check("import");
 }

@@ -12,7 +12,7 @@ use lab::{name, wait_until};
 
 const AGENT: &str = include_str!("../../agents/fence_lab_switch");
 const SWITCH: &str = include_str!("../../agents/switch");
-const NODES: &str = "pcmk_host_list=\"pacemaker01 pacemaker02 pacemaker03\"";
+pub(super) const NODES: &str = "pcmk_host_list=\"pacemaker01 pacemaker02 pacemaker03\"";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     agents_everywhere(runner)?;

@@ -192,10 +192,10 @@ fn check_growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(),
 
 /// Returns random bytes, half of the time prefixed with `header`.
 fn random_packet(rng: &mut Xorshift, header: &[u8]) -> Vec<u8> {
-    let length = (rng.next() % 1400) as usize;
+    let length = (rng.draw() % 1400) as usize;
     let mut bytes: Vec<u8> =
-        if rng.next().is_multiple_of(2) { header.to_vec() } else { Vec::new() };
-    bytes.extend((0..length).map(|_| (rng.next() >> 24) as u8));
+        if rng.draw().is_multiple_of(2) { header.to_vec() } else { Vec::new() };
+    bytes.extend((0..length).map(|_| (rng.draw() >> 24) as u8));
     bytes
 }
 
@@ -214,9 +214,9 @@ fn udp_noise(until: Instant) -> u64 {
     let mut noise = Xorshift(0x9e37_79b9_7f4a_7c15);
     let mut sent = 0;
     while Instant::now() < until {
-        let header = totem_header((noise.next() % 8) as u8);
+        let header = totem_header((noise.draw() % 8) as u8);
         let bytes = random_packet(&mut noise, &header);
-        let target = match noise.next() % 4 {
+        let target = match noise.draw() % 4 {
             0 => Ipv4Addr::new(239, 255, 100, 0),
             n => address(n as usize),
         };

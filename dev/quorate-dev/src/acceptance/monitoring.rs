@@ -216,7 +216,7 @@ fn failed_start(runner: &mut Runner) {
 
 fn lost_node(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
-    let patterns = ["watch pacemaker03 is offline.", "watch One more failure ends quorum"];
+    let patterns = ["pacemaker03 was lost at ", "No vote is left to spare"];
     wait(runner, "the loss of a node is mailed", 1, "cat /run/lab/mails", &patterns);
     runner.step("its fencing is confirmed", 1, "stonith_admin --confirm pacemaker03").check();
     let fenced = r#"max(quorate_fencing_total{target="pacemaker03", result="ok"})"#;

@@ -60,7 +60,11 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("changes.md", "quorate changes", Tested::Here(two_changes)),
     ("changes.md", "quorate undo", Tested::Here(last_but_one)),
     ("troubleshooting.md", "quorate doctor", Tested::Here(without_devices)),
-    ("history.md", "crm history", Tested::By("dev/quorate-dev/src/acceptance/history.rs")),
+    (
+        "history.md",
+        "quorate incident",
+        Tested::By("dev/quorate-dev/src/acceptance/web/incidents.rs"),
+    ),
     ("history.md", "quorate timeline", Tested::By("dev/quorate-dev/src/acceptance/timeline.rs")),
     ("import.md", "quorate import", Tested::By("dev/quorate-dev/src/acceptance/import.rs")),
     ("reference.md", "cibadmin --replace", Tested::Here(oversized)),

@@ -87,7 +87,8 @@ pub(super) fn check_name(name: &str) -> Result<(), AuthError> {
 pub fn parse_lifetime(text: &str) -> Result<Duration, AuthError> {
     // A bare number could mean days, and `m` months.
     let is_clear = !text.ends_with(|c: char| c.is_ascii_digit() || matches!(c, 'm' | 'M'));
-    base::interval::parse_span(text).filter(|_| is_clear).ok_or_else(|| {
+    let is_finite = |span: &Duration| span.as_micros() < u64::MAX.into();
+    base::interval::parse_span(text).filter(|span| is_clear && is_finite(span)).ok_or_else(|| {
         AuthError::Invalid(
             "Invalid lifetime: use a number with s, min, h, d, w or y, such as 90d.".into(),
         )

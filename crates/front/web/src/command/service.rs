@@ -214,7 +214,7 @@ fn custom_identity() -> Option<Result<Identity, String>> {
 }
 
 fn has_nologin() -> bool {
-    ["/run/nologin", "/etc/nologin"].iter().any(|file| paths::root().join(&file[1..]).exists())
+    paths::NOLOGIN.path().exists() || paths::NOLOGIN_PERMANENT.path().exists()
 }
 
 fn check(request: &Request, user: String) -> Verdict {

@@ -186,3 +186,19 @@ tests:
       exp_annotations:
         summary: "shop: the cluster is in maintenance mode and recovers nothing"
         description: "Maintenance mode has been on for 8 hours or more. If the work is done, run 'crm maintenance off'."
+
+- name: a node is fenced
+  interval: 1m
+  input_series:
+  - series: 'quorate_fencing_total{job="shop",instance="a:9664",target="b",result="ok"}'
+    values: 0x3 1x30
+  alert_rule_test:
+  - alertname: NodeFenced
+    eval_time: 5m
+    exp_alerts:
+    - exp_labels: {job: shop, severity: ticket, target: b}
+      exp_annotations:
+        summary: "shop: b was fenced"
+        description: "'quorate incident' shows what failed, what moved and for how long it was down."
+  - alertname: NodeFenced
+    eval_time: 25m

@@ -92,7 +92,10 @@ pub fn read() -> Result<(Vec<Incident>, Vec<Unreachable>), String> {
 /// [`incident::still_wrong`], without secrets.
 pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
     let wrong = incident::still_wrong(incident, view);
-    let secrets = (!wrong.is_empty()).then(|| crate::secrets::of(&[&view.cib])).unwrap_or_default();
+    if wrong.is_empty() {
+        return wrong;
+    }
+    let secrets = crate::secrets::of(&[&view.cib]);
     wrong.iter().map(|text| secrets.redact(text)).collect()
 }
 

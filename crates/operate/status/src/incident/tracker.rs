@@ -329,6 +329,12 @@ impl Tracker {
         let EventData::Action { resource, interval_s, .. } = &event.data else { return };
         let id = base_id(resource);
         let service = self.services.entry(id.into()).or_default();
+        // The journal may not reach back to the start, but a recurring monitor implies one.
+        let is_unknown =
+            service.up.is_none() && service.stopped.is_none() && service.down_in.is_none();
+        if is_unknown && *interval_s > 0.0 && service.provision == Provision::Started {
+            service.serving.insert(event.node.clone());
+        }
         // The monitor's previous run was the last sign of life.
         let since = Since::between(begun - ms(*interval_s).max(0), now).not_before(service.up);
         let is_same = |case: &Case| {

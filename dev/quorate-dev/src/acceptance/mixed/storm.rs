@@ -40,7 +40,7 @@ struct Rng(Xorshift);
 
 impl Rng {
     fn below(&mut self, bound: u64) -> u64 {
-        (self.0.next() >> 33) % bound.max(1)
+        (self.0.draw() >> 33) % bound.max(1)
     }
 
     fn fault(&mut self) -> Fault {

@@ -92,6 +92,7 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     let stream = Stream::open(api.get("/events"), runner.lab.shared().join("events"))?;
     stream.check(runner, "a stream opens", &["subscribed"]);
     changes(runner, &api);
+    same_as_the_shell(runner, &api)?;
     failure(runner, &api)?;
     access_control(runner, &web)?;
     lost_daemons(runner, &api)?;
@@ -105,6 +106,45 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     );
     api.shows(runner, "the fencing is an incident", "/incidents", &[&name(3)]);
     random_requests(runner, &web)
+}
+
+/// Each operation and the shell command that its plan names must give the same configuration.
+fn same_as_the_shell(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
+    let (resource, node) = ("web", name(3));
+    let of_resource = |op| json!({"op": op, "resource": resource});
+    let of_node = |op| json!({"op": op, "node": node});
+    let ops = [
+        of_resource("stop"),
+        of_resource("start"),
+        of_resource("unmanage"),
+        of_resource("manage"),
+        json!({"op": "move", "resource": resource, "to": node}),
+        json!({"op": "ban", "resource": resource, "node": name(1)}),
+        of_resource("clear"),
+        of_node("standby"),
+        of_node("online"),
+        of_node("maintenance"),
+        of_node("ready"),
+        json!({"op": "set", "resource": resource, "section": "meta", "name": "priority", "value": "2"}),
+        json!({"op": "set", "resource": resource, "section": "meta", "name": "priority", "value": null}),
+        json!({"op": "set", "node": node, "name": "rack", "value": "7"}),
+        json!({"op": "set", "name": "cluster-delay", "value": "70s"}),
+    ];
+    let configuration = "crm_resource --wait && cibadmin -Q -o configuration";
+    for op in ops {
+        output(runner, 1, &format!("{configuration} >/run/before.xml"))?;
+        let plan = api.post("/plans").json(&json!({"do": [op]}).to_string()).send().json();
+        let commands = plan["commands"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let commands = Vec::from_iter(commands).join(" && ");
+        api.change(&json!([op]));
+        let line = format!(
+            "{configuration} >/run/api.xml && ! cmp -s /run/before.xml /run/api.xml && \
+             cibadmin -R -o configuration -x /run/before.xml && crm_resource --wait && \
+             {commands} && {configuration} | diff /run/api.xml -"
+        );
+        runner.step(&format!("{op} equals `{commands}`"), 1, &line).check();
+    }
+    Ok(())
 }
 
 fn changes(runner: &mut Runner, api: &Api<'_>) {

@@ -4,6 +4,7 @@
 pub(super) mod access;
 pub(super) mod api;
 pub(super) mod http;
+pub(super) mod incidents;
 pub(super) mod page;
 
 use std::io;

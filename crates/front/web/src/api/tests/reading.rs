@@ -19,7 +19,7 @@ fn action(cluster: &Cluster, at_s: i64, resource: &str, task: &str, result: Acti
     let data = EventData::Action {
         resource: resource.into(),
         task: task.into(),
-        interval_s: 0.0,
+        interval_s: if task == "monitor" { 2.0 } else { 0.0 },
         result,
         code: 0,
         says: Some("the password hunter2-db is wrong".into()),
@@ -140,7 +140,7 @@ async fn no_route_reveals_a_secret_or_a_hidden_resource_or_lets_a_reader_write()
     cluster.fail_db();
     action(&cluster, 0, "db", "start", ActionResult::Failed);
     action(&cluster, 1, "hidden", "start", ActionResult::Failed);
-    let incident = cluster.get("/incidents").await.each("id")[0].to_owned();
+    let incident = cluster.get("/incidents").await.each("id")[1].to_owned();
     let (before, description) = (cluster.cib(), cluster.get("/openapi.json").await.json);
     let mut tried = 0;
     for (path, method, operation) in operations(&description) {
@@ -207,7 +207,7 @@ async fn a_stream_resumes_without_gaps_or_duplicates() {
     let listed = cluster.get("/events?resource=db&limit=2").await;
     assert_eq!(listed.each("task"), ["monitor", "stop"]);
     assert_eq!(cluster.get(listed.json["next"].as_str().unwrap()).await.each("task"), ["start"]);
-    assert_eq!(cluster.get("/incidents").await.json["items"][0]["away_s"], json!({"db": 4.0}));
+    assert_eq!(cluster.get("/incidents").await.json["items"][0]["away_s"], json!({"db": 6.0}));
     let headers = [("accept", "text/event-stream"), ("last-event-id", listed.each("id")[0])];
     let response =
         cluster.respond(&token(Role::Read), "GET /events?resource=db", &headers, "").await;
