@@ -130,7 +130,9 @@ fn same_as_the_shell(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
         json!({"op": "set", "node": node, "name": "rack", "value": "7"}),
         json!({"op": "set", "name": "cluster-delay", "value": "70s"}),
     ];
-    let configuration = "crm_resource --wait && cibadmin -Q -o configuration";
+    // The order of attributes has no meaning.
+    let configuration = "crm_resource --wait && cibadmin -Q -o configuration | python3 -c \
+        'import sys, xml.etree.ElementTree as xml; print(xml.canonicalize(sys.stdin.read()))'";
     for op in ops {
         output(runner, 1, &format!("{configuration} >/run/before.xml"))?;
         let plan = api.post("/plans").json(&json!({"do": [op]}).to_string()).send().json();
