@@ -1,4 +1,5 @@
-//! Tests the problem list, metrics, health checks and alerts, with Debian's Prometheus.
+//! Tests the problem list, metrics, health checks and alerts, with Debian's Prometheus,
+//! Alertmanager and tinyproxy.
 
 use std::io;
 use std::path::Path;
@@ -34,8 +35,9 @@ const EXPORTER_QUERIES: &[(&str, &str)] = &[
 ];
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    if !Path::new("/usr/bin/prometheus").exists() {
-        runner.score.skipped.push("monitoring needs Debian's package prometheus".into());
+    let programs = ["prometheus", "prometheus-alertmanager", "tinyproxy"];
+    if let Some(name) = programs.iter().find(|it| !Path::new("/usr/bin").join(it).exists()) {
+        runner.score.skipped.push(format!("monitoring needs Debian's program {name}"));
         return Ok(());
     }
     start(runner)?;
@@ -58,6 +60,10 @@ fn wait(runner: &mut Runner, name: &str, host: usize, line: &str, patterns: &[&s
 fn query(runner: &mut Runner, name: &str, expression: &str, pattern: &str) {
     let line = format!("promtool query instant http://{}:9090 '{expression}'", address(1));
     wait(runner, name, 1, &line, &[pattern]);
+}
+
+fn alertmanager_query() -> String {
+    format!("amtool alert query --alertmanager.url=http://{}:9093", address(1))
 }
 
 fn scrape(host: usize) -> String {
@@ -92,6 +98,22 @@ fn start(runner: &mut Runner) -> io::Result<()> {
         &format!("--web.listen-address={}:9090", address(1)),
     ];
     runner.lab.start(1, &prometheus, "/var/log/prometheus.out")?;
+    runner.lab.share("alertmanager.yml", "route: {receiver: none}\nreceivers: [{name: none}]\n")?;
+    let alertmanager = [
+        "prometheus-alertmanager",
+        "--config.file=/run/lab/alertmanager.yml",
+        "--storage.path=/var/lib/alertmanager-test",
+        "--cluster.listen-address=",
+        &format!("--web.listen-address={}:9093", address(1)),
+    ];
+    runner.lab.start(1, &alertmanager, "/var/log/alertmanager.out")?;
+    let proxy = format!("Listen {}\nPort 8888\nBasicAuth ops open-sesame\n", address(1));
+    runner.lab.share("tinyproxy.conf", &proxy)?;
+    runner.lab.start(
+        1,
+        &["tinyproxy", "-d", "-c", "/run/lab/tinyproxy.conf"],
+        "/var/log/proxy.out",
+    )?;
     let receivers = ["/run/lab/receivers.py", &address(1).to_string(), "/run/lab"];
     runner.lab.start(1, &receivers, "/var/log/receivers.out")?;
     for n in 1..=3 {
@@ -152,6 +174,11 @@ fn add_alerts(runner: &mut Runner) {
     );
     let line = format!("quorate alert add webhook http://{host}:8080/busy");
     runner.step("a third alert gets an unused name", 1, &line).has(&["alert webhook-2"]).check();
+    let line = format!(
+        "quorate alert add webhook http://{host}:9093/api/v2/alerts --name pager \
+         --proxy http://ops:open-sesame@{host}:8888"
+    );
+    runner.step("an alert for Alertmanager is added, with a proxy", 1, &line).check();
     runner
         .step(
             "no listing shows the secret part of the URL",
@@ -159,7 +186,7 @@ fn add_alerts(runner: &mut Runner) {
             "quorate alert list; crm configure show",
         )
         .has(&["webhook *act *http://*:8080/", "alert webhook *quorate-alert-webhook"])
-        .lacks(&["s3cret"])
+        .lacks(&["s3cret", "open-sesame"])
         .check();
 }
 
@@ -202,6 +229,9 @@ fn failed_start(runner: &mut Runner) {
         "cat /run/lab/posts",
         &["/busy *any node"],
     );
+    let firing = format!("resource_stopped *modern: {text}");
+    wait(runner, "Alertmanager has the problem", 1, &alertmanager_query(), &[&firing]);
+    wait(runner, "  it came through the proxy", 1, "cat /var/log/proxy.out", &[":9093"]);
     let subject = format!("Subject: modern: {text}");
     wait(runner, "the problem is mailed", 1, "cat /run/lab/mails", &[&subject, says]);
     let results = ["\"alert\":\"webhook-2\"*503", "\"alert\":\"webhook-2\"*any node"];
@@ -239,6 +269,8 @@ fn recovery(runner: &mut Runner) {
     runner.step("web is repaired", 1, line).check();
     let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web cannot start on any node.";
     wait(runner, "the webhook receives the end of the problem", 1, "cat /run/lab/posts", &[over]);
+    let step = runner.step("Alertmanager resolves the problem", 1, &alertmanager_query());
+    step.has(&["Alertname"]).lacks(&["resource_stopped"]).within(LIMIT).check();
     let line = "echo $(grep -c '^/s3cret.*is configured to fail' /run/lab/posts) in all";
     runner.step("  the webhook received the failure only once", 1, line).has(&["1 in all"]).check();
     let line = "quorate alert remove webhook-2 && quorate alert list";

@@ -112,7 +112,23 @@ impl Test<'_> {
         let status = self.runner.step("  the loss is one problem", 2, "quorate status");
         let status = status.has(&["pacemaker03 was lost at * and fenced."]);
         status.lacks(&["watch One more failure"]).fails().check();
+        self.same_as_the_api()?;
         self.runner.start_all()
+    }
+
+    fn same_as_the_api(&mut self) -> io::Result<()> {
+        for part in ["status", "nodes", "resources", "problems"] {
+            let line = format!("quorate status {} --json || true", part.replace("status", ""));
+            let mut ours: Value = serde_json::from_str(&output(self.runner, 1, &line)?)?;
+            let mut api: Value = serde_json::from_str(&self.get(&format!("/api/v1/{part}"))?)?;
+            for answer in [&mut ours, &mut api].into_iter().filter_map(Value::as_object_mut) {
+                // The time of the reading, and the position in the server's stream of events.
+                answer.retain(|key, _| !["as_of", "cursor"].contains(&key.as_str()));
+            }
+            let result = (ours == api).then_some(()).ok_or_else(|| format!("{ours}\n{api}"));
+            self.runner.verdict(&format!("  quorate status --json equals /{part}"), result);
+        }
+        Ok(())
     }
 
     fn failed_monitor(&mut self) -> io::Result<()> {
