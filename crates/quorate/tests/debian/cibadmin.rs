@@ -424,9 +424,15 @@ pub fn normalize(text: &str) -> String {
         document.unset(name);
     }
     document.child_or_new("status");
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() as i64;
     document.for_each_mut(&mut |element| {
         if let Some(kind) = element.unset("object_type") {
             element.set("object-type", kind);
+        }
+        // The two commands may run in different seconds.
+        let granted = element.get("last-granted").and_then(|it| it.parse::<i64>().ok());
+        if granted.is_some_and(|at| (0..600).contains(&(now - at))) {
+            element.set("last-granted", "now");
         }
         element.sort_attrs();
     });
