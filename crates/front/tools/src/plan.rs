@@ -1,6 +1,6 @@
 //! `--plan`: what a command would change, and what the cluster would do about it.
 
-use admin::describe::describe;
+use admin::describe::{self, Detail};
 use admin::plan::{DryRun, Outcome};
 use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
@@ -157,7 +157,7 @@ pub(crate) fn preview(
 fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     let Outcome { before, after, is_live } = outcome;
     let secrets = admin::secrets::of(&[&before, &after]);
-    let changes = describe(&before, &after, &secrets);
+    let changes = describe::lines(&before, &after, &secrets, Detail::Whole);
     if changes.is_empty() && effects.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }

@@ -15,10 +15,32 @@ pub fn summarize(before: &Element, after: &Element, secrets: &Secrets) -> Vec<St
     lines.iter().map(|line| base::text::escape_line(line).into_owned()).collect()
 }
 
-/// Like [`describe`], without the indentation and without the status section.
-pub fn describe_change(before: &Element, after: &Element, secrets: &Secrets) -> Vec<String> {
+/// How much the line of a new object says.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    /// Its kind and id. The lists of past changes have this.
+    Name,
+    /// Also its agent, parameters and members. Plans have this.
+    Whole,
+}
+
+/// Like [`lines`], without the indentation and without the status section.
+pub fn describe_change(
+    before: &Element,
+    after: &Element,
+    secrets: &Secrets,
+    detail: Detail,
+) -> Vec<String> {
     let [before, after] = [before, after].map(status::secrets::without_status);
-    describe(&before, &after, secrets).iter().map(|line| line.trim_start().to_owned()).collect()
+    lines(&before, &after, secrets, detail)
+        .iter()
+        .map(|line| line.trim_start().to_owned())
+        .collect()
+}
+
+/// [`lines`] for a past change.
+pub fn describe(before: &Element, after: &Element, secrets: &Secrets) -> Vec<String> {
+    lines(before, after, secrets, Detail::Name)
 }
 
 /// A copy of the CIB with long values truncated. A digest is appended, so values that differ only
@@ -39,7 +61,7 @@ fn truncated(cib: &Element) -> Element {
 }
 
 /// The lines begin with `+` for a new object, `-` for a deleted one, and else with two spaces.
-pub fn describe(before: &Element, after: &Element, secrets: &Secrets) -> Vec<String> {
+pub fn lines(before: &Element, after: &Element, secrets: &Secrets, detail: Detail) -> Vec<String> {
     let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
     let line = |change: patch::Change<'_>| {
         let owner = owner(change.path).map(|id| {
@@ -51,6 +73,7 @@ pub fn describe(before: &Element, after: &Element, secrets: &Secrets) -> Vec<Str
         let former = || before.descendants().find(|it| id.is_some() && it.id() == id);
         let name = |element| name(element, owner, secrets);
         Some(match change.operation {
+            "create" if detail == Detail::Name => format!("+ {}", name(change.element?)),
             "create" => format!("+ {}{}", name(change.element?), content(change.element?, secrets)),
             "delete" => format!("- {}", name(former()?)),
             "move" => format!("  {} was reordered", id?),
@@ -162,7 +185,12 @@ mod tests {
 
     fn lines(before: &str, after: &str) -> Vec<String> {
         let cib = |text| xml::parse(&format!("<cib><configuration>{text}</configuration></cib>"));
-        describe(&cib(before).unwrap(), &cib(after).unwrap(), &Secrets::default())
+        super::lines(
+            &cib(before).unwrap(),
+            &cib(after).unwrap(),
+            &Secrets::default(),
+            Detail::Whole,
+        )
     }
 
     #[test]

@@ -233,13 +233,7 @@ mod tests {
             .collect();
         assert_eq!(
             descriptions,
-            [
-                vec!["- primitive a"],
-                vec![
-                    "  a: fake=2 (was 1)",
-                    "+ primitive b ocf:heartbeat:Dummy fake=1 password=******"
-                ]
-            ]
+            [vec!["- primitive a"], vec!["  a: fake=2 (was 1)", "+ primitive b"]]
         );
         cluster.change(&dummy("b", "2"));
         let step = cluster.journal.walk(&cluster.cib).unwrap().next().unwrap();

@@ -1,6 +1,7 @@
 //! Makes a plan from operations.
 
 use crate::{Effect, Host, Op, Plan, Prediction, commands, configure};
+use admin::describe::{Detail, describe_change};
 use admin::review::{Force, Refusal, Review};
 use cib::merge;
 use scheduler::whatif::Placement;
@@ -95,7 +96,7 @@ pub fn propose(
     let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
-    let changes = admin::describe::describe_change(&read, &wanted, &secrets);
+    let changes = describe_change(&read, &wanted, &secrets, Detail::Whole);
     if changes.is_empty() && merge::patch(&read, &wanted).is_none() {
         wanted = read.clone();
     } else {

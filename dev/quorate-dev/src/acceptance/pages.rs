@@ -56,7 +56,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("first-cluster.md", "", Tested::By("tests/machines/first-cluster")),
     ("explain.md", "quorate", Tested::By("crates/quorate/tests/all/insight.rs")),
     ("changes.md", "crm configure", Tested::Here(conflict)),
-    ("changes.md", "crm --plan resource move", Tested::Here(as_shown)),
+    ("changes.md", "crm --plan resource move", Tested::Here(without_estimate)),
     ("changes.md", "quorate changes", Tested::Here(two_changes)),
     ("changes.md", "quorate undo", Tested::Here(last_but_one)),
     ("troubleshooting.md", "quorate doctor", Tested::Here(without_devices)),
@@ -202,6 +202,11 @@ fn recipe(page: &str) -> Vec<String> {
 
 fn as_shown(_: &mut Runner, example: &Example) -> io::Result<String> {
     Ok(example.command.clone())
+}
+
+/// A plan estimates the downtime only if the resource's last actions took a noticeable time.
+fn without_estimate(_: &mut Runner, example: &Example) -> io::Result<String> {
+    Ok(format!("{} | sed '/^Expected downtime:/,/^$/d'", example.command))
 }
 
 /// Another administrator commits a different value first.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use admin::describe::describe_change;
+use admin::describe::{Detail, describe_change};
 use cib::journal::{Journal, Step};
 use cib::store::Store;
 use xml::Element;
@@ -116,7 +116,7 @@ fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) ->
             *cib = readable.unwrap_or_else(|| Element::new("cib"));
         }
     }
-    let changes = describe_change(&before, &after, &secrets);
+    let changes = describe_change(&before, &after, &secrets, Detail::Name);
     if restricted.is_some() && changes.is_empty() {
         return None;
     }
