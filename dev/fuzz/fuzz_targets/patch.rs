@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use libfuzzer_sys::fuzz_target;
-use generate::{Dice, random};
+use generate::{Dice, wild};
 
 fuzz_target!(|data: &[u8]| {
     if let Ok(text) = std::str::from_utf8(data)
@@ -18,7 +18,7 @@ fuzz_target!(|data: &[u8]| {
         return;
     }
     let (first, second) = data.split_at(data.len() / 2);
-    let (old, mut new) = (random(&mut Dice::of(first)), random(&mut Dice::of(second)));
+    let (old, mut new) = (wild(&mut Dice::of(first)), wild(&mut Dice::of(second)));
     new.set("epoch", "2");
     if let Some(patch) = cib::diff::diff(&old, &new) {
         let _ = Arc::new(&patch);

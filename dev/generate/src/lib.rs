@@ -1,14 +1,15 @@
-//! Generates CIBs: large regular ones for benchmarks ([`big`]), and small random ones for property
-//! tests and fuzzing ([`random()`], [`plausible`] and [`healthy`]). [`mixed()`] generates
-//! medium-sized ones for the comparison with Pacemaker.
+//! Generates CIBs: random ones for property tests, fuzzing and the comparison with Pacemaker
+//! ([`realistic`], [`healthy`], [`wild`]), and regular ones of any size for benchmarks ([`big()`],
+//! [`sample`]). All of them, and the simulator's, consist of [`parts`].
 //!
-//! The generators are deterministic, so measurements and failures can be reproduced.
+//! The result is deterministic, so measurements and failures can be reproduced.
 
 mod big;
-mod mixed;
+mod dice;
+pub mod parts;
 mod random;
 pub mod sample;
 
 pub use big::{State, big};
-pub use mixed::mixed;
-pub use random::{Dice, healthy, plausible, random};
+pub use dice::Dice;
+pub use random::{NOW, healthy, realistic, wild};

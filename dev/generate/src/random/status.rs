@@ -1,314 +1,338 @@
-//! Generates a random status section: node states, resource histories and tickets.
-
-use std::collections::BTreeMap;
+//! Generates the status section of a random cluster: the state of each node, and where each
+//! resource runs.
 
 use xml::Element;
 
-use super::Generator;
+use super::history::History;
+use super::{Generator, NOW, Pairs, pair};
+use crate::parts;
+use scheduler::Cluster;
+use scheduler::ids::{NodeIx, RscIx};
+use scheduler::model::{Role, Variant};
 
-/// The digest of a non-recurring operation without parameters.
-const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Membership {
+    Online,
+    Offline,
+    /// It left without shutting down, so it is unclean.
+    Lost,
+    Pending,
+    /// It has no `node_state`.
+    Unseen,
+}
 
-/// The digest of a recurring operation without parameters, which still includes the timeout.
-const ONLY_THE_DEFAULT_TIMEOUT: &str = "4811cef7f7f94e3a35a70be7916cb2fd";
+/// Where resources run, while that is being decided.
+struct Layout<'c> {
+    cluster: &'c Cluster,
+    /// Cluster nodes that have a history.
+    members: Vec<NodeIx>,
+    /// `members`, and the remote and guest nodes that are connected.
+    hosts: Vec<NodeIx>,
+    histories: Vec<History>,
+}
 
-/// Maps each active (resource, node) pair to whether the resource is promoted there.
-type ActiveNodes = BTreeMap<(String, String), bool>;
+impl Layout<'_> {
+    fn hosts_for(&self, rsc: RscIx) -> Vec<NodeIx> {
+        let is_special = self
+            .cluster
+            .any_in(rsc, &|r| r.fence_device || r.is_connection || !r.launched.is_empty());
+        if is_special { self.members.clone() } else { self.hosts.clone() }
+    }
 
-/// The base for all timestamps.
-const EPOCH: usize = 1_700_000_000;
+    fn add(&mut self, rsc: RscIx, node: NodeIx, role: Role) {
+        let name = self.cluster.printable_id(rsc).to_owned();
+        if !self.histories.iter().any(|known| known.node == node && known.name == name) {
+            self.histories.push(History::new(rsc, node, name, role));
+        }
+    }
+}
 
 impl Generator<'_, '_> {
-    pub(super) fn status(&mut self) -> Element {
-        let mut status = Element::new("status");
-        if self.dice.once_in(4) {
-            let mut ticket = Element::new("ticket_state").with("id", "t1");
-            ticket.set("granted", self.dice.pick(&["true", "false"]));
-            if self.dice.once_in(3) {
-                ticket.set("standby", "true");
-            }
-            status.push(Element::new("tickets").with_child(ticket));
+    pub(super) fn status(&mut self, cluster: &Cluster) -> Element {
+        let mut states = Vec::new();
+        for node in cluster.nodes.ids().filter(|node| !cluster.is_remote_kind(*node)) {
+            states.push((
+                node,
+                if states.is_empty() { Membership::Online } else { self.membership() },
+            ));
         }
-        let fresh = self.healthy || self.dice.once_in(4);
-        let arbitrary = self.arbitrary;
-        let active_nodes =
-            if fresh || arbitrary { ActiveNodes::new() } else { self.active_nodes() };
-        for (at, name) in self.nodes.clone().into_iter().enumerate() {
-            let mut state =
-                Element::new("node_state").with("id", (at + 1).to_string()).with("uname", &name);
-            // 0: shut down, 1: lost, 2: joining, any other number: online.
-            let bound = if arbitrary { 8 } else { 16 };
-            let facts: &[(&str, &str)] = match if self.healthy { 7 } else { self.dice.roll(bound) }
-            {
-                0 => &[
-                    ("in_ccm", "false"),
-                    ("crmd", "offline"),
-                    ("join", "down"),
-                    ("expected", "down"),
-                ],
-                1 => &[
-                    ("in_ccm", "false"),
-                    ("crmd", "offline"),
-                    ("join", "down"),
-                    ("expected", "member"),
-                ],
-                2 => &[
-                    ("in_ccm", "true"),
-                    ("crmd", "online"),
-                    ("join", "pending"),
-                    ("expected", "member"),
-                ],
-                _ => &[
-                    ("in_ccm", "true"),
-                    ("crmd", "online"),
-                    ("join", "member"),
-                    ("expected", "member"),
-                ],
-            };
-            for (fact, value) in facts {
-                state.set(fact, value);
+        let has_history = |state| matches!(state, Membership::Online | Membership::Lost);
+        let mut members: Vec<NodeIx> =
+            states.iter().filter(|(_, state)| has_history(*state)).map(|(node, _)| *node).collect();
+        if members.len() > 1 && self.has("new-node") {
+            members.pop();
+        }
+        let mut layout = Layout { cluster, hosts: members.clone(), members, histories: Vec::new() };
+        let mut nodes = Vec::new();
+        if !self.has("fresh") {
+            self.lay_out(&mut layout);
+            for node in cluster.nodes.ids().filter(|node| cluster.is_remote_kind(*node)) {
+                nodes.push((node, self.remote_state(&layout, node)));
             }
-            let down = state.get("expected") == Some("down");
-            self.fill_node_state(&mut state, &name, fresh || (down && !arbitrary), &active_nodes);
+        }
+        for (node, state) in states.into_iter().filter(|(_, state)| *state != Membership::Unseen) {
+            nodes.push((node, self.member_state(cluster, node, state)));
+        }
+        let mut histories = layout.histories;
+        self.write_histories(cluster, &mut histories);
+        self.shuffle(&mut nodes);
+        let mut status = Element::new("status");
+        for (node, mut state) in nodes {
+            let own: Vec<&History> =
+                histories.iter().filter(|history| history.node == node).collect();
+            let id = &cluster.nodes[node].id;
+            let mut attributes = self.transient_attributes(cluster, (node, &state), &histories);
+            attributes.extend(own.iter().flat_map(|history| history.fail_counts.clone()));
+            if !own.is_empty() || state.get("join") == Some("member") {
+                let block = self.block("instance_attributes", attributes);
+                state.push(Element::new("transient_attributes").with("id", id).with_child(block));
+                let list = self.lrm_resources(cluster, node, &own);
+                state.push(Element::new("lrm").with("id", id).with_child(list));
+            }
             status.push(state);
         }
-        for name in self.remotes.clone() {
-            if self.dice.once_in(2) {
-                let mut state = Element::new("node_state")
-                    .with("id", &name)
-                    .with("uname", &name)
-                    .with("remote_node", "true");
-                self.fill_node_state(&mut state, &name, fresh, &active_nodes);
-                status.push(state);
-            }
+        if self.has("ticket") {
+            status.push(self.ticket_states());
         }
         status
     }
 
-    /// Adds transient attributes to a `node_state` and, unless the node is `fresh`, histories.
-    fn fill_node_state(
-        &mut self,
-        state: &mut Element,
-        node: &str,
-        fresh: bool,
-        active_nodes: &ActiveNodes,
-    ) {
-        let owner = state.id().unwrap_or(node).to_owned();
-        let mut attributes = self.some(
-            &[
-                ("standby", &["on"]),
-                ("shutdown", &["1700000000", "0"]),
-                ("#health-cpu", &["red", "yellow"]),
-                ("pingd", &["10", "0"]),
-                ("terminate", &["true"]),
-                ("probe_complete", &["true"]),
-            ],
-            if self.arbitrary { 12 } else { 24 },
-        );
-        let mut failures = Vec::new();
-        for (id, ..) in self.agents.clone() {
-            if !self.healthy && self.dice.once_in(if self.arbitrary { 8 } else { 24 }) {
-                let count = self.dice.pick(&["1", "3", "INFINITY"]);
-                failures.push((format!("fail-count-{id}#monitor_10000"), count));
-                failures.push((format!("last-failure-{id}#monitor_10000"), "1700000000"));
-            }
-            if self.dice.once_in(4) {
-                failures.push((format!("master-{id}"), self.dice.pick(&["5", "10", "-1"])));
-            }
-        }
-        attributes.retain(|(name, _)| *name != "terminate" || !failures.is_empty());
-        if self.healthy {
-            attributes.clear();
-        }
-        let pairs: Vec<(&str, &str)> = attributes
-            .into_iter()
-            .chain(failures.iter().map(|(name, value)| (name.as_str(), *value)))
-            .collect();
-        let block = self.block("instance_attributes", &pairs);
-        let transient = Element::new("transient_attributes").with("id", &owner).with_child(block);
-        state.push(transient);
-        let mut resources = Element::new("lrm_resources");
-        if !fresh {
-            let mut agents = self.agents.clone();
-            if self.dice.once_in(6) {
-                agents.push(("orphan".into(), "ocf", "pacemaker", "Dummy"));
-            }
-            for (id, class, provider, kind) in agents {
-                if self.dice.once_in(if self.arbitrary { 3 } else { 10 }) {
-                    continue;
-                }
-                if !self.arbitrary && !self.may_run_on(&id, node) {
-                    continue;
-                }
-                let mut history = Element::new("lrm_resource")
-                    .with("id", &id)
-                    .with("type", kind)
-                    .with("class", class);
-                if !provider.is_empty() {
-                    history.set("provider", provider);
-                }
-                let scrambled = self.arbitrary || self.dice.once_in(10);
-                if !scrambled || self.dice.once_in(2) {
-                    let role = active_nodes.get(&(id.clone(), node.to_owned())).copied();
-                    self.plausible(&id, node, role).into_iter().for_each(|op| history.push(op));
-                }
-                for _ in 0..if scrambled { 1 + self.dice.roll(3) } else { 0 } {
-                    let op = self.op(&id, node);
-                    if history.children().all(|known| known.id() != op.id()) {
-                        history.push(op);
-                    }
-                }
-                resources.push(history);
-            }
-        }
-        state.push(Element::new("lrm").with("id", owner).with_child(resources));
+    fn membership(&mut self) -> Membership {
+        let others = [
+            ("offline", Membership::Offline),
+            ("unclean", Membership::Lost),
+            ("pending-node", Membership::Pending),
+            ("unseen", Membership::Unseen),
+        ];
+        let found = others.into_iter().find(|(feature, _)| self.uses(feature, 35));
+        found.map_or(Membership::Online, |(_, state)| state)
     }
 
-    /// A history entry with a random operation and result.
-    fn op(&mut self, id: &str, node: &str) -> Element {
-        let (task, interval) = self.dice.pick(&[
-            ("monitor", 0),
-            ("monitor", 0),
-            ("start", 0),
-            ("start", 0),
-            ("stop", 0),
-            ("monitor", 10_000),
-            ("promote", 0),
-            ("demote", 0),
-            ("migrate_to", 0),
-            ("migrate_from", 0),
+    fn member_state(&mut self, cluster: &Cluster, node: NodeIx, state: Membership) -> Element {
+        let since = (NOW - self.dice.pick(&[30, 3000, 90_000])).to_string();
+        let [yes, online, no, offline] = if self.percent(50) {
+            [&since, &since, "0", "0"]
+        } else {
+            ["true", "online", "false", "offline"]
+        };
+        let values = match state {
+            Membership::Online if self.uses("shutdown", 10) => [yes, online, "member", "down"],
+            Membership::Online => [yes, online, "member", "member"],
+            Membership::Lost if self.percent(20) => [yes, offline, "member", "member"],
+            Membership::Lost => [no, offline, self.word("member down"), "member"],
+            Membership::Pending if self.percent(50) => [yes, offline, "down", "down"],
+            Membership::Pending => {
+                [yes, online, self.word("pending down"), self.word("member down")]
+            }
+            Membership::Offline | Membership::Unseen => [no, offline, "down", "down"],
+        };
+        let n = &cluster.nodes[node];
+        parts::node_state(&n.id, &n.name, values)
+    }
+
+    fn remote_state(&mut self, layout: &Layout<'_>, node: NodeIx) -> Element {
+        let n = &layout.cluster.nodes[node];
+        let is_connected = layout
+            .histories
+            .iter()
+            .any(|it| Some(it.rsc) == n.connection && it.role > Role::Stopped);
+        let mut state = Element::new("node_state")
+            .with("id", &n.id)
+            .with("uname", &n.name)
+            .with("remote_node", "true")
+            .with("in_ccm", is_connected.to_string());
+        if self.percent(50) {
+            state.set("node_fenced", if !is_connected && self.percent(40) { "1" } else { "0" });
+        }
+        state
+    }
+
+    fn transient_attributes(
+        &mut self,
+        cluster: &Cluster,
+        (node, state): (NodeIx, &Element),
+        histories: &[History],
+    ) -> Pairs {
+        let mut pairs = self.settings(&[
+            ("node-attrs", 50, "pingd", "0 100 200"),
+            ("health", 40, "#health-smart", "red yellow green 11 -51"),
+            ("standby", 20, "standby", "on"),
         ]);
-        let expected_rc = if (task, interval) == ("monitor", 0) { 7 } else { 0 };
-        let rc = match self.dice.roll(10) {
-            0 => self.dice.pick(&[1, 5, 8, 9, 190, 193]),
-            1 => 0,
-            2 => 7,
-            _ => expected_rc,
-        };
-        // Execution statuses: -1 pending (with exit status 193), 0 done, 1 cancelled, 2 timed out,
-        // 4 error.
-        let status = match (rc, self.dice.roll(12)) {
-            (193, _) => -1,
-            (_, 0) => self.dice.pick(&[2, 4, 1]),
-            _ => 0,
-        };
-        let name = match (rc != expected_rc && status != -1, interval) {
-            (true, _) => format!("{id}_last_failure_0"),
-            (false, 0) => format!("{id}_last_0"),
-            (false, _) => format!("{id}_{task}_{interval}"),
-        };
-        let mut op = self.entry(&name, (id, task, interval), node, (rc, expected_rc, status));
-        if task.starts_with("migrate_") {
-            let (mine, other) = if task == "migrate_to" {
-                ("migrate_source", "migrate_target")
-            } else {
-                ("migrate_target", "migrate_source")
-            };
-            op.set(mine, node);
-            op.set(other, self.node());
+        if !cluster.is_remote_kind(node) {
+            pairs.extend(self.settings(&[("terminate", 25, "terminate", "true 1 1779999000")]));
+            let is_leaving =
+                state.get("join") == Some("member") && state.get("expected") == Some("down");
+            if is_leaving || self.uses("shutdown", 20) || self.uses("shutdown-lock", 15) {
+                pairs.push(pair("shutdown", NOW - 150));
+            }
         }
-        if self.dice.once_in(3) {
-            op.set("op-digest", NO_PARAMETERS);
+        for history in
+            histories.iter().filter(|it| it.role > Role::Stopped && cluster.rscs[it.rsc].promotable)
+        {
+            let r = &cluster.rscs[history.rsc];
+            let container = cluster
+                .guest_launcher(history.node)
+                .filter(|_| r.meta.contains_key("container-attribute-target"));
+            let host =
+                histories.iter().find(|it| Some(it.rsc) == container && it.role > Role::Stopped);
+            // In a group, only the first member gets a promotion score.
+            let is_follower = r.parent.is_some_and(|up| {
+                cluster.rscs[up].variant == Variant::Group
+                    && cluster.rscs[up].children[0] != history.rsc
+            });
+            let name = format!("master-{}", cluster.printable_id(history.rsc));
+            if host.unwrap_or(history).node == node
+                && !is_follower
+                && pairs.iter().all(|(known, _)| *known != name)
+                && self.percent(80)
+            {
+                pairs.push(pair(name, self.word("10 10 10 10 5 5 5 100 1000 15 -1 -INFINITY")));
+            }
         }
-        op
+        pairs
     }
 
-    /// Bundle nodes run only bundled primitives. Bundles, fence devices, connections and virtual
-    /// machines run only on cluster nodes.
-    fn may_run_on(&self, id: &str, node: &str) -> bool {
-        let is_remote = self.remotes.iter().any(|name| name == node);
-        let needs_cluster_node = !id.starts_with("bi-") && id.starts_with(['b', 'f', 'r', 'v']);
-        id.starts_with("bi-") == node.starts_with("b-") && !(is_remote && needs_cluster_node)
+    fn ticket_states(&mut self) -> Element {
+        let mut tickets = Element::new("tickets");
+        for id in ["A", "B"] {
+            if self.percent(80) {
+                let mut state = Element::new("ticket_state").with("id", id);
+                state.set("granted", self.percent(70).to_string());
+                state.set("last-granted", (NOW - 4000).to_string());
+                state.set("standby", self.percent(15).to_string());
+                tickets.push(state);
+            }
+        }
+        tickets
     }
 
-    /// Chooses where each resource is active. The result is usually a valid placement.
-    fn active_nodes(&mut self) -> ActiveNodes {
-        let mut active_nodes = ActiveNodes::new();
-        for (id, _, _, kind) in self.agents.clone() {
-            let inside = id.starts_with("bi-");
-            let cloned = self.cloned.contains(&id);
-            let mut promoted = !inside && cloned && kind == "Stateful" && self.dice.once_in(2);
-            let hosts = match (inside, cloned) {
-                (true, _) => self.remotes.iter().filter(|n| n.starts_with("b-")).cloned().collect(),
-                (false, true) => self.nodes.clone(),
-                (false, false) => {
-                    let known = self.nodes.len() + self.remotes.len();
-                    let plain = !matches!(id.as_bytes().first(), Some(b'r' | b'v' | b'b' | b'f'));
-                    let mut hosts = Vec::new();
-                    for _ in 0..1 + usize::from(self.dice.once_in(16)) {
-                        let all = if plain && self.dice.once_in(6) { known } else { 0 };
-                        let at = self.dice.roll(all.max(self.nodes.len()));
-                        hosts.extend(self.nodes.iter().chain(&self.remotes).nth(at).cloned());
-                    }
-                    hosts
+    /// Chooses where each resource runs, starting with the connections of remote and guest nodes.
+    fn lay_out(&mut self, layout: &mut Layout<'_>) {
+        let cluster = layout.cluster;
+        for node in cluster.nodes.ids().filter(|node| !cluster.is_bundle_node(*node)) {
+            let Some(connection) = cluster.nodes[node].connection else { continue };
+            let host = self.dice.pick(&layout.members);
+            if self.percent(85) {
+                for rsc in cluster.guest_launcher(node).into_iter().chain([connection]) {
+                    layout.add(rsc, host, Role::Started);
                 }
+                layout.hosts.push(node);
+            }
+        }
+        for rsc in cluster.top.iter().copied() {
+            let r = &cluster.rscs[rsc];
+            match r.variant {
+                Variant::Clone => self.lay_out_clone(layout, rsc),
+                Variant::Bundle => self.lay_out_bundle(layout, rsc),
+                _ if r.is_connection || !r.launched.is_empty() => {}
+                _ => {
+                    for _ in 0..usize::from(self.percent(82))
+                        + usize::from(self.uses("multiple-active", 25))
+                    {
+                        let node = self.dice.pick(&layout.hosts_for(rsc));
+                        self.start(layout, rsc, node, Role::Started);
+                    }
+                }
+            }
+            for leaf in cluster.leaves(rsc) {
+                if self.wildly(10) {
+                    let node = self.dice.pick(&cluster.nodes.ids().collect::<Vec<_>>());
+                    layout.add(leaf, node, self.dice.pick(&[Role::Started, Role::Promoted]));
+                }
+            }
+            self.add_stopped(layout, rsc);
+        }
+    }
+
+    /// Marks a primitive, or the first members of a group, as active.
+    fn start(&mut self, layout: &mut Layout<'_>, rsc: RscIx, node: NodeIx, role: Role) {
+        for leaf in layout.cluster.leaves(rsc) {
+            layout.add(leaf, node, role);
+            if self.percent(8) {
+                break;
+            }
+        }
+    }
+
+    fn instance_role(&mut self, clone: &scheduler::model::Resource, at: usize) -> Role {
+        let is_within = i32::try_from(at).is_ok_and(|at| at < clone.clone.promoted_max);
+        match clone.promotable {
+            true if self.percent(if is_within { 80 } else { 5 }) => Role::Promoted,
+            true => Role::Unpromoted,
+            false => Role::Started,
+        }
+    }
+
+    fn lay_out_clone(&mut self, layout: &mut Layout<'_>, clone: RscIx) {
+        let r = &layout.cluster.rscs[clone];
+        let mut hosts = layout.hosts_for(clone);
+        self.shuffle(&mut hosts);
+        let (has_numbers, first) = (self.percent(12), layout.histories.len());
+        if r.unique {
+            for instance in r.children.iter() {
+                if self.percent(80) {
+                    let node = self.dice.pick(&hosts);
+                    self.start(layout, *instance, node, Role::Started);
+                }
+            }
+            return;
+        }
+        hosts.truncate(r.children.len() + usize::from(self.percent(20)));
+        for (at, node) in hosts.into_iter().enumerate() {
+            if self.percent(82) {
+                let role = self.instance_role(r, at);
+                self.start(layout, r.children[0], node, role);
+            }
+        }
+        for history in layout.histories[first..].iter_mut().filter(|_| has_numbers) {
+            history.number = layout.hosts.iter().position(|node| *node == history.node);
+        }
+    }
+
+    fn lay_out_bundle(&mut self, layout: &mut Layout<'_>, bundle: RscIx) {
+        let cluster = layout.cluster;
+        let data = &cluster.rscs[bundle].bundle;
+        let mut hosts = layout.members.repeat(usize::try_from(data.replicas_per_host).unwrap_or(1));
+        self.shuffle(&mut hosts);
+        for (at, (replica, host)) in data.replicas.iter().zip(hosts).enumerate() {
+            if !self.percent(85) {
+                continue;
+            }
+            layout.add(replica.container, host, Role::Started);
+            if let Some(ip) = replica.ip.filter(|_| self.percent(95)) {
+                layout.add(ip, host, Role::Started);
+            }
+            let (Some(remote), Some(child), Some(node), Some(inner)) =
+                (replica.remote, replica.child, replica.node, data.inner)
+            else {
+                continue;
             };
-            for host in hosts {
-                if !self.dice.once_in(6) {
-                    active_nodes.insert((id.clone(), host), promoted);
-                    promoted = false;
+            if self.percent(94) {
+                layout.add(remote, host, Role::Started);
+                let role = self.instance_role(&cluster.rscs[inner], at);
+                layout.add(child, node, if self.percent(90) { role } else { Role::Stopped });
+            }
+        }
+    }
+
+    /// Records the resource as stopped on the nodes where it does not run.
+    fn add_stopped(&mut self, layout: &mut Layout<'_>, rsc: RscIx) {
+        let cluster = layout.cluster;
+        let is_bundle = cluster.rscs[rsc].variant == Variant::Bundle;
+        let hosts = if is_bundle { layout.members.clone() } else { layout.hosts_for(rsc) };
+        for leaf in cluster.leaves(rsc) {
+            let r = &cluster.rscs[leaf];
+            let is_repeated = !r.unique && r.clone_number.as_deref() != Some("0");
+            if is_repeated || (is_bundle && r.parent != Some(rsc)) {
+                continue;
+            }
+            for node in &hosts {
+                let is_unprobed =
+                    self.uses("unprobed", 30) || (r.is_connection && is_bundle && self.percent(25));
+                if !is_unprobed {
+                    layout.add(leaf, *node, Role::Stopped);
                 }
             }
         }
-        active_nodes
-    }
-
-    /// A realistic history for a resource that is stopped (`None`), started or promoted.
-    fn plausible(&mut self, id: &str, node: &str, promoted: Option<bool>) -> Vec<Element> {
-        let mut all = Vec::new();
-        let Some(promoted) = promoted else {
-            all.push(self.entry(&format!("{id}_last_0"), (id, "monitor", 0), node, (7, 7, 0)));
-            all[0].set("op-digest", NO_PARAMETERS);
-            return all;
-        };
-        let task = if promoted { "promote" } else { "start" };
-        let mut op = self.entry(&format!("{id}_last_0"), (id, task, 0), node, (0, 0, 0));
-        op.set("op-digest", NO_PARAMETERS);
-        all.push(op);
-        if self.dice.once_in(3) {
-            return all;
-        }
-        let (interval, rc) = if promoted { (11_000, 8) } else { (10_000, 0) };
-        let name = format!("{id}_monitor_{interval}");
-        let mut op = self.entry(&name, (id, "monitor", interval), node, (rc, rc, 0));
-        op.set("op-digest", ONLY_THE_DEFAULT_TIMEOUT);
-        all.push(op);
-        if self.dice.once_in(12) {
-            // A later failure that has not been recovered yet.
-            let rc = self.dice.pick(&[1, 7, 9, 193]);
-            let status = if rc == 193 { -1 } else { 0 };
-            let name = format!("{id}_last_failure_0");
-            all.push(self.entry(&name, (id, "monitor", interval), node, (rc, 0, status)));
-        }
-        all
-    }
-
-    /// Builds a history entry. The last tuple is the actual exit status, the expected exit status
-    /// and the execution status.
-    fn entry(
-        &mut self,
-        name: &str,
-        (id, task, interval): (&str, &str, usize),
-        node: &str,
-        (rc, expected_rc, status): (i32, i32, i32),
-    ) -> Element {
-        self.serial += 1;
-        let call = self.serial;
-        let key = format!("{call}:1:{expected_rc}:0c0de000-0000-4000-8000-000000000001");
-        Element::new("lrm_rsc_op")
-            .with("id", name)
-            .with("operation_key", format!("{id}_{task}_{interval}"))
-            .with("operation", task)
-            .with("crm_feature_set", "3.16.1")
-            .with("transition-key", &key)
-            .with("transition-magic", format!("{status}:{rc};{key}"))
-            .with("on_node", node)
-            .with("call-id", if status == -1 { "-1".to_owned() } else { call.to_string() })
-            .with("rc-code", rc.to_string())
-            .with("op-status", status.to_string())
-            .with("interval", interval.to_string())
-            .with("last-rc-change", (EPOCH + self.dice.roll(100)).to_string())
-            .with("exec-time", "1")
-            .with("queue-time", "0")
     }
 }

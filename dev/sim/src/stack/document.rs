@@ -1,37 +1,14 @@
 //! Builds the CIBs of simulated clusters.
 
-use std::fmt::Write;
-
+use generate::parts::{self, element, list, pairs, primitive};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-/// Two plain resources and a group.
-const RESOURCES: &str = "<primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-    <op id='a-m' name='monitor' interval='10s' timeout='20s'/></operations></primitive>\
-    <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>\
-    <group id='g'><primitive id='c' class='ocf' provider='heartbeat' type='Dummy'/>\
-    <primitive id='d' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-    <op id='d-m' name='monitor' interval='5s' timeout='20s'/></operations></primitive></group>";
+const DUMMY: &str = "ocf:heartbeat:Dummy";
 
 /// The clone's primitive: it runs everywhere.
 pub(super) const CLONED: &str = "e";
-
-const CLONE: &str = "<clone id='k'><primitive id='e' class='ocf' provider='heartbeat' type='Dummy'>\
-    <operations><op id='e-m' name='monitor' interval='7s' timeout='20s'/></operations></primitive>\
-    </clone>";
-
-/// With a monitor for each role, transitions cancel monitors, also together with a stop.
-const PROMOTABLE: &str = "<clone id='k'><meta_attributes id='k-m'>\
-    <nvpair id='k-m1' name='promotable' value='true'/></meta_attributes>\
-    <primitive id='e' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-    <op id='e-m' name='monitor' interval='7s' timeout='20s' role='Unpromoted'/>\
-    <op id='e-p' name='monitor' interval='6s' timeout='20s' role='Promoted'/>\
-    </operations></primitive></clone>";
-
-/// Replaces the promotion scores, which simulated agents do not set.
-const PROMOTION: &str = "<rsc_location id='l-k' rsc='k'><rule id='l-k-r' role='Promoted' score='10'>\
-    <expression id='l-k-e' attribute='#uname' operation='defined'/></rule></rsc_location>";
 
 /// Characters that a serializer might escape differently or drop.
 const SPECIAL_CHARS: [char; 32] = [
@@ -63,12 +40,8 @@ fn add_text(parent: &mut Element, random: &mut StdRng) {
             .map(|_| SPECIAL_CHARS[random.random_range(0..SPECIAL_CHARS.len())])
             .collect();
         let id = resource.id().unwrap_or("").to_owned();
-        let pair = Element::new("nvpair")
-            .with("id", format!("{id}-text"))
-            .with("name", "text")
-            .with("value", text);
-        let set = Element::new("instance_attributes").with("id", format!("{id}-texts"));
-        resource.nodes_mut().insert(0, xml::Node::Element(set.with_child(pair).into()));
+        let set = pairs("instance_attributes", &format!("{id}-texts"), &[("text", &text)]);
+        resource.nodes_mut().insert(0, xml::Node::Element(set.into()));
     }
 }
 
@@ -118,30 +91,6 @@ pub(super) const FAR: &str = "far";
 pub(super) const VM: &str = "vm";
 pub(super) const GUEST: &str = "inside";
 pub(super) const WITHIN: &str = "within";
-
-fn guest() -> String {
-    format!(
-        "<primitive id='{VM}' class='ocf' provider='heartbeat' type='VirtualDomain'>\
-         <meta_attributes id='vm-m'><nvpair id='vm-m1' name='remote-node' value='{GUEST}'/>\
-         </meta_attributes><operations><op id='vm-o1' name='monitor' interval='10s' \
-         timeout='20s'/></operations></primitive>\
-         <primitive id='{WITHIN}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
-         <op id='within-m' name='monitor' interval='8s' timeout='20s'/></operations></primitive>"
-    )
-}
-
-fn remote() -> String {
-    format!(
-        "<primitive id='{REMOTE}' class='ocf' provider='pacemaker' type='remote'>\
-         <instance_attributes id='r-i'><nvpair id='r-i1' name='reconnect_interval' value='15s'/>\
-         </instance_attributes><meta_attributes id='r-m'><nvpair id='r-m1' name='allow-migrate' \
-         value='true'/></meta_attributes><operations><op id='r-o1' name='monitor' interval='10s' \
-         timeout='10s'/><op id='r-o2' name='start' interval='0' timeout='20s'/></operations>\
-         </primitive><primitive id='{FAR}' class='ocf' provider='heartbeat' type='Dummy'>\
-         <operations><op id='far-m' name='monitor' interval='8s' timeout='20s'/></operations>\
-         </primitive>"
-    )
-}
 
 impl Fencing {
     /// Chooses a random fencing configuration.
@@ -216,95 +165,90 @@ impl Fencing {
         fencing
     }
 
-    fn devices(&self, hosts: usize) -> String {
-        let mut text = String::new();
+    fn resources(&self, hosts: usize) -> Vec<Element> {
+        let mut all = Vec::new();
         for device in &self.devices {
-            let id = &device.id;
-            let all: Vec<usize> = (0..hosts).collect();
-            let targets = if device.targets.is_empty() { &all } else { &device.targets };
+            let every: Vec<usize> = (0..hosts).collect();
+            let targets = if device.targets.is_empty() { &every } else { &device.targets };
             let mut names: Vec<String> =
                 targets.iter().map(|host| format!("n{}", host + 1)).collect();
-            if self.has_remote {
-                names.push(REMOTE.to_owned());
-            }
-            let _ = write!(
-                text,
-                "<primitive id='{id}' class='stonith' type='fence_sim'>\
-                 <instance_attributes id='{id}-i'><nvpair id='{id}-ip' name='ip' value='{id}'/>\
-                 <nvpair id='{id}-hosts' name='pcmk_host_list' value='{}'/>",
-                names.join(" ")
-            );
-            for (name, value) in &device.params {
-                let _ = write!(text, "<nvpair id='{id}-{name}' name='{name}' value='{value}'/>");
-            }
-            let _ = write!(
-                text,
-                "</instance_attributes><operations><op id='{id}-m' name='monitor' interval='60s' \
-                 timeout='20s'/></operations></primitive>"
-            );
+            names.extend(self.has_remote.then(|| REMOTE.to_owned()));
+            let names = names.join(" ");
+            let mut parameters = vec![("ip", device.id.as_str()), ("pcmk_host_list", &names)];
+            parameters.extend(device.params.iter().map(|(name, value)| (*name, value.as_str())));
+            let monitor = ["monitor 60s 20s"];
+            all.push(primitive(&device.id, "stonith::fence_sim", &parameters, &[], &monitor));
         }
-        text
+        if self.has_remote {
+            let (parameters, meta) = ([("reconnect_interval", "15s")], [("allow-migrate", "true")]);
+            let operations = ["monitor 10s 10s", "start 0 20s"];
+            all.push(primitive(REMOTE, "ocf:pacemaker:remote", &parameters, &meta, &operations));
+            all.push(dummy(FAR, &["monitor 8s 20s"]));
+        }
+        if self.has_guest {
+            let (agent, meta) = ("ocf:heartbeat:VirtualDomain", [("remote-node", GUEST)]);
+            all.push(primitive(VM, agent, &[], &meta, &["monitor 10s 20s"]));
+            all.push(dummy(WITHIN, &["monitor 8s 20s"]));
+        }
+        all
     }
 
-    fn topology(&self, hosts: usize) -> String {
-        let mut text = String::new();
-        let remote = self.has_remote.then_some(9);
-        for host in (1..=hosts).chain(remote) {
+    fn locations(&self) -> impl Iterator<Item = Element> {
+        let all = [(self.has_remote, FAR, REMOTE), (self.has_guest, WITHIN, GUEST)];
+        all.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, id, node)| {
+            element("rsc_location", &[("rsc", id), ("node", node), ("score", "100")])
+                .with("id", format!("l-{id}"))
+        })
+    }
+
+    fn topology(&self, hosts: usize) -> Element {
+        let mut topology = Element::new("fencing-topology");
+        for host in (1..=hosts).chain(self.has_remote.then_some(9)) {
             for (at, devices) in self.levels.iter().enumerate() {
-                let _ = write!(
-                    text,
-                    "<fencing-level id='fl-{host}-{at}' target='n{host}' index='{}' devices='{}'/>",
-                    at + 1,
-                    devices.join(",")
-                );
+                let level = Element::new("fencing-level")
+                    .with("id", format!("fl-{host}-{at}"))
+                    .with("target", format!("n{host}"))
+                    .with("index", (at + 1).to_string());
+                topology.push(level.with("devices", devices.join(",")));
             }
         }
-        text
+        topology
     }
 }
 
-/// The initial CIB of all hosts.
-pub(super) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: bool) -> String {
-    let mut options = String::new();
-    let (mut devices, mut topology, mut defaults) = (String::new(), String::new(), String::new());
-    let mut constraints = String::new();
+fn dummy(id: &str, operations: &[&str]) -> Element {
+    primitive(id, DUMMY, &[], &[], operations)
+}
+
+/// The initial CIB of all hosts: two plain resources, a group and a clone.
+pub(super) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: bool) -> Element {
+    let group = list("group", [dummy("c", &[]), dummy("d", &["monitor 5s 20s"])]).with("id", "g");
+    let mut resources = vec![dummy("a", &["monitor 10s 20s"]), dummy("b", &[]), group];
+    let (mut options, mut constraints, mut sections) = (Vec::new(), Vec::new(), Vec::new());
+    if is_promotable {
+        // With a monitor for each role, transitions cancel monitors, also together with a stop.
+        let inner = dummy(CLONED, &["monitor 7s 20s Unpromoted", "monitor 6s 20s Promoted"]);
+        resources.push(parts::clone_of("k", &[("promotable", "true")], inner));
+        // Replaces the promotion scores, which simulated agents do not set.
+        let rule = [("role", "Promoted"), ("score", "10")];
+        let always = [("attribute", "#uname"), ("operation", "defined")];
+        constraints.push(parts::ruled_location("l-k", "k", &rule, &always));
+    } else {
+        resources.push(parts::clone_of("k", &[], dummy(CLONED, &["monitor 7s 20s"])));
+    }
     match fencing {
-        None => options.push_str("<nvpair id='o-1' name='stonith-enabled' value='false'/>"),
+        None => options.push(("stonith-enabled", "false")),
         Some(fencing) => {
-            for (name, value) in &fencing.options {
-                let _ = write!(options, "<nvpair id='o-{name}' name='{name}' value='{value}'/>");
-            }
-            devices = fencing.devices(hosts);
-            if fencing.has_remote {
-                devices.push_str(&remote());
-                constraints =
-                    format!("<rsc_location id='l-far' rsc='{FAR}' node='{REMOTE}' score='100'/>");
-            }
-            if fencing.has_guest {
-                devices.push_str(&guest());
-                let _ = write!(
-                    constraints,
-                    "<rsc_location id='l-within' rsc='{WITHIN}' node='{GUEST}' score='100'/>"
-                );
-            }
-            if !fencing.levels.is_empty() {
-                topology =
-                    format!("<fencing-topology>{}</fencing-topology>", fencing.topology(hosts));
-            }
+            options.extend(fencing.options.iter().map(|(name, value)| (*name, value.as_str())));
+            resources.extend(fencing.resources(hosts));
+            constraints.extend(fencing.locations());
+            sections.extend((!fencing.levels.is_empty()).then(|| fencing.topology(hosts)));
             // Failures must expire, since the run does not clean them up.
-            defaults.push_str(
-                "<rsc_defaults><meta_attributes id='r-o'><nvpair id='r-o-f' \
-                 name='failure-timeout' value='30s'/></meta_attributes></rsc_defaults>",
-            );
+            let expiry = pairs("meta_attributes", "r-o", &[("failure-timeout", "30s")]);
+            sections.push(list("rsc_defaults", [expiry]));
         }
     }
-    let (clone, promotion) = if is_promotable { (PROMOTABLE, PROMOTION) } else { (CLONE, "") };
-    format!(
-        "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' \
-         num_updates='0' admin_epoch='0'><configuration><crm_config>\
-         <cluster_property_set id='cib-bootstrap-options'>{options}</cluster_property_set>\
-         </crm_config><nodes/><resources>{RESOURCES}{clone}{devices}</resources>\
-         <constraints>{promotion}{constraints}</constraints>{topology}\
-         {defaults}</configuration><status/></cib>"
-    )
+    sections.extend([list("resources", resources), list("constraints", constraints)]);
+    let cib = parts::document(&options, sections);
+    cib.with("crm_feature_set", "3.16.1").with("validate-with", "pacemaker-3.9")
 }

@@ -135,7 +135,7 @@ impl Cluster {
         is_promotable: bool,
         verbose: bool,
     ) -> Result<Cluster, xml::ParseError> {
-        let mut document = xml::parse(&document::document(hosts, fencing.as_ref(), is_promotable))?;
+        let mut document = document::document(hosts, fencing.as_ref(), is_promotable);
         document::add_texts(&mut document, seed);
         Ok(match fencing {
             None => Cluster::new(seed, hosts, &document, verbose),

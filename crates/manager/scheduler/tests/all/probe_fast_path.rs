@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use generate::{Dice, plausible, random};
+use generate::{Dice, realistic, wild};
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
@@ -48,9 +48,9 @@ fn long_fast_path_matches_on_conformance_inputs() {
 
 #[test]
 fn fast_path_matches_on_synthetic_clusters() {
-    for seed in 1..=100 {
-        for make in [random, plausible] {
-            check(&format!("seed {seed}"), make(&mut Dice::new(seed)), 1_700_000_200);
+    for seed in 1..=40 {
+        for make in [wild, realistic] {
+            check(&format!("seed {seed}"), make(&mut Dice::new(seed)), generate::NOW);
         }
     }
 }

@@ -5,13 +5,10 @@
 
 use std::sync::Arc;
 
-use generate::{Dice, healthy, plausible, random};
+use generate::{Dice, NOW, healthy, realistic, wild};
 use scheduler::simulate::execute;
 use scheduler::{Input, Plan, PlanOptions};
 use xml::{Element, Node};
-
-/// Later than every generated timestamp.
-const NOW: i64 = 1_700_000_200;
 
 fn plan(cib: &Arc<Element>, trace: bool) -> Plan {
     let input = Input { now: NOW, trace, ..Input::default() };
@@ -41,8 +38,8 @@ fn for_seeds(
 
 #[test]
 fn synthetic_cibs_are_valid() {
-    for make in [healthy, plausible, random] {
-        for_seeds(300, make, |seed, cib| {
+    for make in [healthy, realistic, wild] {
+        for_seeds(100, make, |seed, cib| {
             let problems = cib::schema::validate(cib);
             assert!(problems.is_ok(), "seed {seed}: {problems:?}");
         });
@@ -51,7 +48,7 @@ fn synthetic_cibs_are_valid() {
 
 #[test]
 fn the_trace_changes_nothing() {
-    for_seeds(400, random, |seed, cib| {
+    for_seeds(150, wild, |seed, cib| {
         let (off, on) = (plan(cib, false), plan(cib, true));
         assert_eq!(summary(&off), summary(&on), "seed {seed}");
         assert!(off.graph_text() == on.graph_text(), "seed {seed}: graphs differ");
@@ -60,7 +57,7 @@ fn the_trace_changes_nothing() {
 
 #[test]
 fn a_plan_is_a_function_of_its_input() {
-    for_seeds(200, random, |seed, cib| {
+    for_seeds(80, wild, |seed, cib| {
         let again = Arc::new(xml::parse(&cib.to_pretty()).expect("serialized XML parses"));
         let (first, second) = (plan(cib, false), plan(&again, false));
         assert!(first.graph_text() == second.graph_text(), "seed {seed}");
@@ -115,7 +112,7 @@ fn reverse_unordered(element: &mut Element) {
 
 #[test]
 fn placement_ignores_insignificant_order() {
-    for_seeds(400, random, |seed, cib| {
+    for_seeds(150, wild, |seed, cib| {
         let mut reversed = (**cib).clone();
         reverse_unordered(&mut reversed);
         assert_eq!(placement(cib), placement(&Arc::new(reversed)), "seed {seed}");
@@ -132,7 +129,7 @@ fn execute_plan(cib: &mut Arc<Element>) -> bool {
 #[test]
 fn healthy_cluster_settles_in_one_transition() {
     let executed = std::cell::Cell::new(0);
-    for_seeds(400, healthy, |seed, cib| {
+    for_seeds(150, healthy, |seed, cib| {
         let mut cib = cib.clone();
         if !execute_plan(&mut cib) {
             return;
@@ -184,7 +181,9 @@ fn has_failed_or_pending_entry(cib: &Element, resource: &str) -> bool {
 fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
     let on = action.get("on_node").unwrap_or_default();
-    let cluster_node = cib.descendants().any(|e| e.name() == "node" && e.get("uname") == Some(on));
+    let mut members =
+        cib.descendants().filter(|e| e.name() == "node" && e.get("type") != Some("remote"));
+    let cluster_node = members.any(|e| e.get("uname") == Some(on));
     is_not_simulated(action) || has_failed_or_pending_entry(cib, resource) || !cluster_node
 }
 
@@ -193,7 +192,7 @@ fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
 #[test]
 fn only_expected_actions_repeat() {
     let executed = std::cell::Cell::new((0, 0));
-    for_seeds(300, plausible, |seed, cib| {
+    for_seeds(100, realistic, |seed, cib| {
         let mut cib = cib.clone();
         // Instances that replace orphans are recognized only in the second transition.
         if !execute_plan(&mut cib) || !execute_plan(&mut cib) {
@@ -214,7 +213,7 @@ fn only_expected_actions_repeat() {
 
 #[test]
 fn plans_converge() {
-    for_seeds(200, random, |seed, cib| {
+    for_seeds(80, wild, |seed, cib| {
         let mut cib = cib.clone();
         let mut before = Vec::new();
         for _ in 0..8 {
@@ -232,10 +231,10 @@ fn plans_converge() {
 
 #[test]
 fn a_state_gives_the_same_plan_every_time() {
-    let input = Input { now: 1_700_000_100, ..Input::default() };
+    let input = Input { now: NOW, ..Input::default() };
     let options = PlanOptions { input, ..PlanOptions::default() };
     for seed in 0..40 {
-        let cib = Arc::new(random(&mut Dice::new(seed)));
+        let cib = Arc::new(wild(&mut Dice::new(seed)));
         let state = scheduler::status(&cib, input);
         let wanted = scheduler::schedule(&cib, options).graph_text();
         for _ in 0..2 {

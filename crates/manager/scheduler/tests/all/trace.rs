@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use crate::common::inputs;
-use generate::{Dice, random};
+use generate::{Dice, wild};
 use scheduler::trace::Source;
 use scheduler::{Input, Plan, PlanOptions, explain};
 use serde_json::Value;
@@ -78,7 +78,7 @@ fn long_the_plan_is_the_same_with_and_without_the_trace() {
 fn trace_is_complete_for_synthetic_clusters() {
     let mut gaps = Vec::new();
     for seed in 0..150 {
-        gaps.extend(check(random(&mut Dice::new(seed)), &format!("seed {seed}")));
+        gaps.extend(check(wild(&mut Dice::new(seed)), &format!("seed {seed}")));
     }
     assert!(gaps.is_empty(), "{} changes without a source:\n{}", gaps.len(), gaps.join("\n"));
 }

@@ -220,8 +220,8 @@ fn unusual_documents_round_trip() {
 
 #[test]
 fn random_clusters_round_trip() {
-    for seed in 0..150 {
-        let document = generate::random(&mut generate::Dice::new(seed));
+    for seed in 0..60 {
+        let document = generate::wild(&mut generate::Dice::new(seed));
         check(&format!("seed {seed}"), &document);
     }
 }

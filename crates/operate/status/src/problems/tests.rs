@@ -458,7 +458,7 @@ fn a_large_cluster_is_summarized() {
 #[test]
 fn random_clusters_give_complete_sentences() {
     for seed in 0..150 {
-        let mut cib = generate::plausible(&mut generate::Dice::new(seed));
+        let mut cib = generate::realistic(&mut generate::Dice::new(seed));
         cib.set("dc-uuid", "1");
         for problem in problems(Some(&View::new(cib, NOW, None)), &Observed::default()) {
             assert!(problem.text.ends_with('.') && problem.help.ends_with('.'), "{problem:?}");

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use generate::{Dice, mixed};
+use generate::{Dice, realistic};
 
 use super::simulators::{PARTS, Simulators, digest, ours};
 
@@ -21,7 +21,7 @@ fn check(first: usize) {
         let [seed, input, wanted @ ..] = &line.split(' ').collect::<Vec<_>>()[..] else {
             panic!("invalid line: {line}")
         };
-        let cib = mixed(&mut Dice::new(seed.parse().unwrap()));
+        let cib = realistic(&mut Dice::new(seed.parse().unwrap()));
         assert_eq!(digest(&cib.to_pretty()), *input, "seed {seed} now generates another cluster");
         let found = ours(scratch.path(), &cib).digests();
         let parts = (0..PARTS.len()).filter(|at| found[*at] != wanted[*at]);
@@ -47,7 +47,7 @@ fn pacemaker_confirms_the_record() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("scheduler-record");
     let Some(simulators) = Simulators::find(&folder) else { return };
     let row = |seed: u64| {
-        let cib = mixed(&mut Dice::new(seed));
+        let cib = realistic(&mut Dice::new(seed));
         let outputs = simulators.pacemaker(&cib);
         let row = format!("{seed} {} {}", digest(&cib.to_pretty()), outputs.digests().join(" "));
         (cib, outputs, row)

@@ -8,7 +8,7 @@ mod simulators;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use generate::{Dice, mixed};
+use generate::{Dice, realistic};
 use xml::Element;
 
 use simulators::{Outputs, PARTS, Simulators, ours};
@@ -28,7 +28,7 @@ fn inputs() -> Box<dyn Iterator<Item = (String, Element)>> {
     let seeds = std::env::var("QUORATE_SEEDS").unwrap_or_else(|_| "0..100".into());
     let (first, end) = seeds.split_once("..").expect("QUORATE_SEEDS has the form FIRST..END");
     let seeds = first.parse::<u64>().unwrap()..end.parse().unwrap();
-    Box::new(seeds.map(|seed| (seed.to_string(), mixed(&mut Dice::new(seed)))))
+    Box::new(seeds.map(|seed| (seed.to_string(), realistic(&mut Dice::new(seed)))))
 }
 
 /// Stores an input and both results, for `diff`.

@@ -1,6 +1,6 @@
 //! Saves, loads and edits randomly generated configurations with all kinds of objects.
 
-use generate::{Dice, random};
+use generate::{Dice, wild};
 use xml::{Element, Node};
 
 use super::{Heartbeat, check, load};
@@ -114,7 +114,7 @@ fn topology(dice: &mut Dice<'_>, nodes: &[String]) -> Element {
 /// A random cluster, extended with comments and with the sections that the scheduler ignores.
 fn random_cib(seed: u64) -> Element {
     let mut dice = Dice::new(seed);
-    let mut document = random(&mut dice);
+    let mut document = wild(&mut dice);
     let dice = &mut dice;
     let session = Session::new(document.clone());
     let nodes: Vec<String> = session.node_names().into_iter().map(str::to_owned).collect();

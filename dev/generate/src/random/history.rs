@@ -1,18 +1,16 @@
-//! Generates operation histories for a mixed cluster, with failures, migrations and changed
+//! Generates operation histories for a random cluster, with failures, migrations and changed
 //! parameters.
 
 use cib::digest::Escaping;
 use xml::Element;
 
 use super::{Generator, NOW, Pairs, pair};
+use crate::parts::{Entry, PENDING};
 use scheduler::Cluster;
 use scheduler::digest::digest_of;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Attrs, Role};
 use scheduler::text::parse_interval;
-
-/// The exit status and the execution status of an operation that has not finished.
-const PENDING: (i32, i32) = (193, -1);
 
 #[derive(Clone)]
 struct Operation {
@@ -92,6 +90,9 @@ impl Generator<'_, '_> {
     pub(super) fn write_histories(&mut self, cluster: &Cluster, histories: &mut [History]) {
         for history in histories.iter_mut() {
             self.write_normal(cluster, history);
+            while self.wildly(15) {
+                self.add_arbitrary(cluster, history);
+            }
         }
         for feature in [
             "monitor-failures",
@@ -172,6 +173,29 @@ impl Generator<'_, '_> {
             operation.has_digest = self.percent(99);
             operation.age_s = age_s;
         }
+    }
+
+    /// Adds any operation with any result.
+    fn add_arbitrary(&mut self, cluster: &Cluster, history: &mut History) {
+        let task = self.word("monitor monitor start stop promote demote migrate_to migrate_from");
+        let interval_ms = if task == "monitor" { self.dice.pick(&[0, 10_000]) } else { 0 };
+        // Execution statuses: 1 cancelled, 2 timed out, 4 error.
+        let results = [(0, 0), (0, 0), (7, 0), (1, 0), (8, 0), (9, 0), (190, 0), (1, 1), (1, 2)];
+        let other = self.dice.pick(&cluster.nodes.ids().collect::<Vec<_>>());
+        let operation = Operation {
+            result: if self.percent(10) { PENDING } else { self.dice.pick(&results) },
+            is_failure_entry: self.percent(30),
+            has_digest: self.percent(50),
+            migration_nodes: match task {
+                "migrate_to" => Some((history.node, other)),
+                "migrate_from" => Some((other, history.node)),
+                _ => None,
+            },
+            ..Operation::new(task, interval_ms, self.dice.pick(&[0, 0, 7]))
+        };
+        let place = |it: &Operation| (!it.is_failure_entry).then_some(it.interval_ms);
+        history.operations.retain(|old| place(old) != place(&operation));
+        history.operations.push(operation);
     }
 
     /// Adds the failure, pending operation or fail count that `feature` names.
@@ -322,29 +346,22 @@ impl Generator<'_, '_> {
         id: &str,
         operation: &Operation,
     ) -> Element {
-        let Operation { task, interval_ms, result: (rc, status), expected, .. } = *operation;
-        let key = format!("{id}_{task}_{interval_ms}");
-        let entry_id = match interval_ms {
-            _ if operation.is_failure_entry => format!("{id}_last_failure_0"),
-            0 => format!("{id}_last_0"),
-            _ => key.clone(),
-        };
-        let call = self.id("");
-        let number = if operation.result == PENDING { 9 } else { self.between(1, 8) };
-        let transition = format!("{call}:{number}:{expected}:0c0de000-0000-4000-8000-000000000001");
-        let mut entry = Element::new("lrm_rsc_op")
-            .with("id", entry_id)
-            .with("operation_key", key)
-            .with("operation", task)
-            .with("crm_feature_set", cluster.cib.get("crm_feature_set").unwrap_or(""))
-            .with("transition-key", &transition)
-            .with("transition-magic", format!("{status}:{rc};{transition}"))
-            .with("on_node", &cluster.nodes[node].name)
-            .with("call-id", if operation.result == PENDING { "-1" } else { &call })
-            .with("rc-code", rc.to_string())
-            .with("op-status", status.to_string())
-            .with("interval", interval_ms.to_string())
-            .with("last-rc-change", (NOW - operation.age_s).to_string());
+        self.serial += 1;
+        let Operation { task, interval_ms, result, expected, is_failure_entry, .. } = *operation;
+        let mut entry = Entry {
+            resource: id,
+            node: &cluster.nodes[node].name,
+            task,
+            interval_ms,
+            result,
+            expected,
+            is_failure_entry,
+            call: self.serial,
+            transition: if result == PENDING { 9 } else { self.between(1, 8) },
+            time: NOW - operation.age_s,
+            feature_set: cluster.cib.get("crm_feature_set").unwrap_or(""),
+        }
+        .element();
         if let Some((source, target)) = operation.migration_nodes {
             entry.set("migrate_source", &cluster.nodes[source].name);
             entry.set("migrate_target", &cluster.nodes[target].name);
