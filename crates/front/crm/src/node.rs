@@ -1,10 +1,11 @@
 //! The `node` level: node states and attributes.
 
-use admin::attributes::{self, Attributes, Lifetime, NodeMode};
+use admin::attributes::{Attributes, Lifetime};
 use admin::log;
 use admin::nvpairs::{AttributeError, Selector};
-use admin::source::CibLocation;
+use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
+use plans::Op;
 
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
@@ -17,77 +18,20 @@ use crm_language::session::Session;
 const TOOL: &str = "crm_attribute";
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
-    let is_lifetime = |word: &String| matches!(word.as_str(), "reboot" | "forever");
-    let cmd = match (cmd, args) {
-        (Cmd::Maintenance, [_, state]) if state == "on" => Cmd::Maintenance,
-        (Cmd::Maintenance, [_, state]) if state == "off" => Cmd::Ready,
-        // `online` ends a standby of either lifetime.
-        (Cmd::Online, [_, lifetime]) if is_lifetime(lifetime) => Cmd::Online,
-        (Cmd::Maintenance | Cmd::Ready | Cmd::Online | Cmd::Clearstate, [_, _, ..])
-        | (Cmd::Standby, [_, _, _, ..]) => return crate::usage("node", name),
-        _ => cmd,
-    };
-    // `standby [NODE] [LIFETIME]`: a lifetime may be given without a node.
-    let (named, lifetime) = match args {
-        [lifetime] if cmd == Cmd::Standby && is_lifetime(lifetime) => (None, Some(lifetime)),
-        _ => (args.first(), args.get(1)),
-    };
-    let node = named.cloned().unwrap_or_else(crate::local_node);
     match cmd {
         Cmd::Show => show(shell, args.first().map(String::as_str)),
-        Cmd::Standby => match lifetime.map(String::as_str) {
-            None | Some("forever") => {
-                let done = attributes::enter_mode(
-                    &shell.location,
-                    TOOL,
-                    &node,
-                    NodeMode::Standby,
-                    Lifetime::Forever,
-                );
-                finish(shell, &node, name, done)
-            }
-            Some("reboot") => {
-                let done = attributes::enter_mode(
-                    &shell.location,
-                    TOOL,
-                    &node,
-                    NodeMode::Standby,
-                    Lifetime::Reboot,
-                );
-                finish(shell, &node, name, done)
-            }
-            Some(other) => {
-                console::error(&format!(
-                    "node.standby: expected reboot or forever, found `{other}`"
-                ));
-                Outcome::Failed
-            }
-        },
-        Cmd::Online => {
-            let done = attributes::leave_mode(&shell.location, TOOL, &node, NodeMode::Standby);
-            finish(shell, &node, name, done)
-        }
-        Cmd::Maintenance => {
-            let done = attributes::enter_mode(
-                &shell.location,
-                TOOL,
-                &node,
-                NodeMode::Maintenance,
-                Lifetime::Forever,
-            );
-            finish(shell, &node, name, done)
-        }
-        Cmd::Ready => {
-            let done = attributes::leave_mode(&shell.location, TOOL, &node, NodeMode::Maintenance);
-            finish(shell, &node, "ready", done)
-        }
+        Cmd::Standby | Cmd::Online | Cmd::Maintenance | Cmd::Ready => set_mode(shell, name, args),
         Cmd::Attribute => manage(&shell.location, name, args, Lifetime::Forever, false),
         Cmd::Server => server(shell, args),
         Cmd::Delete => match args {
             [node] => delete(shell, node),
             _ => crate::usage("node", name),
         },
-        Cmd::Clearstate => clear_state(shell, &node),
+        Cmd::Clearstate => match args {
+            [] => clear_state(shell, &crate::local_node()),
+            [node] => clear_state(shell, node),
+            _ => crate::usage("node", name),
+        },
         Cmd::Fence => match args {
             [node] => fence(shell, node),
             _ => crate::usage("node", name),
@@ -97,8 +41,24 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
     }
 }
 
-/// Reports the result of `standby`, `online`, `maintenance` or `ready`.
-fn finish(shell: &mut Shell, node: &str, verb: &str, done: Result<(), AttributeError>) -> Outcome {
+/// Runs `standby`, `online`, `maintenance` or `ready`.
+fn set_mode(shell: &mut Shell, name: &str, args: &[String]) -> Outcome {
+    let mut words = vec!["node", name];
+    words.extend(args.iter().map(String::as_str));
+    let local;
+    // The node is optional, also before the lifetime of a standby.
+    if let [_, _] | [_, "standby", "reboot" | "forever"] = words[..] {
+        local = crate::local_node();
+        words.insert(2, &local);
+    }
+    let Some((op, options)) = Op::of_shell(&words) else {
+        let [_, "standby", _, other] = words[..] else { return crate::usage("node", name) };
+        console::error(&format!("node.standby: expected reboot or forever, found `{other}`"));
+        return Outcome::Failed;
+    };
+    let (node, verb) = (words[2], if matches!(op, Op::Ready { .. }) { "ready" } else { name });
+    let source = shell.location.open(TOOL, OpenMode::ReadWrite).map_err(AttributeError::NoCib);
+    let done = source.and_then(|mut source| op.run_on_node(&mut source, TOOL, options));
     if let Err(AttributeError::NoNode(_)) = done {
         let names = shell.session().map(|session| session.node_names().join(" "));
         shell.discard_session();

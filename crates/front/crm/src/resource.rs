@@ -5,14 +5,13 @@ use admin::attributes::{Attributes, Lifetime};
 use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
-use admin::moves::{self, Clear, Move};
 use admin::params::{self, Kind, Parameter};
 use admin::progress::{OnProgress, Progress};
 use admin::restart::Restarted;
 use admin::review::Force;
 use admin::source::CibLocation;
 use admin::{log, wait_idle};
-use base::dates::Duration;
+use plans::{Op, Options, Section};
 
 use crate::commands::ResourceCmd as Cmd;
 use crate::console;
@@ -58,35 +57,33 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         let outcome = set_meta(shell, name, ids, attribute, value);
         crate::wait_if_requested(shell, outcome)
     };
+    let op_of = |words: &[_]| Op::of_shell(&[&["resource", name], words].concat());
+    if let Some((op, options)) = op_of(&words) {
+        match op {
+            Op::Move { .. } | Op::Ban { .. } => return relocate(shell, &op, options, &words),
+            Op::Clear { .. } | Op::Cleanup { .. } | Op::Set { .. } => {
+                return perform(shell, &op, options);
+            }
+            // These take several resources, and commit them together.
+            _ => {}
+        }
+    }
     match (cmd, &words[..]) {
         (Cmd::Status | Cmd::Locate, ids) if !ids.is_empty() => {
             ids.iter().map(|id| locate(location, id)).fold(Outcome::Done, first_failure)
         }
         (Cmd::Status | Cmd::Locate, _) => tool(&["crm_resource", "--list"]),
-        (Cmd::Start, [_, ..]) => set(shell, &words, "target-role", "Started"),
-        (Cmd::Stop, [_, ..]) => set(shell, &words, "target-role", "Stopped"),
+        (Cmd::Start | Cmd::Stop | Cmd::Manage | Cmd::Unmanage, [_, ..]) => {
+            let outcome = edit_each(shell, name, name, &words);
+            crate::wait_if_requested(shell, outcome)
+        }
         (Cmd::Promote, [_, ..]) => set(shell, &words, "target-role", "Promoted"),
         (Cmd::Demote, [_, ..]) => set(shell, &words, "target-role", "Unpromoted"),
-        (Cmd::Manage, [_, ..]) => set(shell, &words, "is-managed", "true"),
-        (Cmd::Unmanage, [_, ..]) => set(shell, &words, "is-managed", "false"),
         (Cmd::Maintenance, [id] | [id, "on" | "true"]) => set(shell, &[id], "maintenance", "true"),
         (Cmd::Maintenance, [id, "off" | "false"]) => set(shell, &[id], "maintenance", "false"),
         (Cmd::Restart, ids) if !ids.is_empty() => restart(shell, ids),
         (Cmd::Trace | Cmd::Untrace, [id, rest @ ..]) => trace(shell, name, id, rest),
-        (Cmd::Move, [id, rest @ ..]) => relocate(shell, id, rest, true),
-        (Cmd::Ban, [id, rest @ ..]) => relocate(shell, id, rest, false),
-        (Cmd::Clear, [id, rest @ ..]) => {
-            let node = rest.iter().copied().find(|word| *word != "force");
-            let which = Clear { resource: Some(id), node, ..Clear::default() };
-            let outcome = with_cluster(location, &mut ignore_progress, |cluster, progress| {
-                moves::clear(cluster, &which, progress)
-            });
-            if outcome == Outcome::Done {
-                console::info(&format!("Removed migration constraints for {id}"));
-            }
-            crate::wait_if_requested(shell, outcome)
-        }
-        (Cmd::Cleanup | Cmd::Refresh, rest) => {
+        (Cmd::Refresh, rest) => {
             let (rest, force) = match rest {
                 [rest @ .., "force"] => (rest, true),
                 rest => (rest, false),
@@ -99,7 +96,6 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 &Cleanup {
                     resource: rest.first().copied(),
                     node: rest.get(1).copied(),
-                    failures_only: cmd == Cmd::Cleanup,
                     force,
                     ..Cleanup::default()
                 },
@@ -108,15 +104,6 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         (Cmd::Failcount, [id, "show", node]) => {
             tool(&["crm_failcount", "-G", "-r", id, "-N", node])
         }
-        (Cmd::Failcount, [id, "delete", node]) => clear_history(
-            location,
-            &Cleanup {
-                resource: Some(id),
-                node: Some(node),
-                failures_only: true,
-                ..Cleanup::default()
-            },
-        ),
         (Cmd::Failcount, [id, "set", node, value]) => {
             let name = format!("fail-count-{id}");
             crate::node::with_attributes(
@@ -149,15 +136,15 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
                 _ => Kind::Instance,
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
-            let force = Force::from(shell.options.force);
             match (*what, value) {
+                // The other kinds are operations.
                 ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, Some(parameter), force);
-                    params::set(c, &wanted, value, progress).map(|()| announce_restarts(c, kind))
+                    c.guard(id, Some(parameter), shell.options.force.into());
+                    params::set(c, &wanted, value, progress)
                 }),
                 ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, None, force);
-                    params::delete(c, &wanted, progress).map(|()| announce_restarts(c, kind))
+                    c.guard(id, None, shell.options.force.into());
+                    params::delete(c, &wanted, progress)
                 }),
                 ("show", []) => {
                     with_cluster(location, &mut print_progress, |c, _| show(c, &wanted))
@@ -167,6 +154,7 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         }
         (
             Cmd::Ban
+            | Cmd::Cleanup
             | Cmd::Clear
             | Cmd::Constraints
             | Cmd::Demote
@@ -191,11 +179,26 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
     }
 }
 
-/// Prints which running resources will restart because a parameter has just changed.
-fn announce_restarts(cluster: &mut Cluster, kind: Kind) {
-    if kind == Kind::Instance && cluster.source.is_live() {
-        admin::restart::warnings(cluster).iter().for_each(|text| console::info(text));
+/// Runs `clear` or `cleanup`, or sets a parameter or meta-attribute.
+fn perform(shell: &mut Shell, op: &Op, options: Options<'_>) -> Outcome {
+    let mut progress =
+        if matches!(op, Op::Clear { .. }) { ignore_progress } else { print_progress };
+    let outcome = with_cluster(&shell.location, &mut progress, |cluster, progress| {
+        if let Op::Set { resource: Some(id), name, value, .. } = op {
+            cluster.guard(id, value.as_ref().map(|_| name.as_str()), shell.options.force.into());
+        }
+        op.run_on_resource(cluster, options, progress)?;
+        let is_parameter = matches!(op, Op::Set { section: Some(Section::Parameter), .. });
+        if is_parameter && cluster.source.is_live() {
+            admin::restart::warnings(cluster).iter().for_each(|text| console::info(text));
+        }
+        Ok(())
+    });
+    let Op::Clear { resource, .. } = op else { return outcome };
+    if outcome == Outcome::Done {
+        console::info(&format!("Removed migration constraints for {resource}"));
     }
+    crate::wait_if_requested(shell, outcome)
 }
 
 fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), AdminError> {
@@ -262,6 +265,27 @@ fn commit_change<T>(
 
 /// Sets a meta-attribute of resources in one commit.
 fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
+    commit_each(shell, command, ids, |session, id| {
+        if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
+            return Err(format!("{id} is not a promotable resource"));
+        }
+        session.set_meta(id, name, value).map_err(|error| error.to_string())
+    })
+}
+
+/// Runs the operation `verb` for each resource, in one commit.
+fn edit_each(shell: &mut Shell, command: &str, verb: &str, ids: &[&str]) -> Outcome {
+    commit_each(shell, command, ids, |session, id| {
+        Op::of_shell(&["resource", verb, id]).map_or(Ok(()), |(op, _)| op.run_in_session(session))
+    })
+}
+
+fn commit_each(
+    shell: &mut Shell,
+    command: &str,
+    ids: &[&str],
+    change: impl Fn(&mut Session, &str) -> Result<(), String>,
+) -> Outcome {
     // A restart stops a fence device only until it starts it again.
     let force = Force::from(shell.options.force || command == "restart");
     let result = commit_change(shell, force, |session| {
@@ -269,10 +293,7 @@ fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &
             if session.resource(id).is_none() {
                 return Err(format!("resource {id} does not exist"));
             }
-            if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
-                return Err(format!("{id} is not a promotable resource"));
-            }
-            session.set_meta(id, name, value).map_err(|error| error.to_string())?;
+            change(session, id)?;
         }
         Ok(())
     });
@@ -343,7 +364,7 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
         }),
     };
     console::info(&format!("ordering {} to stop", ids.join(", ")));
-    if set_meta(shell, "restart", ids, "target-role", "Stopped") != Outcome::Done {
+    if edit_each(shell, "restart", "stop", ids) != Outcome::Done {
         return Outcome::Failed;
     }
     outcome = settle(Restarted::has_stopped);
@@ -353,40 +374,30 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
         );
     }
     console::info(&format!("ordering {} to start", ids.join(", ")));
-    outcome = first_failure(set_meta(shell, "restart", ids, "target-role", "Started"), outcome);
+    outcome = first_failure(edit_each(shell, "restart", "start", ids), outcome);
     if outcome == Outcome::Done { settle(Restarted::has_started) } else { outcome }
 }
 
 /// Moves a resource, or bans it from a node.
-fn relocate(shell: &mut Shell, id: &str, rest: &[&str], is_move: bool) -> Outcome {
-    let force = rest.contains(&"force") || shell.options.force && is_move && rest.is_empty();
-    let rest: Vec<&str> = rest.iter().copied().filter(|word| *word != "force").collect();
-    let is_lifetime = |word: &str| word.starts_with('P') && Duration::parse(word).is_some();
-    // A lifetime may be given without a node.
-    let (node, lifetime) = match rest[..] {
-        [] => (None, None),
-        [lifetime] if is_lifetime(lifetime) => (None, Some(lifetime)),
-        [node] => (Some(node), None),
-        [node, lifetime] => (Some(node), Some(lifetime)),
-        _ => return crate::usage("resource", if is_move { "move" } else { "ban" }),
+fn relocate(shell: &mut Shell, op: &Op, mut options: Options<'_>, words: &[&str]) -> Outcome {
+    let (Op::Move { resource: id, to: node, .. } | Op::Ban { resource: id, node, .. }) = op else {
+        return Outcome::Failed;
     };
-    if is_move && node.is_none() && !force {
+    let is_move = matches!(op, Op::Move { .. });
+    options.force |= shell.options.force && is_move && words.len() == 1;
+    if is_move && node.is_none() && !options.force {
         console::error(
             "resource.move: No target node: Move requires either a target node or 'force'",
         );
         return Outcome::Failed;
     }
-    let request = Move { resource: id, node, lifetime, force, promoted: false };
     let outcome = with_cluster(&shell.location, &mut print_progress, |cluster, progress| {
         cluster.guard(id, None, shell.options.force.into());
-        match is_move {
-            true => moves::relocate(cluster, &request, progress),
-            false => moves::ban(cluster, &request, progress),
-        }
+        op.run_on_resource(cluster, options, progress)
     });
     if outcome == Outcome::Done {
         let (what, to) = if is_move { ("Move", "to") } else { ("Ban", "on") };
-        let target = node.map_or(String::new(), |node| format!(" {to} {node}"));
+        let target = node.as_ref().map_or(String::new(), |node| format!(" {to} {node}"));
         console::info(&format!("{what} constraint created for {id}{target}"));
         console::info(&format!("Use `crm resource clear {id}` to remove this constraint"));
     }

@@ -60,7 +60,7 @@ fn shell_words(args: &[String]) -> Vec<&str> {
 
 /// What the command is meant to achieve, if that is known.
 fn operation(name: &str, args: &[String]) -> Option<Op> {
-    Op::of_shell(&shell_words(args)).filter(|_| name == "crm")
+    Op::of_shell(&shell_words(args)).filter(|_| name == "crm").map(|(op, _)| op)
 }
 
 /// Whether the operation is a request to a daemon. Its command cannot run on a copy of the CIB.

@@ -102,37 +102,6 @@ impl NodeMode {
     }
 }
 
-pub fn enter_mode(
-    location: &CibLocation,
-    tool: &'static str,
-    node: &str,
-    mode: NodeMode,
-    lifetime: Lifetime,
-) -> Result<(), AttributeError> {
-    Attributes::open(location, tool, node, lifetime, false)?.set(mode.attribute(), "on")
-}
-
-/// Ends standby or maintenance. Also deletes the transient attribute, which would override the
-/// permanent one.
-pub fn leave_mode(
-    location: &CibLocation,
-    tool: &'static str,
-    node: &str,
-    mode: NodeMode,
-) -> Result<(), AttributeError> {
-    let name = mode.attribute();
-    let mut transient = Attributes::open(location, tool, node, Lifetime::Reboot, false)?;
-    let was_until_reboot = transient.has(name)?;
-    if was_until_reboot {
-        transient.delete(name)?;
-    }
-    let mut permanent = Attributes::open(location, tool, node, Lifetime::Forever, false)?;
-    if was_until_reboot && !permanent.has(name)? {
-        return Ok(());
-    }
-    permanent.set(name, "off")
-}
-
 fn named(name: &str) -> Selector {
     Selector { name: Some(name.to_owned()), ..Selector::default() }
 }

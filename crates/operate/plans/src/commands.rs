@@ -1,6 +1,7 @@
 //! The shell command for each operation, and the operation for a command of `crm`.
 
-use crate::{FenceAction, Op, Section};
+use crate::{FenceAction, Op, Options, Section};
+use base::dates::Duration;
 use status::model::{ResourceRole, Time};
 use status::secrets::Secrets;
 
@@ -81,24 +82,81 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
 }
 
 impl Op {
-    /// The operation that `crm WORDS…` performs, if there is one. A lifetime is left out.
-    pub fn of_shell(words: &[&str]) -> Option<Op> {
-        let word =
-            |at: usize| words.get(at).filter(|it| **it != "force").map(|it| (*it).to_owned());
-        // A lifetime may take the place of the node.
-        let node = word(3).filter(|it| base::dates::Duration::parse(it).is_none());
-        Some(match (*words.first()?, *words.get(1)?) {
-            ("resource", "start") => Op::Start { resource: word(2)? },
-            ("resource", "stop") => Op::Stop { resource: word(2)? },
-            ("resource", "restart") if words.len() == 3 => Op::Restart { resource: word(2)? },
-            ("resource", "move" | "migrate") => {
-                Op::Move { resource: word(2)?, to: node, role: None, until: None }
+    /// The operation of `crm LEVEL COMMAND ARGUMENTS…`. Returns `None` if the arguments do not fit,
+    /// or if no operation exists for the command.
+    pub fn of_shell<'a>(words: &[&'a str]) -> Option<(Op, Options<'a>)> {
+        let [level, command, arguments @ ..] = words else { return None };
+        let mut options = Options::default();
+        let own = |word: &&str| (*word).to_owned();
+        let op = match (*level, *command, arguments) {
+            ("resource", "start", [id]) => Op::Start { resource: own(id) },
+            ("resource", "stop", [id]) => Op::Stop { resource: own(id) },
+            ("resource", "manage", [id]) => Op::Manage { resource: own(id) },
+            ("resource", "unmanage", [id]) => Op::Unmanage { resource: own(id) },
+            ("resource", "restart", [id]) => Op::Restart { resource: own(id) },
+            ("resource", "move" | "migrate" | "ban", [id, rest @ ..]) => {
+                options.force = rest.contains(&"force");
+                let rest: Vec<&str> = rest.iter().copied().filter(|it| *it != "force").collect();
+                let node;
+                (node, options.lifetime) = match rest[..] {
+                    [] => (None, None),
+                    // A lifetime may be given without a node.
+                    [it] if it.starts_with('P') && Duration::parse(it).is_some() => {
+                        (None, Some(it))
+                    }
+                    [node] => (Some(own(&node)), None),
+                    [node, lifetime] => (Some(own(&node)), Some(lifetime)),
+                    _ => return None,
+                };
+                match *command {
+                    "ban" => Op::Ban { resource: own(id), node, until: None },
+                    _ => Op::Move { resource: own(id), to: node, role: None, until: None },
+                }
             }
-            ("resource", "ban") => Op::Ban { resource: word(2)?, node, until: None },
-            ("resource", "cleanup") => Op::Cleanup { resource: word(2), node },
-            ("node", "standby") => Op::Standby { node: word(2)?, reason: None },
-            ("node", "fence") => Op::Fence { node: word(2)?, sure: word(2)?, action: None },
+            ("resource", "clear", [id, rest @ ..]) => Op::Clear {
+                resource: own(id),
+                node: rest.iter().find(|it| **it != "force").map(own),
+            },
+            ("resource", "cleanup", all) => {
+                options.force = all.last() == Some(&"force");
+                let rest = all.strip_suffix(&["force"]).unwrap_or(all);
+                let op =
+                    Op::Cleanup { resource: rest.first().map(own), node: rest.get(1).map(own) };
+                (rest.len() <= 2).then_some(op)?
+            }
+            ("resource", "failcount", [id, "delete", node]) => {
+                Op::Cleanup { resource: Some(own(id)), node: Some(own(node)) }
+            }
+            (
+                "resource",
+                "param" | "meta",
+                [id, "set", name, value @ ..] | [id, "delete", name, value @ ..],
+            ) if value.len() == usize::from(arguments[1] == "set") => Op::Set {
+                resource: Some(own(id)),
+                node: None,
+                section: Some(if *command == "meta" { Section::Meta } else { Section::Parameter }),
+                name: own(name),
+                value: value.first().map(own),
+            },
+            ("node", "standby", [node] | [node, "forever" | "reboot"]) => {
+                options.until_reboot = arguments.get(1) == Some(&"reboot");
+                Op::Standby { node: own(node), reason: None }
+            }
+            // `online` ends a standby of either lifetime.
+            ("node", "online", [node] | [node, "forever" | "reboot"]) => {
+                Op::Online { node: own(node) }
+            }
+            ("node", "maintenance", [node] | [node, "on"]) => {
+                Op::Maintenance { node: own(node), reason: None }
+            }
+            ("node", "ready", [node]) | ("node", "maintenance", [node, "off"]) => {
+                Op::Ready { node: own(node) }
+            }
+            ("node", "fence", [node]) => {
+                Op::Fence { node: own(node), sure: own(node), action: None }
+            }
             _ => return None,
-        })
+        };
+        Some((op, options))
     }
 }

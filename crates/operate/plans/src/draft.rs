@@ -1,10 +1,8 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Section, commands, configure};
-use admin::attributes::NodeMode;
+use crate::{Effect, FenceAction, Host, Op, Options, Section, configure};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
-use admin::moves::{self, Clear, Move};
 use admin::nvpairs::{self, AttributeError, Selector};
 use admin::params::{self, Kind, Parameter};
 use admin::source::Source;
@@ -111,23 +109,17 @@ impl Draft<'_> {
 
     fn perform(&mut self, op: &Op) -> Result<()> {
         match op {
-            Op::Start { resource } => self.set_meta(resource, "target-role", "Started"),
-            Op::Stop { resource } => self.set_meta(resource, "target-role", "Stopped"),
-            Op::Manage { resource } => self.set_meta(resource, "is-managed", "true"),
-            Op::Unmanage { resource } => self.set_meta(resource, "is-managed", "false"),
+            Op::Start { .. } | Op::Stop { .. } | Op::Manage { .. } | Op::Unmanage { .. } => {
+                let mut session = Session::new(self.cib.clone());
+                op.run_in_session(&mut session).map_err(refused)?;
+                self.cib = session.cib().clone();
+                Ok(())
+            }
             Op::Restart { resource } => self.restart(resource),
             Op::Move { role: Some(ResourceRole::Stopped | ResourceRole::Unpromoted), .. } => {
                 Err(Error::invalid("/role", "`role` must be started or promoted."))
             }
-            Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
-                let lifetime = until.map(commands::lifetime);
-                let request = Move {
-                    resource,
-                    node: node.as_deref(),
-                    promoted: matches!(op, Op::Move { role: Some(ResourceRole::Promoted), .. }),
-                    lifetime: lifetime.as_deref(),
-                    force: false,
-                };
+            Op::Move { resource, until, .. } | Op::Ban { resource, until, .. } => {
                 if until.is_none() {
                     let text = format!(
                         "The constraint on {resource} stays until you remove it, for example with \
@@ -135,24 +127,18 @@ impl Draft<'_> {
                     );
                     self.warnings.push(text);
                 }
-                let is_move = matches!(op, Op::Move { .. });
-                let change = if is_move { moves::relocate } else { moves::ban };
-                self.edit(|cluster| change(cluster, &request, &mut |_| {}))
+                self.edit_resource(op)
             }
-            Op::Clear { resource, node } => {
-                let which =
-                    Clear { resource: Some(resource), node: node.as_deref(), ..Clear::default() };
-                self.edit(|cluster| moves::clear(cluster, &which, &mut |_| {}))
-            }
+            Op::Clear { .. } => self.edit_resource(op),
             Op::Cleanup { resource, node } => self.cleanup(resource.clone(), node.clone()),
-            Op::Standby { node, reason } => {
-                self.enter_mode(node, NodeMode::Standby, reason.as_deref())
+            Op::Standby { reason, .. } | Op::Maintenance { reason, .. } => {
+                require_storable("/reason", reason.as_deref().unwrap_or_default())?;
+                self.edit_node(op)
             }
-            Op::Maintenance { node, reason } => {
-                self.enter_mode(node, NodeMode::Maintenance, reason.as_deref())
+            Op::Online { .. } | Op::Ready { .. } => {
+                self.end_transient_mode(op)?;
+                self.edit_node(op)
             }
-            Op::Online { node } => self.leave_mode(node, NodeMode::Standby),
-            Op::Ready { node } => self.leave_mode(node, NodeMode::Maintenance),
             Op::Fence { node, action, .. } => {
                 self.host.require_fencing(self.real, node)?;
                 self.warnings.push(fencing_warning(node));
@@ -225,11 +211,14 @@ impl Draft<'_> {
         self.keep_configuration(&mut cluster.source)
     }
 
-    fn set_meta(&mut self, resource: &str, name: &str, value: &str) -> Result<()> {
-        let mut session = Session::new(self.cib.clone());
-        session.set_meta(resource, name, value).map_err(refused)?;
-        self.cib = session.cib().clone();
-        Ok(())
+    fn edit_resource(&mut self, op: &Op) -> Result<()> {
+        self.edit(|cluster| op.run_on_resource(cluster, Options::default(), &mut |_| {}))
+    }
+
+    fn edit_node(&mut self, op: &Op) -> Result<()> {
+        let mut source = Source::in_memory(self.unvalidated().into());
+        op.run_on_node(&mut source, TOOL, Options::default()).map_err(refused)?;
+        self.keep_configuration(&mut source)
     }
 
     fn restart(&mut self, resource: &str) -> Result<()> {
@@ -261,14 +250,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn enter_mode(&mut self, node: &str, mode: NodeMode, reason: Option<&str>) -> Result<()> {
-        require_storable("/reason", reason.unwrap_or_default())?;
-        let name = mode.attribute();
-        self.set_pair(Some(node), name, Some("on"))?;
-        self.set_pair(Some(node), &format!("{name}-reason"), reason.filter(|it| !it.is_empty()))
-    }
-
-    fn leave_mode(&mut self, node: &str, mode: NodeMode) -> Result<()> {
+    fn end_transient_mode(&mut self, op: &Op) -> Result<()> {
+        let Some((node, mode)) = op.mode() else { return Ok(()) };
         let name = mode.attribute();
         if has_transient(&self.cib, node, name) {
             // The attribute manager does not apply the caller's ACLs, so write access to the node
@@ -276,10 +259,7 @@ impl Draft<'_> {
             self.host.require_fencing(self.real, node).map_err(|_| Error::denied())?;
             self.effects.push(Effect::DeleteTransient { node: node.to_owned(), name });
         }
-        if self.has_pair(Some(node), name)? {
-            self.set_pair(Some(node), name, Some("off"))?;
-        }
-        self.set_pair(Some(node), &format!("{name}-reason"), None)
+        Ok(())
     }
 
     fn set(
@@ -317,15 +297,20 @@ impl Draft<'_> {
                     Kind::Instance => self.primitive_of(resource),
                     _ => resource.to_owned(),
                 };
+                if value != Some(HIDDEN) {
+                    let (name, value) = (name.to_owned(), value.map(str::to_owned));
+                    let resource = Some(target);
+                    return self.edit_resource(&Op::Set {
+                        resource,
+                        node: None,
+                        section,
+                        name,
+                        value,
+                    });
+                }
                 let parameter = Parameter { resource: &target, kind, name, ..Parameter::default() };
                 let mut is_missing = false;
-                self.edit(|cluster| match value {
-                    Some(HIDDEN) => {
-                        params::get(cluster, &parameter).map(|it| is_missing = it.is_none())
-                    }
-                    Some(value) => params::set(cluster, &parameter, value, &mut |_| {}),
-                    None => params::delete(cluster, &parameter, &mut |_| {}),
-                })?;
+                self.edit(|it| params::get(it, &parameter).map(|it| is_missing = it.is_none()))?;
                 if is_missing { Err(masked()) } else { Ok(()) }
             }
         }

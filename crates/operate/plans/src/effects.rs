@@ -1,10 +1,9 @@
 //! Sends the requests of a plan that are not changes of the configuration.
 
-use crate::{FenceAction, Host};
+use crate::{FenceAction, Host, Op, Options};
 use std::time::{Duration, Instant};
 
 use admin::attributes::{self, Lifetime};
-use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
 use admin::nvpairs::Selector;
 use admin::restart::{self, Restart};
@@ -33,9 +32,8 @@ pub fn perform(host: &dyn Host, effect: &Effect) -> Result<(), String> {
     base::notice!("{} requests {}", host.author(), describe(effect));
     match effect {
         Effect::Cleanup { resource, node } => {
-            let (resource, node) = (resource.as_deref(), node.as_deref());
-            let selection = Cleanup { resource, node, failures_only: true, ..Cleanup::default() };
-            cleanup::clear_history(&mut cluster()?, &selection, &mut |_| {}).map_err(|error| {
+            let op = Op::Cleanup { resource: resource.clone(), node: node.clone() };
+            op.run_on_resource(&mut cluster()?, Options::default(), &mut |_| {}).map_err(|error| {
                 format!("The cleanup failed: {error}. To retry, run `crm resource cleanup`")
             })
         }

@@ -2,7 +2,7 @@
 //! it to a copy of the CIB and predicts the cluster's reaction, and [`commit::write`] and
 //! [`effects::perform`] carry it out.
 //!
-//! Operations edit the copy with the functions that `crm` and the tools call. The cluster is "at
+//! `crm` carries out the same operations without a preview, with the same functions. The cluster is "at
 //! rest" once it has no action left to execute. The "complete" CIB, `real`, is the one that no ACLs
 //! have filtered.
 
@@ -18,6 +18,7 @@ mod number;
 mod objects;
 mod op;
 mod propose;
+mod run;
 mod simulate;
 mod warnings;
 
@@ -30,4 +31,5 @@ pub use number::ChangeNumber;
 pub use objects::changed_objects;
 pub use op::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
 pub use propose::{Proposal, propose};
+pub use run::Options;
 pub use simulate::Prediction;
