@@ -6,6 +6,7 @@
 
 mod acceptance;
 mod bench;
+mod gray;
 mod helpers;
 mod shown;
 

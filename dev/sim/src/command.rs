@@ -32,6 +32,8 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
   --remotes         with --fencing: add a remote node and a guest node to every run (default: to
                     every third and every fourth run)
   --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
+  --gray            simulate one node or link that is sick but not dead (3 to 5 nodes); the seed
+                    chooses the fault. No healthy node may be excluded or blamed
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
                     20 ms to 12 s apart
   --verbose         print every node's log with time stamps (alias: --talk)
@@ -53,6 +55,7 @@ const OPTIONS: &[Opt] = &[
     flag("stack", ' ', "", ""),
     flag("fencing", ' ', "", ""),
     flag("remotes", ' ', "", ""),
+    flag("gray", ' ', "", ""),
     flag("knet", ' ', "", ""),
     flag("verbose", ' ', "", ""),
     hidden_alias("talk", ' ', "verbose", Arg::None),
@@ -67,6 +70,7 @@ struct Args {
     threads: usize,
     verbose: bool,
     knet: bool,
+    gray: bool,
     stack: bool,
     fencing: bool,
     remotes: bool,
@@ -132,6 +136,7 @@ impl Args {
             threads: cores,
             verbose: parsed.has("verbose"),
             knet: parsed.has("knet"),
+            gray: parsed.has("gray"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
             remotes: parsed.has("remotes"),
@@ -171,6 +176,9 @@ impl Args {
         }
         if settings.knet && settings.stack {
             return Err("--knet cannot be combined with --stack".into());
+        }
+        if settings.gray && (settings.knet || settings.stack || settings.faults.is_some()) {
+            return Err("--gray cannot be combined with --knet, --stack or --faults".into());
         }
         if settings.fencing && !settings.stack {
             return Err("--fencing requires --stack".into());
@@ -260,6 +268,14 @@ fn stack(run_config: &StackConfig) -> Report {
     }
 }
 
+fn gray(seed: u64, settings: &Args) -> Report {
+    let crate::gray::Outcome { summary, problems, events, lasted } =
+        crate::gray::run_gray(seed, settings.nodes, settings.verbose);
+    let nodes = settings.nodes.map(|nodes| format!(" --nodes {nodes}")).unwrap_or_default();
+    let replay = format!("quorate sim --gray --seed {seed}{nodes}");
+    Report { summary, problems, replay, delivered: 0, events, lasted }
+}
+
 /// Totals over all runs.
 #[derive(Default)]
 struct Totals {
@@ -284,6 +300,8 @@ fn run(settings: &Args) -> Totals {
             }
             let report = if settings.stack {
                 stack(&settings.stack_config(seed))
+            } else if settings.gray {
+                gray(seed, settings)
             } else {
                 ring(&settings.ring_config(seed))
             };
@@ -483,6 +501,7 @@ mod tests {
             threads: 1,
             verbose: false,
             knet: false,
+            gray: false,
             stack: false,
             fencing: false,
             remotes: false,

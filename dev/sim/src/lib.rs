@@ -7,10 +7,11 @@
 //!
 //! Reading order: [`world`] (time and network), [`node`] (Totem and a minimal service),
 //! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
-//! [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
+//! [`gray`] has one sick node or link instead. [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
 
 pub mod check;
 mod command;
+pub mod gray;
 pub mod node;
 pub mod run;
 pub mod services;

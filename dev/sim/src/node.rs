@@ -5,6 +5,7 @@
 
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
+use health::{Local, Monitor, State, Verdict};
 use std::collections::BTreeSet;
 use totem::{
     Admission, Config, ConfigChange, ConfigKind, Delivery, Guarantee, Output, RingId, Srp,
@@ -72,12 +73,30 @@ pub struct Incarnation {
     pub survived: bool,
 }
 
+/// What a node does about sick nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Policy {
+    /// It neither reports nor judges, like an earlier release.
+    None,
+    Report,
+    Exclude,
+}
+
 #[derive(Debug)]
 pub struct Node {
     pub(crate) id: NodeId,
     /// The Totem state machine (single ring protocol); `None` while powered off.
     pub(crate) srp: Option<Srp>,
     pub(crate) transport: Option<Transport>,
+    pub(crate) policy: Policy,
+    monitor: Option<Monitor>,
+    cluster_size: usize,
+    /// Every verdict that the node has reached, with its time.
+    pub(crate) verdicts: Vec<(Time, Verdict)>,
+    /// When it delivered its own messages.
+    pub(crate) own_deliveries: Vec<Time>,
+    /// Nothing is stored while this is set.
+    pub(crate) disk_hangs: bool,
     pub(crate) frozen: bool,
     /// Packets that arrived while the node was frozen: sender index, link, packet.
     pub(crate) inbox: Vec<(usize, u8, totem::Bytes)>,
@@ -106,6 +125,12 @@ impl Node {
             id: NodeId(id),
             srp: None,
             transport: None,
+            policy: Policy::Report,
+            monitor: None,
+            cluster_size: 0,
+            verdicts: Vec::new(),
+            own_deliveries: Vec::new(),
+            disk_hangs: false,
             frozen: false,
             inbox: Vec::new(),
             wakeup: None,
@@ -129,7 +154,10 @@ impl Node {
         nodes: usize,
         links: Option<Links>,
     ) {
-        self.transport = Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, seed));
+        self.transport =
+            Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, config.token, seed));
+        self.monitor = (self.policy != Policy::None).then(Monitor::default);
+        self.cluster_size = nodes;
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -139,7 +167,7 @@ impl Node {
         if self.srp.take().is_none() {
             return;
         }
-        self.transport = None;
+        (self.transport, self.monitor) = (None, None);
         self.frozen = false;
         self.inbox.clear();
         self.wakeup = None;
@@ -152,6 +180,14 @@ impl Node {
     /// The Totem state machine, while the node is powered on.
     pub fn srp(&self) -> Option<&Srp> {
         self.srp.as_ref()
+    }
+
+    pub(crate) fn seen(&self) -> &[Seen] {
+        &self.incarnation.seen
+    }
+
+    pub(crate) fn sent(&self) -> u32 {
+        self.incarnation.sent
     }
 
     pub fn incarnations(&self) -> Vec<Incarnation> {
@@ -191,10 +227,17 @@ impl Node {
     pub(crate) fn drain(&mut self, now: Time) -> Vec<Datagram> {
         let mut packets = Vec::new();
         while let Some(output) = self.srp.as_mut().and_then(Srp::poll_output) {
+            if let Some(monitor) = &mut self.monitor {
+                monitor.handle_input(
+                    now,
+                    &output,
+                    self.transport.as_mut().and_then(Transport::knet),
+                );
+            }
             match output {
                 Output::Multicast(packet) => self.post(now, None, &packet, &mut packets),
                 Output::Unicast { to, packet } => self.post(now, Some(to), &packet, &mut packets),
-                Output::Persist { ring_seq } => self.stored_seq = ring_seq,
+                Output::Persist { ring_seq } if !self.disk_hangs => self.stored_seq = ring_seq,
                 Output::Deliver(delivery) => self.deliver(now, &delivery),
                 Output::Config(change) => {
                     if change.kind == ConfigKind::Regular {
@@ -247,7 +290,10 @@ impl Node {
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let ring = self.srp.as_ref().and_then(Srp::next_deadline);
         let transport = self.transport.as_ref().and_then(Transport::next_deadline);
-        [ring, transport].into_iter().flatten().min()
+        [ring, transport, self.monitor.as_ref().map(Monitor::next_deadline)]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Runs due timers, and returns the packets to send.
@@ -259,7 +305,34 @@ impl Node {
         if let Some(srp) = &mut self.srp {
             srp.handle_timeout(now);
         }
+        self.check_health(now);
         out
+    }
+
+    fn check_health(&mut self, now: Time) {
+        let (Some(monitor), Some(srp)) = (&mut self.monitor, &mut self.srp) else { return };
+        let (members, size) = (srp.members().len(), self.cluster_size);
+        let local = Local {
+            acts: self.policy == Policy::Exclude,
+            disk_hangs: self.disk_hangs,
+            is_quorate: members * 2 > size,
+            // The resources take a second to stop.
+            has_resources: self
+                .verdicts
+                .iter()
+                .rev()
+                .find(|(_, it)| it.state != State::Leaving)
+                .is_none_or(|(at, _)| now.since(*at).as_secs() < 1),
+            can_spare: &|_| members.saturating_sub(1) * 2 > size,
+        };
+        let links = self.transport.as_mut().and_then(Transport::knet);
+        monitor.handle_timeout(now, srp, links.as_deref(), &local);
+        if monitor.poll_output().is_some() {
+            self.verdicts.extend(monitor.verdicts().iter().map(|it| (now, it.clone())));
+            if self.verbose {
+                println!("{:7} ms node {}: {:?}", now.as_millis(), self.id, monitor.verdicts());
+            }
+        }
     }
 
     fn begin_sync(&mut self, now: Time, change: &ConfigChange) {
@@ -274,6 +347,7 @@ impl Node {
 
     fn deliver(&mut self, now: Time, delivery: &Delivery) {
         if delivery.groups.contains(b"a") {
+            self.own_deliveries.extend((delivery.from == self.id).then_some(now));
             if delivery.from == self.id && self.remaining_pings > 0 {
                 self.remaining_pings -= 1;
                 self.is_ping_delivered = true;

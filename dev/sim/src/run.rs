@@ -186,7 +186,7 @@ pub fn run_ring(run_config: &RunConfig) -> Outcome {
 }
 
 /// Checks that all nodes are in one ring and have synchronized their services.
-fn converged(world: &World) -> Vec<Violation> {
+pub(crate) fn converged(world: &World) -> Vec<Violation> {
     let rings: Vec<_> = world
         .nodes()
         .iter()

@@ -11,6 +11,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use totem::Bytes;
 
+const INTERFACE_MTU: usize = 1500;
+/// The longest UDP payload that the interfaces accept.
+pub(crate) const UDP_PAYLOAD_MAX: usize = INTERFACE_MTU - 28;
+
 /// The knet configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Links {
@@ -53,6 +57,7 @@ impl Transport {
         me: usize,
         nodes: usize,
         links: Option<Links>,
+        token: Duration,
         seed: u64,
     ) -> Transport {
         let Some(links) = links else { return Transport::Bare { me, nodes } };
@@ -75,13 +80,9 @@ impl Transport {
             knet.use_crypto(now, Some(Slot::One));
             knet.allow_clear(false);
         }
-        // The values that the daemon derives from a 1 s token timeout.
-        let heartbeat = Heartbeat {
-            interval: Duration::from_millis(250),
-            timeout: Duration::from_millis(500),
-            precision: 2048,
-            pong_count: 2,
-        };
+        // The values that the daemon derives from the token timeout.
+        let heartbeat =
+            Heartbeat { interval: token / 4, timeout: token / 2, precision: 2048, pong_count: 2 };
         for peer in (0..nodes).filter(|peer| *peer != me) {
             for link in 0..links.count {
                 let remote = address(peer as u32 + 1, link);
@@ -91,6 +92,13 @@ impl Transport {
             }
         }
         Transport::Knet(Box::new(knet))
+    }
+
+    pub(crate) fn knet(&mut self) -> Option<&mut Knet> {
+        match self {
+            Transport::Bare { .. } => None,
+            Transport::Knet(knet) => Some(knet),
+        }
     }
 
     /// Sends a Totem packet to one node or to all.
@@ -117,7 +125,7 @@ impl Transport {
                 let to = to.map_or(To::All, |to| To::Host(to.0 as u16));
                 // Ignore unreachable destinations, as a real network does.
                 knet.send(now, to, 0, packet);
-                self.drain(out);
+                self.drain(now, out);
             }
         }
     }
@@ -134,7 +142,7 @@ impl Transport {
         let Transport::Knet(knet) = self else { return Some(packet.to_vec()) };
         let message = knet.handle_packet(now, source(from, link), packet);
         let message = message.map(|message| message.data.to_vec());
-        self.drain(out);
+        self.drain(now, out);
         message
     }
 
@@ -148,14 +156,19 @@ impl Transport {
     pub(crate) fn handle_timeout(&mut self, now: Time, out: &mut Vec<Datagram>) {
         if let Transport::Knet(knet) = self {
             knet.handle_timeout(now);
-            self.drain(out);
+            self.drain(now, out);
         }
     }
 
-    fn drain(&mut self, out: &mut Vec<Datagram>) {
+    fn drain(&mut self, now: Time, out: &mut Vec<Datagram>) {
         let Transport::Knet(knet) = self else { return };
         while let Some(output) = knet.poll_output() {
             match output {
+                Output::Probe { host, link, packet, .. }
+                    if packet.as_ref().len() > UDP_PAYLOAD_MAX =>
+                {
+                    knet.handle_refused(now, host, link, Some(INTERFACE_MTU));
+                }
                 Output::Transmit { host, link, packet, .. }
                 | Output::Probe { host, link, packet, .. } => {
                     let packet: &Packet = &packet;

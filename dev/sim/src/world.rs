@@ -1,7 +1,7 @@
 //! The event queue, virtual time and faulty network of a ring simulation.
 
 use crate::node::{Incarnation, Node};
-use crate::transport::{Datagram, Links};
+use crate::transport::{Datagram, Links, UDP_PAYLOAD_MAX};
 use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -17,8 +17,6 @@ const RECENT: usize = 64;
 const LINKS: usize = knet::LINKS as usize;
 /// More events per virtual second indicate a livelock. The run then stops, and fails to converge.
 const EVENTS_PER_SECOND_MAX: u64 = 2_000_000;
-/// The longest UDP payload that paths between linked nodes carry.
-const UDP_PAYLOAD_MAX: usize = 1472;
 /// The delay between a delivery and the ping-pong client's next message.
 const PING_DELAY: Duration = Duration::from_micros(15);
 /// The minimum delay before a timer fires, which models process scheduling.
@@ -39,6 +37,22 @@ pub struct Network {
     pub blocked: Vec<Vec<bool>>,
     /// `unplugged[link][node]`: the node is disconnected from that link.
     pub unplugged: Vec<Vec<bool>>,
+    pub sick: Option<SickLink>,
+}
+
+/// One node's connection to one link, which works badly.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SickLink {
+    pub node: usize,
+    /// If set, only the path to this node is affected.
+    pub peer: Option<usize>,
+    pub link: u8,
+    /// Lost packets per thousand, to the node and from it.
+    pub loss: [u32; 2],
+    /// The shortest and the longest additional delay in each direction, in microseconds.
+    pub delay: (u64, u64),
+    /// Longer packets are dropped.
+    pub payload_max: Option<usize>,
 }
 
 impl Network {
@@ -51,6 +65,7 @@ impl Network {
             delay_max: 500,
             blocked: vec![vec![false; count]; count],
             unplugged: vec![vec![false; count]; LINKS],
+            sick: None,
         }
     }
 }
@@ -79,7 +94,7 @@ pub struct World {
     pub network: Network,
     pub(crate) random: StdRng,
     now: Time,
-    nodes: Vec<Node>,
+    pub(crate) nodes: Vec<Node>,
     events: BTreeMap<(Time, u64), Event>,
     next_event: u64,
     config: Config,
@@ -186,13 +201,15 @@ impl World {
         self.wake(index);
     }
 
-    /// One node multicasts a message.
-    pub fn send(&mut self, index: usize, size: usize) {
+    /// One node multicasts a message. Returns whether the ring has accepted it.
+    pub fn send(&mut self, index: usize, size: usize) -> bool {
+        let before = self.nodes[index].sent();
         if !self.nodes[index].frozen {
             let now = self.now;
             self.nodes[index].send(now, size);
             self.process_outputs(index);
         }
+        self.nodes[index].sent() > before
     }
 
     /// Sends a series of messages, each as soon as the previous one is delivered.
@@ -259,7 +276,7 @@ impl World {
                 }
             }
             Event::Arrival { from, to, link, packet } => self.arrive(from, to, link, &packet),
-            Event::NextPing { node } => self.send(node, 100),
+            Event::NextPing { node } => _ = self.send(node, 100),
             Event::Wakeup { node } => {
                 let due = self.nodes[node].wakeup.is_some_and(|at| at <= self.now);
                 if due && !self.nodes[node].frozen {
@@ -311,13 +328,24 @@ impl World {
         if self.network.blocked[from][to] || ends[from] || ends[to] {
             return;
         }
+        let mut extra_delay = 0;
+        if let Some(sick) = self.network.sick.filter(|sick| sick.link == link)
+            && let Some(way) = [to, from].iter().position(|end| *end == sick.node)
+            && sick.peer.is_none_or(|peer| [to, from].contains(&peer))
+        {
+            let is_too_long = sick.payload_max.is_some_and(|max| packet.len() > max);
+            if is_too_long || self.random.random_range(0..1000) < sick.loss[way] {
+                return;
+            }
+            extra_delay = self.random.random_range(sick.delay.0..=sick.delay.1);
+        }
         let twice = self.random.random_range(0..1000) < self.network.duplicates;
         for _ in 0..=u32::from(twice) {
             if self.random.random_range(0..1000) < self.network.loss {
                 continue;
             }
             let delay = self.random.random_range(self.network.delay_min..=self.network.delay_max);
-            let at = self.now + Duration::from_micros(delay);
+            let at = self.now + Duration::from_micros(delay + extra_delay);
             self.schedule(at, Event::Arrival { from, to, link, packet: packet.clone() });
         }
     }

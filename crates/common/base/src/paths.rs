@@ -106,6 +106,8 @@ host_paths! {
     COROSYNC_CONF = "/etc/corosync/corosync.conf";
     /// On Proxmox VE, the original of Corosync's configuration.
     PROXMOX_CONF = "/etc/pve/corosync.conf";
+    /// It is missing if only the engine is installed.
+    PACEMAKERD = "/usr/sbin/pacemakerd";
     /// The key that the ring's nodes share.
     COROSYNC_KEY = "/etc/corosync/authkey";
     /// Corosync's state.
@@ -298,6 +300,13 @@ fn validate_root(root: &OsStr) -> Result<(), String> {
         Some(_) => return Ok(()),
     };
     Err(format!("{ROOT_VARIABLE}={shown} {what}: set it to a node's root folder, or unset it"))
+}
+
+/// Whether this node uses the engine without Pacemaker, as Proxmox VE does.
+pub fn is_engine_only() -> bool {
+    // A node below `QUORATE_ROOT` runs the programs of its host.
+    let is_installed = PACEMAKERD.path().exists() || root() != Path::new("/");
+    !CIB.path().join("cib.xml").exists() && (!is_installed || PROXMOX_CONF.path().exists())
 }
 
 #[cfg(test)]

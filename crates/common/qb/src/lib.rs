@@ -47,6 +47,7 @@
 compile_error!("Quorate supports only 64-bit little-endian machines; see docs/install.md");
 
 pub mod access;
+pub mod background;
 pub mod host;
 pub mod ipc;
 pub mod log;

@@ -34,3 +34,6 @@ pub const TRACK_CURRENT: u32 = 1;
 pub const TRACK_CHANGES: u32 = 2;
 /// Tracking flag: report every change, with only the differences.
 pub const TRACK_CHANGES_ONLY: u32 = 4;
+
+/// This key exists in cmap while the engine takes its own node out of the ring, or keeps it out.
+pub const LEAVING_KEY: &str = "runtime.quorate.leaving";

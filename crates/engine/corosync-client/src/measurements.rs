@@ -27,6 +27,8 @@ pub struct Measurements {
     pub round_trips: u64,
     /// The mean round trip of the slowest knet link; 0 with other transports.
     pub link_round_trip_us: u64,
+    /// Whether the engine has named a link that loses or delays packets.
+    pub has_bad_link: bool,
     /// Whether the engine has a real-time priority.
     pub is_real_time: bool,
     /// Whether the engine's memory cannot be swapped out.
@@ -45,6 +47,7 @@ impl Measurements {
             ("token.round_trip_mean_us", self.round_trip_mean_us),
             ("token.round_trips", self.round_trips),
             ("link.round_trip_mean_us", self.link_round_trip_us),
+            ("link.bad", self.has_bad_link.into()),
             ("process.pause_max_ms", self.pause_max_ms),
             ("process.real_time", self.is_real_time.into()),
             ("process.memory_locked", self.is_memory_locked.into()),
@@ -64,6 +67,7 @@ impl Measurements {
             round_trip_mean_us: get("token.round_trip_mean_us")?,
             round_trips: get("token.round_trips")?,
             link_round_trip_us: get("link.round_trip_mean_us")?,
+            has_bad_link: get("link.bad").is_some_and(|it| it != 0),
             pause_max_ms: get("process.pause_max_ms")?,
             is_real_time: get("process.real_time")? != 0,
             is_memory_locked: get("process.memory_locked")? != 0,
@@ -87,6 +91,7 @@ mod tests {
             round_trip_mean_us: 8,
             round_trips: 9,
             link_round_trip_us: 10,
+            has_bad_link: true,
             is_real_time: true,
             is_memory_locked: false,
         };

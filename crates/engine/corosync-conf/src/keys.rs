@@ -141,6 +141,7 @@ const SWITCHES: &[(&str, &str)] = &[
     ("totem", "clear_node_high_bit"),
     ("totem", "block_unlisted_ips"),
     ("totem", "cancel_token_hold_on_retransmit"),
+    ("totem", "exclude_sick_nodes"),
     ("totem.interface", "broadcast"),
 ];
 
@@ -170,6 +171,7 @@ const STRINGS: &[(&str, &[&str])] = &[
             "link_mode",
             "block_unlisted_ips",
             "cancel_token_hold_on_retransmit",
+            "exclude_sick_nodes",
             "knet_compression_model",
         ],
     ),

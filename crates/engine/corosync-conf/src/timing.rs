@@ -33,6 +33,7 @@ pub struct Timing {
     pub miss_count_const: u32,
     pub block_unlisted_ips: bool,
     pub cancel_token_hold_on_retransmit: bool,
+    pub exclude_sick_nodes: bool,
     /// Whether `token_retransmit` was derived from `token`; this selects the error message.
     retransmit_is_derived: bool,
 }
@@ -77,6 +78,7 @@ impl Timing {
             miss_count_const: or("miss_count_const", 5),
             block_unlisted_ips: switch("block_unlisted_ips", true),
             cancel_token_hold_on_retransmit: switch("cancel_token_hold_on_retransmit", false),
+            exclude_sick_nodes: switch("exclude_sick_nodes", false),
             retransmit_is_derived: given("token_retransmit").is_none_or(|value| value == 0),
         }
     }

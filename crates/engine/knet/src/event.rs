@@ -27,6 +27,8 @@ pub enum Event {
     MtuReset { host: u16, link: u8 },
     /// The link that carries the data (policy passive).
     BestLink { host: u16, link: u8, priority: u8 },
+    /// A link is avoided because of its faults, or is used again.
+    Quality { host: u16, link: u8, is_poor: bool },
     /// How many links carry the data (other policies).
     ActiveLinks { host: u16, count: usize },
     /// The host has no usable link.
@@ -77,6 +79,7 @@ impl Event {
             Event::LinkEnabled { .. }
             | Event::LinkDisabled { .. }
             | Event::LinkDown { .. }
+            | Event::Quality { .. }
             | Event::MtuReset { .. } => "link",
             Event::BestLink { .. }
             | Event::ActiveLinks { .. }
@@ -106,6 +109,7 @@ impl Event {
             Event::LinkUp { .. }
             | Event::LinkDown { .. }
             | Event::MtuReset { .. }
+            | Event::Quality { .. }
             | Event::BestLink { .. }
             | Event::ActiveLinks { .. }
             | Event::PmtudChanged { .. }
@@ -149,6 +153,11 @@ impl fmt::Display for Event {
             Event::BestLink { host, link, priority } => {
                 write!(f, "host: {host} (passive) best link: {link} (pri: {priority})")
             }
+            Event::Quality { host, link, is_poor: true } => write!(
+                f,
+                "host: {host} link: {link} loses or delays packets; preferring the other links"
+            ),
+            Event::Quality { host, link, .. } => write!(f, "host: {host} link: {link} works again"),
             Event::ActiveLinks { host, count } => {
                 write!(f, "host: {host} has {count} active links")
             }

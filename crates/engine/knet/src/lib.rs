@@ -22,6 +22,7 @@ pub mod lzo;
 pub mod machine;
 pub mod mtu;
 mod pmtud;
+pub mod quality;
 pub mod stats;
 pub mod wire;
 
@@ -30,4 +31,5 @@ pub use crypto::{Cipher, Crypto, CryptoError, Hash};
 pub use event::Event;
 pub use link::{Carrier, Heartbeat, LinkConfig, LinkStatus};
 pub use machine::{Config, Knet, LINKS, Message, Output, Packet, Policy, Slot, To};
+pub use quality::Evidence;
 pub use stats::{HandleStats, LinkStats};

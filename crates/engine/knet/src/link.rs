@@ -7,6 +7,7 @@
 //! Source: `spec/knet.md` §3.1–§3.4.
 
 use crate::mtu::Envelope;
+use crate::quality::{Evidence, HoldDown, Quality, watch_interval};
 use crate::stats::LinkStats;
 use base::Time;
 use std::net::SocketAddr;
@@ -108,7 +109,14 @@ pub(crate) struct Link {
     pub(crate) has_valid_mtu: bool,
     /// When path MTU discovery is due next.
     pub(crate) pmtud_at: Option<Time>,
+    /// The packet size found by the last discovery whose larger probes were lost, and whether the
+    /// discovery before it had the same result.
+    pub(crate) mtu_limit: Option<(usize, bool)>,
+    /// The next discovery looks for a fault, so its probes follow each other quickly.
+    pub(crate) is_mtu_in_doubt: bool,
     pub(crate) stats: LinkStats,
+    pub(crate) quality: Quality,
+    pub(crate) hold_down: HoldDown,
     has_been_up: bool,
     pinged_at: Option<Time>,
     ponged_at: Option<Time>,
@@ -141,7 +149,11 @@ impl Link {
             mtu: crate::wire::MESSAGE_MAX,
             has_valid_mtu: true,
             pmtud_at: None,
+            mtu_limit: None,
+            is_mtu_in_doubt: false,
             stats: LinkStats::default(),
+            quality: Quality::default(),
+            hold_down: HoldDown::default(),
             has_been_up: false,
             pinged_at: None,
             ponged_at: None,
@@ -168,6 +180,9 @@ impl Link {
     pub(crate) fn ping_deadline(&self) -> Option<Time> {
         self.remote?;
         let interval = match self.has_been_up {
+            true if self.pinged_at.is_some_and(|at| self.quality.is_watched(at)) => {
+                watch_interval(self.heartbeat.interval)
+            }
             true => self.heartbeat.interval,
             false => self.heartbeat.interval.min(FIRST_INTERVAL_MAX),
         };
@@ -194,6 +209,37 @@ impl Link {
 
     pub(crate) fn pinged(&mut self, now: Time) {
         self.pinged_at = Some(now);
+        self.quality.pinged(now);
+    }
+
+    /// When the answer to a ping is late.
+    pub(crate) fn miss_deadline(&self) -> Option<Time> {
+        self.quality.miss_deadline(watch_interval(self.heartbeat.interval))
+    }
+
+    pub(crate) fn evidence(&self, now: Time, pause_min: Duration) -> Evidence {
+        let mtu_limit = self.mtu_limit.filter(|(_, is_sure)| *is_sure).map(|(size, _)| size);
+        let interval = watch_interval(self.heartbeat.interval);
+        Evidence { mtu_limit, ..self.quality.evidence(now, interval, pause_min) }
+    }
+
+    /// If this node has not run for a while, the peer could not answer and gets more time.
+    pub(crate) fn excuse_own_pause(&mut self, now: Time) {
+        let grace = self.heartbeat.timeout / 4;
+        let is_overdue = self.pinged_at.is_some()
+            && self.ping_deadline().is_some_and(|at| now.since(at) > grace);
+        if let Some(at) = self.ponged_at.as_mut().filter(|_| is_overdue) {
+            let late = now.since(*at + (self.heartbeat.timeout - grace));
+            *at = *at + late;
+        }
+    }
+
+    /// The peer has shown that it runs. A link that is down is pinged at once.
+    pub(crate) fn hurry(&mut self, now: Time) {
+        if self.has_been_up && !self.connected {
+            self.quality.watch(now);
+            self.pinged_at = None;
+        }
     }
 
     /// The current pong timeout, including the multiplier.
@@ -238,6 +284,7 @@ impl Link {
         let Some(trip) = sent.filter(|at| *at <= now).map(|at| now.since(at)) else {
             return Pong::Late;
         };
+        self.quality.answered(now, sent.unwrap_or(now));
         if trip > self.heartbeat.timeout {
             return Pong::Late;
         }
@@ -252,6 +299,7 @@ impl Link {
             Pong::Up
         } else {
             self.pongs += 1;
+            self.hurry(now);
             Pong::Counted(self.pongs)
         }
     }
@@ -276,6 +324,7 @@ impl Link {
         self.ponged_at = None;
         self.backoff_since = now;
         self.pmtud_at = None;
+        self.mtu_limit = None;
         if self.connected {
             self.stats.down_count = self.stats.down_count.saturating_add(1);
         }

@@ -65,6 +65,8 @@ pub(crate) struct Discovery {
     pub(crate) probe_bytes: usize,
     /// The MTU that the kernel reported, if a probe of that size got no reply; logged once.
     pub(crate) unanswered_kernel_mtu: Option<usize>,
+    /// Whether a size that the kernel accepts got no reply.
+    has_lost_probes: bool,
 }
 
 impl Discovery {
@@ -90,6 +92,7 @@ impl Discovery {
             kernel_mtu: None,
             probe_bytes: 0,
             unanswered_kernel_mtu: None,
+            has_lost_probes: false,
         }
     }
 
@@ -126,7 +129,7 @@ impl Discovery {
         if let Some(mtu) = self.kernel_mtu.take() {
             self.unanswered_kernel_mtu = Some(mtu);
         }
-        self.bad = self.onwire;
+        (self.bad, self.has_lost_probes) = (self.onwire, true);
         self.next(now, (self.good + self.bad) / 2)
     }
 
@@ -146,6 +149,11 @@ impl Discovery {
         self.good = self.onwire;
         let next = if self.bad == 0 { IP_PACKET_MAX } else { (self.good + self.bad) / 2 };
         Some(self.next(now, next))
+    }
+
+    /// After [`Step::Done`]: the size that was found, if the path drops larger packets silently.
+    pub(crate) fn silent_limit(&self) -> Option<usize> {
+        self.has_lost_probes.then_some(self.onwire)
     }
 
     fn done(&self) -> Step {

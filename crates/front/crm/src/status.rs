@@ -6,7 +6,7 @@ use admin::source::CibLocation;
 use admin::{log, query};
 use cib::ResultCode;
 use status::html::{self, Page};
-use status::problems::{self, Level, Observed};
+use status::problems::{self, Level};
 use status::{OneLine, Sections, Show, document, text};
 
 use crate::console;
@@ -129,9 +129,10 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
                 && location.is_local()
                 && [ResultCode::ENOTCONN, ResultCode::ECONNREFUSED].contains(&rc)
             {
-                let node = Some(base::paths::host_name());
-                let down = problems::problems(None, &Observed { node, ..Observed::default() });
-                console::out(&problems::text(&down));
+                let found = admin::problems::without_pacemaker();
+                console::out(&problems::text(&found));
+                return base::paths::is_engine_only()
+                    && found.iter().all(|it| it.level != Level::Act);
             } else {
                 log::print_error(&why);
             }

@@ -66,8 +66,13 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 (true, Some("problems")) => items(json!(model.problems)),
                 (true, Some("nodes")) => items(json!(model.nodes)),
                 (true, Some(_)) => items(json!(model.resources)),
-                (false, _) => screen::Screen { model: &model, problems: &problems, has_colour }
-                    .text(part, readings.incidents.last()),
+                (false, _) => screen::Screen {
+                    model: &model,
+                    problems: &problems,
+                    readings: &readings,
+                    has_colour,
+                }
+                .text(part, readings.incidents.last()),
             };
             if !parsed.has("watch") {
                 output::print_best_effort(&text);

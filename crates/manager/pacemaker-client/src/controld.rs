@@ -18,6 +18,9 @@ use crate::envelope;
 /// although it was not older. The value is the epoch of that configuration.
 pub const DISCARDED_ATTRIBUTE: &str = "#discarded-configuration";
 
+/// The key in the local engine's cmap that names the DC while it does not respond.
+pub const SILENT_DC_KEY: &str = "quorate.silent_dc";
+
 /// Identifies a resource in requests.
 #[derive(Debug, Clone, Default)]
 pub struct ResourceName<'a> {

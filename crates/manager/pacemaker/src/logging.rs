@@ -28,5 +28,6 @@ pub(crate) fn open(
     }
     let is_enabled = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
     crate::flight::start(daemon, &logger, qb::log::is_enabled(is_enabled, daemon));
+    logger.write_in_background();
     logger
 }

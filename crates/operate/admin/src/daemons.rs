@@ -15,7 +15,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use status::FenceEvent;
 use xml::Element;
 
-pub(crate) use corosync::Corosync;
+pub(crate) use corosync::{Corosync, Report};
 use status::model::Time;
 use status::readings::{Readings, Source};
 
@@ -136,16 +136,15 @@ impl Daemons {
             Some((Err(_), _)) | None => None,
         };
         let observed = &mut readings.observed;
+        let is_changed = Report::store(report.as_ref(), observed);
         let Some(report) = report else {
             self.corosync = None;
-            (observed.votes, observed.links) = (None, Vec::new());
-            return replace(&mut readings.engine, None);
+            return is_changed | replace(&mut readings.engine, None);
         };
         let node = report.node.unwrap_or_else(|| readings.node.clone());
         observed.node = Some(node.clone());
         replace(&mut readings.node, node)
-            | replace(&mut observed.votes, Some(report.votes))
-            | replace(&mut observed.links, report.links)
+            | is_changed
             | replace(&mut readings.engine, Some(report.engine))
     }
 

@@ -10,7 +10,7 @@ use scheduler::model::NodeKind;
 use status::problems::{Observed, Problem, Votes, problems};
 use status::{View, incident};
 
-use crate::daemons::Corosync;
+use crate::daemons::{Corosync, Report};
 use crate::history::timeline;
 use crate::source::CibLocation;
 
@@ -49,9 +49,8 @@ pub fn of(view: &View) -> Vec<Problem> {
             let node = view.sched.nodes.iter().find(|node| node.id == id.to_string())?;
             Some(node.name.to_string())
         };
-        if let Ok(report) = Corosync::connect().and_then(|mut it| it.report(name)) {
-            (observed.votes, observed.links) = (Some(report.votes), report.links);
-        }
+        let report = Corosync::connect().and_then(|mut it| it.report(name));
+        Report::store(report.ok().as_ref(), &mut observed);
         observed.daemons_down = daemons_down();
         if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
             let events = timeline::read(&Filter::default()).unwrap_or_default().events;
@@ -64,6 +63,16 @@ pub fn of(view: &View) -> Vec<Problem> {
         found.iter_mut().for_each(|problem| secrets.redact_problem(problem));
     }
     found
+}
+
+/// The problems of this node while Pacemaker does not run on it.
+pub fn without_pacemaker() -> Vec<Problem> {
+    let report = Corosync::connect().and_then(|mut it| it.report(|_| None)).ok();
+    let node =
+        report.as_ref().and_then(|it| it.node.clone()).or_else(|| Some(base::paths::host_name()));
+    let mut observed = Observed { node, ..Observed::default() };
+    Report::store(report.as_ref(), &mut observed);
+    problems(None, &observed)
 }
 
 /// The state of the local votequorum, if it responds.

@@ -124,7 +124,7 @@ fn change(
                           choose a timeout with --token";
             return Err(unchanged(&judge_timeout(facts, measurements).what, advice));
         }
-        (None, Advice::FixDelay) => {
+        (None, Advice::FixDelay | Advice::FixLink) => {
             let finding = judge_timeout(facts, measurements);
             return Err(unchanged(&finding.what, finding.advice));
         }
@@ -169,7 +169,7 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding
         Advice::Keep | Advice::Shorten(_) => {
             Finding::good(CHECK, measured(&after, facts.node_count()))
         }
-        Advice::TooFewMeasurements | Advice::Raise(_) | Advice::FixDelay => {
+        Advice::TooFewMeasurements | Advice::Raise(_) | Advice::FixDelay | Advice::FixLink => {
             judge_timeout(facts, &after)
         }
     });

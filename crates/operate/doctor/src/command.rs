@@ -115,6 +115,9 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
         let read = problems::read(&CibLocation::local(), "doctor");
         facts.problems = read.map(|(_, found)| found).unwrap_or_default();
+    } else if facts.engine.is_some() {
+        facts.problems = problems::without_pacemaker();
+        facts.problems.retain(|problem| problem.kind.is_sickness());
     }
     if args.answer || args.peers {
         let mut probe = match Probe::open(&facts, args.answer) {
@@ -193,6 +196,7 @@ fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>
         Advice::Shorten(_) => "shorten",
         Advice::Raise(_) => "raise",
         Advice::FixDelay => "fix-delay",
+        Advice::FixLink => "fix-link",
     };
     json!({
         "timeout_ms": measurements.timeout_ms,

@@ -39,6 +39,8 @@ pub(crate) enum Advice {
     Raise(u32),
     /// No reasonable timeout covers the longest delay.
     FixDelay,
+    /// A link loses or delays packets. A longer timeout would make each stall longer.
+    FixLink,
 }
 
 impl Advice {
@@ -46,7 +48,7 @@ impl Advice {
     pub(crate) fn timeout(self) -> Option<u32> {
         match self {
             Advice::Shorten(ms) | Advice::Raise(ms) => Some(ms),
-            Advice::TooFewMeasurements | Advice::Keep | Advice::FixDelay => None,
+            Advice::TooFewMeasurements | Advice::Keep | Advice::FixDelay | Advice::FixLink => None,
         }
     }
 }
@@ -71,7 +73,9 @@ pub(crate) fn advise(measurements: &Measurements, nodes: usize) -> Advice {
     let needed = longest_delay_ms(measurements, nodes).saturating_mul(SAFETY_FACTOR);
     let rounded = needed.div_ceil(STEP_MS).saturating_mul(STEP_MS);
     let recommended = u32::try_from(rounded).unwrap_or(u32::MAX).max(LAN_MS);
-    if needed > measurements.timeout_ms {
+    if measurements.has_bad_link {
+        Advice::FixLink
+    } else if needed > measurements.timeout_ms {
         if recommended > RECOMMENDED_MAX_MS { Advice::FixDelay } else { Advice::Raise(recommended) }
     } else if measurements.observed_ms < OBSERVED_MIN_MS {
         Advice::TooFewMeasurements
@@ -86,6 +90,7 @@ pub(crate) fn advise(measurements: &Measurements, nodes: usize) -> Advice {
 pub(crate) fn worst(a: Measurements, b: Measurements) -> Measurements {
     Measurements {
         timeout_ms: a.timeout_ms.min(b.timeout_ms),
+        has_bad_link: a.has_bad_link || b.has_bad_link,
         consensus_ms: a.consensus_ms.min(b.consensus_ms),
         observed_ms: a.observed_ms.min(b.observed_ms),
         silence_max_ms: a.silence_max_ms.max(b.silence_max_ms),

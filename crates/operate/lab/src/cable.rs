@@ -29,6 +29,8 @@ pub struct Impairment {
     loss: AtomicU32,
     /// Maximum random delay in microseconds. The delay also reorders frames.
     delay: AtomicU32,
+    /// Longer frames are dropped, unless this is 0.
+    length_max: AtomicU32,
 }
 
 impl Impairment {
@@ -36,6 +38,11 @@ impl Impairment {
     pub fn set(&self, loss: u32, delay: Duration) {
         self.loss.store(loss, Ordering::Relaxed);
         self.delay.store(u32::try_from(delay.as_micros()).unwrap_or(u32::MAX), Ordering::Relaxed);
+    }
+
+    /// Drops the frames that are longer than `bytes`; 0 ends that.
+    pub fn limit_length(&self, bytes: u32) {
+        self.length_max.store(bytes, Ordering::Relaxed);
     }
 }
 
@@ -135,7 +142,9 @@ fn forward(ends: &[OwnedFd; 2], impairment: &Impairment, seed: u64) {
                     Err(_) => break,
                 };
                 let is_lost = rng(1000) < impairment.loss.load(Ordering::Relaxed);
-                if is_lost || waiting.len() >= WAITING_MAX {
+                let is_too_long =
+                    (1..length).contains(&(impairment.length_max.load(Ordering::Relaxed) as usize));
+                if is_lost || is_too_long || waiting.len() >= WAITING_MAX {
                     continue;
                 }
                 let delay = u64::from(rng(impairment.delay.load(Ordering::Relaxed) + 1));

@@ -22,10 +22,10 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Subject};
 pub use observed::{Link, LostNode, NotSurvived, Observed, Votes};
 pub use services::{Service, is_serving, services};
-use table::Finding;
 
 /// Something that is wrong. All texts are plain text; sentences end with a full stop.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub struct Problem {
 /// This runs the scheduler if a resource is not in its configured state.
 pub fn problems(view: Option<&View>, observed: &Observed) -> Vec<Problem> {
     let Some(view) = view else {
-        return vec![Finding::ClusterDown { node: observed.node.as_deref() }.problem()];
+        return cluster::without_pacemaker(observed);
     };
     let plan = LazyCell::new(|| {
         let input = View::input(&view.cib, view.now, view.live.is_some());

@@ -27,6 +27,7 @@ mod fence_agents;
 mod fence_devices;
 mod fencing;
 mod files;
+mod gray;
 mod handbook;
 mod history;
 mod import;
@@ -81,6 +82,9 @@ const SCENARIOS: &[Scenario] = &[
     ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a DC", events::run),
     ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
     ("merges", "healing of partitions", merges::run),
+    ("gray", "a node that pauses leaves and returns; a lossy link is named", gray::run),
+    ("sick-dc", "a DC whose disk hangs, and one that does not respond", gray::sick_dc),
+    ("engine-only", "status, doctor and timeline without Pacemaker", gray::engine_only),
     ("doctor", "quorate doctor finds faults, and sets the token timeout", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
@@ -139,6 +143,9 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook-knet", "a network interface"),
     ("resources", "a network interface"),
     ("merges", FAILING_NETWORK),
+    ("gray", FAILING_NETWORK),
+    ("sick-dc", FAILING_NETWORK),
+    ("engine-only", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),

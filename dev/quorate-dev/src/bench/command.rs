@@ -22,6 +22,11 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
                                            run the clients without real-time priority; `latency`:
                                            measure only latency
+       quorate bench gray [FAULT...] [STACKS...]
+                                           what one sick node or link costs the others. FAULT: none,
+                                           loss1, loss5, loss20, flap-short, flap-long, pause-short,
+                                           pause-long, link0-loss20, link0-mtu, mtu-after, disk-hang.
+                                           STACKS: ours, debian, sick-debian, sick-ours
        quorate bench services [ETCD] [ROUNDS]
                                            locks and the key-value store, compared with the etcd
                                            executable at the path ETCD
@@ -38,6 +43,15 @@ pub(crate) fn main(args: &[String]) -> i32 {
             return 0;
         }
         Some("cib" | "scheduler" | "services" | "tools") => {}
+        Some("gray") => {
+            if let Some(bad) = args[2..].iter().find(|word| !super::gray::is_known(word)) {
+                eprintln!(
+                    "quorate bench gray: invalid argument `{bad}`; expected a fault or stacks"
+                );
+                eprint!("{USAGE}");
+                return base::CrmExit::Usage.code();
+            }
+        }
         Some("engine") => {
             let is_known = super::engine::is_known;
             if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
@@ -76,6 +90,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
 pub(crate) fn direct(tree: &Path, args: &[String]) -> io::Result<bool> {
     match args.first().map(String::as_str) {
         Some("engine") => super::engine::run(tree, &args[1..]),
+        Some("gray") => super::gray::run(tree, &args[1..]),
         Some("services") => super::services::run(tree, &args[1..]).map(|()| true),
         _ => super::cluster::run(tree, args),
     }

@@ -7,6 +7,7 @@ mod cib;
 mod cluster;
 pub(crate) mod command;
 mod engine;
+mod gray;
 mod scheduler;
 pub(crate) mod services;
 mod tools;

@@ -129,6 +129,8 @@ impl Host {
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
         self.update_cpu_time(env);
         match output {
+            // No simulated daemon hangs while its node is a member.
+            Output::SilentDc(_) | Output::FenceDc(_) => {}
             Output::ReadLoad => {
                 self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
             }

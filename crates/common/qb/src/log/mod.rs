@@ -20,6 +20,7 @@ mod wallclock;
 pub use pacemaker::{DETAIL_LOG, is_enabled};
 pub use syslog::{Facility, SyslogLine};
 
+use crate::background::Background;
 use base::log::{Priority, Record, Sink};
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -30,8 +31,11 @@ use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 
-/// How long an exiting process waits for a slow log daemon.
+/// How long an exiting process waits for a slow disk, and for a slow log daemon.
 const FLUSH_TIME: Duration = Duration::from_secs(1);
+
+/// Writes a daemon's lines to its files and to stderr. The limit is a few megabytes.
+static WRITER: Background = Background::new("log", 16_384);
 
 /// The timestamp at the start of a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -164,7 +168,9 @@ struct Shared {
     config: RwLock<Config>,
     /// The most verbose priority of any target, plus one. Rejects other records without locking.
     max_priority: AtomicU8,
-    files: Mutex<BTreeMap<PathBuf, File>>,
+    files: Mutex<BTreeMap<PathBuf, Arc<File>>>,
+    /// See [`Logger::write_in_background`].
+    is_deferred: AtomicBool,
     /// Keeps recent records of all priorities while `is_recording` is set.
     recorder: blackbox::Recorder,
     is_recording: AtomicBool,
@@ -207,6 +213,7 @@ impl Logger {
                 config: RwLock::new(Config { targets: Targets::default(), ..Config::corosync() }),
                 max_priority: AtomicU8::new(0),
                 files: Mutex::new(BTreeMap::new()),
+                is_deferred: AtomicBool::new(false),
                 recorder: blackbox::Recorder::default(),
                 is_recording: AtomicBool::new(false),
                 dumps: OnceLock::new(),
@@ -226,6 +233,34 @@ impl Logger {
             Ordering::Relaxed,
         );
         errors
+    }
+
+    /// From now on, a thread writes the lines, so that a disk that hangs does not block the caller.
+    /// If too many wait, further lines are dropped and counted.
+    pub fn write_in_background(&self) {
+        self.shared.is_deferred.store(true, Ordering::Relaxed);
+    }
+
+    /// Writes a line to a file, or without one to stderr.
+    fn put(&self, file: Option<Arc<File>>, line: String) {
+        let write = move || {
+            let note = match WRITER.take_dropped() {
+                0 => String::new(),
+                count => format!("{count} log lines were dropped because the disk was too slow\n"),
+            };
+            // One write, so that lines of several processes do not mix. A full disk must not stop
+            // a cluster, and a failure inside the logger cannot be logged.
+            let text = note + &line;
+            let _ = match file {
+                Some(file) => (&*file).write_all(text.as_bytes()),
+                None => io::stderr().lock().write_all(text.as_bytes()),
+            };
+        };
+        if self.shared.is_deferred.load(Ordering::Relaxed) {
+            WRITER.run(write);
+        } else {
+            write();
+        }
     }
 
     /// The configuration in use.
@@ -279,7 +314,7 @@ impl Logger {
             if !files.contains_key(path) {
                 match open_file(path, config) {
                     Ok(file) => {
-                        files.insert(path.to_owned(), file);
+                        files.insert(path.to_owned(), Arc::new(file));
                     }
                     Err(source) => errors.push(FileError { path: path.to_owned(), source }),
                 }
@@ -327,6 +362,7 @@ impl Sink for Logger {
     }
 
     fn flush(&self) {
+        WRITER.flush(FLUSH_TIME);
         self.shared.syslog.flush(FLUSH_TIME);
     }
 
@@ -351,9 +387,7 @@ impl Sink for Logger {
         }
         let now = wallclock::now();
         if takes(targets.stderr) {
-            let line = format::stderr(&config, record, message, now);
-            // A failure inside the logger cannot be logged.
-            let _ = io::stderr().lock().write_all(line.as_bytes());
+            self.put(None, format::stderr(&config, record, message, now));
         }
         if takes(targets.syslog) {
             let text = format::syslog(&config, record, message);
@@ -364,11 +398,9 @@ impl Sink for Logger {
             && takes(Some(*limit))
         {
             let line = format::file(&config, record, message, now, self.shared.pid);
-            let mut files = self.shared.files.lock().unwrap_or_else(PoisonError::into_inner);
-            if let Some(file) = files.get_mut(path) {
-                // One write, so that lines of several processes do not mix. A full disk must not
-                // stop a cluster.
-                let _ = file.write_all(line.as_bytes());
+            let files = self.shared.files.lock().unwrap_or_else(PoisonError::into_inner);
+            if let Some(file) = files.get(path) {
+                self.put(Some(Arc::clone(file)), line);
             }
         }
     }

@@ -196,6 +196,7 @@ impl Daemon {
         let view = View {
             now,
             srp: &self.srp,
+            verdicts: self.monitor.verdicts(),
             config: &self.config,
             transport: &self.transport,
             ipc: &self.ipc,

@@ -11,6 +11,7 @@ use qb::log::Logger;
 use qb::mainloop::{Event, Interest, Loop, Signals, Token, now};
 use totem::Srp;
 
+use super::disk::Disk;
 use super::files;
 use super::ipc::Ipc;
 use super::nozzle::{self, Nozzle};
@@ -58,6 +59,10 @@ pub(super) struct Daemon {
     pub(super) srp: Srp,
     pub(super) transport: Transport,
     pub(super) engine: Engine,
+    pub(super) monitor: health::Monitor,
+    pub(super) disk: Disk,
+    /// The quorum that was last recorded.
+    pub(super) was_quorate: Option<bool>,
     pub(super) ipc: Ipc,
     pub(super) buffers: Buffers,
     pub(super) config: TotemConfig,
@@ -153,6 +158,9 @@ impl Daemon {
             srp,
             transport,
             engine,
+            monitor: health::Monitor::default(),
+            disk: Disk::new(&state_dir, config.node_id, stored_ring_seq),
+            was_quorate: None,
             ipc,
             buffers: Buffers::default(),
             downcheck_at: now + Duration::from_millis(config.timing.downcheck.into()),
@@ -248,7 +256,8 @@ impl Daemon {
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
         let (clients, wake) = (self.ipc.recheck_at, self.srp.wake_deadline());
-        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck, wake]
+        let health = Some(self.monitor.next_deadline());
+        [links, ring, engine, health, clients, self.watchdog.next_deadline(), downcheck, wake]
             .into_iter()
             .flatten()
             .min()
@@ -327,6 +336,8 @@ impl Daemon {
         if self.engine.next_deadline().is_some_and(|at| at <= now) {
             self.engine.handle_timeout(now);
         }
+        self.check_health(now);
+        self.record_links();
         self.watchdog.handle_timeout(now);
         self.warn_on_network_fault(now);
         if self.needs_downcheck() && self.downcheck_at <= now {

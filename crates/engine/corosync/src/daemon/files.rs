@@ -29,6 +29,10 @@ pub(super) fn store_ring_seq(dir: &Path, node: NodeId, seq: u64) -> io::Result<(
     write(&ring_file(dir, node), 0o600, &seq.to_ne_bytes())
 }
 
+pub(super) fn touch_ring_seq(dir: &Path, node: NodeId) -> io::Result<()> {
+    File::open(ring_file(dir, node))?.set_modified(std::time::SystemTime::now())
+}
+
 fn ring_file(dir: &Path, node: NodeId) -> PathBuf {
     dir.join(format!("ringid_{node}"))
 }

@@ -1,7 +1,7 @@
 //! The `corosync` daemon. It reads the configuration, opens the sockets and drives two state
 //! machines: the ring ([`totem::Srp`]) on a [`transport`](crate::transport), and the engine
-//! ([`crate::engine`]) above it. Clients connect through libqb-compatible IPC. There is one thread
-//! with one epoll loop and no periodic polling.
+//! ([`crate::engine`]) above it. Clients connect through libqb-compatible IPC. One thread runs
+//! the epoll loop; others write the log and the files ([`disk`]).
 //!
 //! Reading order: [`start`], [`event_loop`], [`perform`] (outputs), [`clients`].
 //!
@@ -11,9 +11,11 @@ mod clients;
 mod command_line;
 mod crash;
 mod descriptors;
+mod disk;
 mod event_loop;
 mod files;
 mod flow_control;
+mod health;
 mod ipc;
 mod knet;
 mod logs;

@@ -4,11 +4,11 @@ use std::cell::RefCell;
 
 use base::text::strerror;
 use base::{NodeId, Time};
+use events::{Draft, EventData};
 use qb::log::blackbox;
 use totem::{ConfigKind, QueueLevel};
 
 use super::event_loop::{Daemon, members};
-use super::files;
 use super::ipc::Flow;
 use super::stats::addresses;
 use super::{logs, process, status, watchdog};
@@ -84,10 +84,13 @@ impl Daemon {
         let mut delivered_bytes = 0;
         while let Some(output) = self.srp.poll_output() {
             busy = true;
+            let links = self.transport.knet_mut().map(|knet| knet.core_mut());
+            self.monitor.handle_input(now, &output, links);
             match output {
+                totem::Output::Suspect(_) | totem::Output::Stalled => {}
                 totem::Output::Multicast(packet) => self.transport.send_mcast(packet),
                 totem::Output::Unicast { to, packet } => self.transport.send_token(to, packet),
-                totem::Output::Persist { ring_seq } => self.persist(ring_seq),
+                totem::Output::Persist { ring_seq } => self.disk.store_ring_seq(ring_seq),
                 totem::Output::Deliver(delivery) => {
                     delivered_bytes += DELIVERY_COST + delivery.payload.len();
                     if delivered_bytes > EARLY_DELIVERY_BYTES || self.srp.is_flooded(now) {
@@ -114,10 +117,9 @@ impl Daemon {
                     base::log!(event.priority(), sub: "TOTEM", "{event}");
                     if let totem::Event::TokenTimedOut { token_ms, .. } = event {
                         let after_s = token_ms as f64 / 1000.0;
-                        events::submit(&events::Draft::new(events::EventData::TokenLost {
-                            after_s,
-                        }));
+                        self.record(Draft::new(EventData::TokenLost { after_s }));
                     }
+                    self.record_membership(&event);
                 }
                 other => base::debug!(sub: "TOTEM", "nothing to do for {other:?}"),
             }
@@ -125,13 +127,6 @@ impl Daemon {
             self.drain_engine(now);
         }
         busy
-    }
-
-    fn persist(&mut self, ring_seq: u64) {
-        if let Err(error) = files::store_ring_seq(&self.state_dir, self.config.node_id, ring_seq) {
-            base::error!(sub: "TOTEM", "Couldn't store new ring id {ring_seq:x} to stable storage: {}", strerror(&error));
-            self.exit = Some(status::RING_ID);
-        }
     }
 
     fn membership(&mut self, now: Time, change: totem::ConfigChange) {
@@ -171,6 +166,7 @@ impl Daemon {
             Output::Notify { conn, bytes } => self.ipc.event(conn, bytes),
             Output::SyncComplete => {
                 self.srp.trans_ack(now);
+                self.record_quorum();
                 base::systemd::notify_ready();
             }
             Output::Loaded { service } => self.open_socket(service),
@@ -320,12 +316,7 @@ impl Daemon {
             && votes != self.barrier
         {
             self.barrier = votes;
-            if let Err(error) = files::store_barrier(&self.state_dir, votes) {
-                base::warning!(
-                    sub: "VOTEQ",
-                    "Unable to update ev_tracking_barrier on disk data!!! {}", strerror(&error)
-                );
-            }
+            self.disk.store_barrier(votes);
         }
     }
 

@@ -132,7 +132,12 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
         base::error!(sub: "MAIN", "{text}");
         log_exit(code, line!())
     })?;
-    let stored = files::load_ring_seq(&state_dir, config.node_id).map_err(|error| {
+    logger.write_in_background();
+    let stored = files::load_ring_seq(&state_dir, config.node_id).and_then(|seq| {
+        let ahead = seq.saturating_add(super::disk::RING_SEQ_AHEAD);
+        files::store_ring_seq(&state_dir, config.node_id, ahead).map(|()| seq)
+    });
+    let stored = stored.map_err(|error| {
         base::error!(sub: "TOTEM", "Couldn't create {}/ringid_{}: {}", state_dir.display(), config.node_id, strerror(&error));
         log_exit(status::RING_ID, line!())
     })?;

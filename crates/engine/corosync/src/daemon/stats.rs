@@ -21,6 +21,7 @@ use corosync_client::measurements::Measurements;
 pub(super) struct View<'a> {
     pub(super) now: Time,
     pub(super) srp: &'a Srp,
+    pub(super) verdicts: &'a [health::Verdict],
     pub(super) config: &'a TotemConfig,
     pub(super) transport: &'a Transport,
     pub(super) ipc: &'a Ipc,
@@ -124,6 +125,7 @@ impl View<'_> {
             round_trip_mean_us: delays.round_trip_mean.as_micros().try_into().unwrap_or(u64::MAX),
             round_trips: delays.round_trips,
             link_round_trip_us: slowest_link.unwrap_or(0).into(),
+            has_bad_link: self.verdicts.iter().any(health::Verdict::is_about_link),
             is_real_time: super::process::is_real_time(),
             is_memory_locked: self.is_memory_locked,
         }

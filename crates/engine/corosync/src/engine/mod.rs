@@ -221,6 +221,17 @@ impl Engine {
         self.quorum.is_quorate()
     }
 
+    /// Whether the partition is quorate, and stays so without a member. Without votequorum, that is
+    /// not known.
+    pub fn keeps_quorum_without(&self, node: NodeId) -> bool {
+        self.is_quorate() && self.votequorum.as_ref().is_some_and(|it| it.can_spare(node))
+    }
+
+    /// Whether a process of this node is in a CPG group.
+    pub fn has_local_process(&self, group: &[u8]) -> bool {
+        self.cpg.has_process(self.me, group)
+    }
+
     pub fn members(&self) -> &[NodeId] {
         self.sync.members()
     }

@@ -94,6 +94,7 @@ pub struct Knet {
     opened: Vec<RawFd>,
     /// Packets that SCTP failed to send since the last flush.
     refused: usize,
+    link_changes: Vec<(u16, u8, bool)>,
 }
 
 impl Knet {
@@ -121,6 +122,7 @@ impl Knet {
             is_drained: false,
             opened: Vec::new(),
             refused: 0,
+            link_changes: Vec::new(),
         };
         knet.set_links(links)?;
         Ok(knet)
@@ -234,6 +236,11 @@ impl Knet {
         std::mem::take(&mut self.opened)
     }
 
+    /// The links that went up or down since the last call: host, link, and whether it is up.
+    pub fn take_link_changes(&mut self) -> Vec<(u16, u8, bool)> {
+        std::mem::take(&mut self.link_changes)
+    }
+
     /// Loads the next crypto configuration, for receiving only. Returns its slot, 1 or 2.
     pub fn prepare_crypto(&mut self, crypto: Option<Crypto>) -> u8 {
         self.slot = self.slot.other();
@@ -315,7 +322,15 @@ impl Knet {
                     {
                         sctp.reconnect(now(), link, host);
                     }
-                    record_link(&event);
+                    if let knet::Event::LinkUp { host, link }
+                    | knet::Event::LinkDown { host, link } = event
+                    {
+                        self.link_changes.push((
+                            host,
+                            link,
+                            matches!(event, knet::Event::LinkUp { .. }),
+                        ));
+                    }
                     if let knet::Event::Reachable { .. } = event {
                         base::debug!(sub: "TOTEM", "{event}");
                     } else {
@@ -584,16 +599,3 @@ fn open(local: SocketAddr, dscp: Option<u8>) -> io::Result<Socket> {
 #[cfg(test)]
 #[path = "knet_tests.rs"]
 mod tests;
-
-/// Records in the journal of events that a link went up or down. The journal's recorder replaces
-/// the peer's id with its name.
-fn record_link(event: &knet::Event) {
-    if let knet::Event::LinkUp { host, link } | knet::Event::LinkDown { host, link } = *event {
-        let up = matches!(event, knet::Event::LinkUp { .. });
-        events::submit(&events::Draft::new(events::EventData::Link {
-            peer: host.to_string(),
-            link,
-            up,
-        }));
-    }
-}

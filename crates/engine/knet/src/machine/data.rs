@@ -15,6 +15,8 @@ use std::ops::Range;
 /// received none of them would mistake the wraparound for a restart.
 const ANNOUNCE_SEQ_EVERY: u16 = 8191;
 
+const ALL_LINKS: [u8; LINKS as usize] = [0, 1, 2, 3, 4, 5, 6, 7];
+
 /// The buffer that holds a complete message.
 enum MessageBuffer {
     /// In the packet.
@@ -78,13 +80,14 @@ impl Knet {
             let peers = self.peers.iter_mut().filter(|(host, _)| is_for(**host));
             for (host, peer) in peers {
                 let used = match self.config.policy {
+                    _ if now < peer.unsure_until => Some(&ALL_LINKS[..]),
                     Policy::RoundRobin => peer.active.get(..peer.active.len().min(1)),
                     Policy::Passive | Policy::Active => peer.active.get(..),
                 };
                 for number in used.unwrap_or_default() {
                     let slot = peer.links.get_mut(usize::from(*number));
                     let Some(link) = slot.and_then(Option::as_mut) else { continue };
-                    let Some(to) = link.remote else { continue };
+                    let Some(to) = link.remote.filter(|_| link.carries_data()) else { continue };
                     link.stats.tx.data.add(bytes);
                     let packet = packet.clone();
                     self.out.push_back(Output::Transmit { host: *host, link: *number, to, packet });
@@ -249,7 +252,7 @@ impl Knet {
             return None;
         }
         match body {
-            Body::Ping(beat) => self.on_ping(host, &beat, bytes),
+            Body::Ping(beat) => self.on_ping(now, host, &beat, bytes),
             Body::Pong(beat) => self.on_pong(now, host, &beat, bytes),
             Body::Probe { link, size } => self.on_probe(host, link, size, bytes),
             Body::ProbeReply { link, size } => {

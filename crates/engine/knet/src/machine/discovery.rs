@@ -12,6 +12,8 @@ use std::time::Duration;
 
 /// The longest wait for a probe reply is this plus four times the link's mean round trip.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
+/// Replaces [`ANSWER_WAIT`] in the search for a fault.
+const QUICK_ANSWER_WAIT: Duration = Duration::from_millis(100);
 /// Retry delay after a failed discovery.
 const RETRY: Duration = Duration::from_secs(2);
 
@@ -107,16 +109,21 @@ impl Knet {
                 let is_due = |at: Option<Time>| at.is_some_and(|at| at <= now);
                 let (number, link) = peer.each_link().find(|(_, link)| is_due(link.pmtud_at))?;
                 let overhead = overhead(link.remote?.ip(), link.carrier);
-                Some((*host, number, overhead, link.pong_timeout(now), link.latency()))
+                let wait = if link.is_mtu_in_doubt { QUICK_ANSWER_WAIT } else { ANSWER_WAIT };
+                Some((
+                    *host,
+                    number,
+                    overhead,
+                    link.pong_timeout(now).min(wait + link.latency() * 4),
+                ))
             });
-            let Some((host, number, overhead, pong_timeout, latency)) = due else { return };
+            let Some((host, number, overhead, wait)) = due else { return };
             self.event(Event::PmtudStarted { host, link: number });
             if self.config.manual_mtu != 0 {
                 let payload = (self.config.manual_mtu as usize).saturating_sub(overhead);
                 self.finish_pmtud(now, host, number, Some(self.envelope().max_data(payload)));
                 continue;
             }
-            let wait = pong_timeout.min(ANSWER_WAIT + latency * 4);
             let mut run = Discovery::new(host, number, self.envelope(), overhead, wait);
             let step = run.probe(now);
             self.step(now, run, step);
@@ -127,7 +134,10 @@ impl Knet {
     fn step(&mut self, now: Time, mut run: Discovery, step: Step) {
         let (host, number) = (run.host, run.link);
         match step {
-            Step::Done(mtu) => self.finish_pmtud(now, host, number, Some(mtu)),
+            Step::Done(mtu) => {
+                self.finish_pmtud(now, host, number, Some(mtu));
+                self.note_mtu_limit(now, &run);
+            }
             Step::Failed => self.finish_pmtud(now, host, number, None),
             Step::Send(probe) => {
                 let Some(to) = self.remote(host, number) else { return };
@@ -142,6 +152,18 @@ impl Knet {
                 self.discovery = Some(run);
                 self.out.push_back(Output::Probe { host, link: number, to, packet });
             }
+        }
+    }
+
+    /// Lost probes look like a small MTU, so a new limit is measured a second time.
+    fn note_mtu_limit(&mut self, now: Time, run: &Discovery) {
+        let peer = self.peers.get_mut(&run.host);
+        let Some(link) = peer.and_then(|peer| peer.link_mut(run.link)) else { return };
+        let before = link.mtu_limit.map(|(size, _)| size);
+        link.mtu_limit = run.silent_limit().map(|size| (size, before == Some(size)));
+        link.is_mtu_in_doubt = before.is_none() && link.mtu_limit.is_some();
+        if link.is_mtu_in_doubt {
+            link.pmtud_at = Some(now + QUICK_ANSWER_WAIT);
         }
     }
 

@@ -17,7 +17,7 @@ impl Knet {
         links
             .flat_map(|link| {
                 let pmtud_deadline = link.pmtud_at.filter(|_| self.discovery.is_none());
-                [link.ping_deadline(), link.pong_deadline(), pmtud_deadline]
+                [link.ping_deadline(), link.miss_deadline(), link.pong_deadline(), pmtud_deadline]
             })
             .chain([discovery])
             .flatten()
@@ -28,6 +28,7 @@ impl Knet {
     pub fn handle_timeout(&mut self, now: Time) {
         let hosts: Vec<u16> = self.peers.keys().copied().collect();
         for host in hosts {
+            self.review(now, host);
             for number in 0..LINKS {
                 let Some(link) = self.peers.get(&host).and_then(|peer| peer.link(number)) else {
                     continue;
@@ -86,11 +87,16 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    pub(super) fn on_ping(&mut self, host: u16, beat: &PingBody, bytes: usize) {
+    pub(super) fn on_ping(&mut self, now: Time, host: u16, beat: &PingBody, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(link) = peer.link_mut(number) else { return };
         link.stats.rx.ping.add(bytes);
+        link.quality.heard();
+        // Only the first of several pings: two nodes must not answer each other's without end.
+        if !link.quality.is_watched(now) {
+            link.hurry(now);
+        }
         peer.note_seq(beat);
         let Some(to) = self.remote(host, number) else { return };
         let mut packet = Vec::with_capacity(96);
@@ -143,9 +149,11 @@ impl Knet {
             return;
         }
         let Some(peer) = self.peers.get_mut(&host) else { return };
-        let candidates: Vec<(u8, u8)> = peer
-            .each_link()
-            .filter(|(_, link)| link.carries_data())
+        let usable = || peer.each_link().filter(|(_, link)| link.carries_data());
+        let has_choice =
+            policy != Policy::Active && usable().any(|(_, it)| !it.hold_down.is_active);
+        let candidates: Vec<(u8, u8)> = usable()
+            .filter(|(_, link)| !has_choice || !link.hold_down.is_active)
             .map(|(number, link)| (number, link.priority))
             .collect();
         if policy == Policy::Passive {
@@ -183,6 +191,8 @@ impl super::peer::Peer {
                 self.timed_seq = beat.seq;
                 if beat.seq == 0 {
                     self.reset(0);
+                    // Its absence was not a fault of the links.
+                    self.links.iter_mut().flatten().for_each(|link| link.quality.forget());
                 }
             }
         } else if beat.seq != self.untimed_seq {

@@ -8,6 +8,7 @@ mod data;
 mod discovery;
 mod heartbeat;
 mod peer;
+mod watch;
 
 use crate::compress::Compression;
 use crate::crypto::Crypto;
@@ -177,6 +178,8 @@ pub struct Knet {
     bad_packet_logged_at: Option<Time>,
     /// See [`Knet::take_link_failure`].
     has_link_failed: bool,
+    /// See [`Knet::suspect_mtu`].
+    mtu_doubted_at: Option<Time>,
     /// The last packet decrypted.
     clear: Vec<u8>,
     /// The last reassembled or decompressed message.
@@ -200,6 +203,7 @@ impl Knet {
             stats: HandleStats::default(),
             bad_packet_logged_at: None,
             has_link_failed: false,
+            mtu_doubted_at: None,
             clear: Vec::new(),
             assembled: Vec::new(),
             config,

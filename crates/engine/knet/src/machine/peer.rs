@@ -3,6 +3,7 @@
 use crate::dedupe::Window;
 use crate::defrag::Defrag;
 use crate::link::Link;
+use base::Time;
 use std::net::IpAddr;
 
 use super::LINKS;
@@ -24,6 +25,8 @@ pub(super) struct Peer {
     pub(super) got_data: bool,
     /// The number and priority of the best link, as last logged.
     pub(super) best: (u8, u8),
+    /// Until then, data is sent on all links, because one in use has missed an answer.
+    pub(super) unsure_until: Time,
 }
 
 impl Peer {

@@ -41,6 +41,8 @@ pub enum GatherReason {
     JoinRecovery = 14,
     /// The local interface went up or down.
     InterfaceChange = 15,
+    /// A member is sick. Upstream has no such reason.
+    Exclusion = 16,
 }
 
 impl GatherReason {
@@ -61,6 +63,7 @@ impl GatherReason {
             GatherReason::JoinOperational => "join during operational state",
             GatherReason::JoinCommit => "join during commit state",
             GatherReason::JoinRecovery => "join during recovery",
+            GatherReason::Exclusion => "exclusion of a sick node",
             GatherReason::InterfaceChange => "interface change",
         }
     }
@@ -76,6 +79,9 @@ pub enum Event {
         ring_id: RingId,
         joined: Vec<NodeId>,
         left: Vec<NodeId>,
+
+        /// Those of `left` that sent no leave message.
+        failed: Vec<NodeId>,
     },
     LeaveMessageMissing(Vec<NodeId>),
     TokenLostOperational,
@@ -171,7 +177,7 @@ impl fmt::Display for Event {
             Event::Gather(reason) => {
                 write!(f, "entering GATHER state from {}({}).", *reason as u8, reason.text())
             }
-            Event::NewMembership { ring_id, joined, left } => {
+            Event::NewMembership { ring_id, joined, left, .. } => {
                 write!(f, "A new membership ({ring_id}) was formed. Members")?;
                 if !joined.is_empty() {
                     write!(f, " joined:{}", Ids(joined))?;
@@ -265,11 +271,16 @@ mod tests {
         let ring_id = RingId::new(1, 0x2a);
         for (event, text) in [
             (
-                Event::NewMembership { ring_id, joined: ids(&[2, 3]), left: ids(&[4]) },
+                Event::NewMembership {
+                    ring_id,
+                    joined: ids(&[2, 3]),
+                    left: ids(&[4]),
+                    failed: Vec::new(),
+                },
                 "A new membership (1.2a) was formed. Members joined: 2 3 left: 4",
             ),
             (
-                Event::NewMembership { ring_id, joined: vec![], left: vec![] },
+                Event::NewMembership { ring_id, joined: vec![], left: vec![], failed: Vec::new() },
                 "A new membership (1.2a) was formed. Members",
             ),
             (

@@ -20,6 +20,8 @@ impl Srp {
         self.hold.discard_token();
         self.timers.cancel(Timer::TokenHold);
         self.gathering.start(&self.config);
+        self.exclusion.has_yielded = false;
+        self.fail_barred_nodes();
         if self.config.send_join.is_zero() {
             self.send_join();
         } else {
@@ -30,6 +32,8 @@ impl Srp {
         self.timers.set(Timer::Consensus, now + self.config.consensus);
         for timer in [
             Timer::TokenRetransmit,
+            Timer::EarlyRetransmit,
+            Timer::RequestToken,
             Timer::TokenLoss,
             Timer::TokenWarning,
             Timer::Merge,
@@ -65,7 +69,7 @@ impl Srp {
     }
 
     /// Handles a join message, or a leave message if `header_nodeid` is 0.
-    pub(super) fn on_join(&mut self, now: Time, header_nodeid: u32, join: Join) {
+    pub(super) fn on_join(&mut self, now: Time, header_nodeid: u32, mut join: Join) {
         let zero = NodeId(0);
         if join.system_from == zero
             || join.proc_list.contains(&zero)
@@ -84,6 +88,7 @@ impl Srp {
             return;
         }
         self.gathering.highest_ring_seq = self.gathering.highest_ring_seq.max(join.ring_seq);
+        self.review_join(now, header_nodeid == 0, &mut join);
         let committed =
             self.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring_id.seq;
         // A member of the ring being formed that has since discovered another node will reject the
@@ -161,8 +166,7 @@ impl Srp {
         if self.gathering.consensus_agreed() {
             self.gathering.reset_consensus();
             self.start_token_timers(now);
-        } else {
-            self.gathering.fail_unresponsive();
+        } else if self.fail_unresponsive(now) {
             self.enter_gather(now, GatherReason::ConsensusTimeout);
         }
     }
@@ -203,7 +207,7 @@ impl Srp {
         operational: GatherReason,
         gathering: GatherReason,
     ) {
-        if from == self.me || from == NodeId(0) {
+        if from == self.me || from == NodeId(0) || self.is_barred(from) {
             return;
         }
         match self.state {

@@ -187,13 +187,13 @@ impl Gathering {
         self.candidates().iter().min() == Some(&self.me)
     }
 
-    /// Marks every node that has not agreed as failed.
-    pub(super) fn fail_unresponsive(&mut self) {
-        for node in &self.proc_list {
-            if !self.consensus.contains(node) {
-                add(&mut self.failed_list, *node);
-            }
-        }
+    /// The candidates that have not agreed.
+    pub(super) fn unresponsive(&self) -> Vec<NodeId> {
+        self.candidates().into_iter().filter(|node| !self.consensus.contains(node)).collect()
+    }
+
+    pub(super) fn fail(&mut self, node: NodeId) {
+        add(&mut self.failed_list, node);
     }
 
     pub(super) fn fail_to_receive(&mut self) {

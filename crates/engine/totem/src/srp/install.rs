@@ -12,6 +12,7 @@ use super::{ConfigChange, ConfigKind, Event, Output, Recovery, SavedRing, Srp, S
 use crate::wire::{CommitEntry, CommitToken, Kind, MCAST_LEN, Message, Token};
 use crate::{RingId, seq};
 use base::{NodeId, Time};
+use std::time::Duration;
 
 impl Srp {
     pub(super) fn create_commit_token(&mut self, now: Time) {
@@ -67,16 +68,16 @@ impl Srp {
         self.event(Event::EnteringCommit);
         self.state = State::Commit;
         self.stats.commit_entered += 1;
-        self.send_commit_token(token);
+        self.send_commit_token(now, token);
         self.start_token_timers(now);
     }
 
     /// Forwards the commit token and keeps a copy.
-    pub(super) fn send_commit_token(&mut self, mut token: CommitToken) {
+    pub(super) fn send_commit_token(&mut self, now: Time, mut token: CommitToken) {
         token.token_seq = token.token_seq.wrapping_add(1);
         self.stats.memb_commit_token_tx += 1;
         self.store_token(&Message::Commit(token), Kind::Commit);
-        self.send_stored_token();
+        self.forward_token(now, Duration::ZERO);
     }
 
     pub(super) fn on_commit_token(&mut self, now: Time, token: CommitToken) {
@@ -108,6 +109,8 @@ impl Srp {
                 if self.is_rep()
                     && token.ring_id == self.ring_id
                     && !self.recovery.initial_token_sent()
+                    // Otherwise it is a copy from the first rotation.
+                    && token.token_seq != self.recovery.commit_token_seq
                 {
                     self.send_initial_token(now);
                 }
@@ -119,6 +122,7 @@ impl Srp {
         self.discard_tokens = false;
         self.store.start_recovery();
         self.recovery = Recovery::default();
+        self.recovery.commit_token_seq = token.token_seq;
         self.rotation.restart();
 
         self.trans_memb = self
@@ -146,7 +150,7 @@ impl Srp {
         }
         self.originate_old_messages(&token);
         self.outputs.push_back(Output::Processors(token.members.len()));
-        self.send_commit_token(token);
+        self.send_commit_token(now, token);
 
         self.hold.must_request_token = false;
         self.start_token_timers(now);
@@ -202,7 +206,7 @@ impl Srp {
         };
         self.stats.orf_token_tx += 1;
         self.store_token(&Message::Token(token), Kind::Token);
-        self.send_stored_token();
+        self.forward_token(now, Duration::ZERO);
         self.start_token_timers(now);
     }
 
@@ -232,6 +236,11 @@ impl Srp {
         let left = minus(&self.memb, &self.trans_memb);
         let joined = minus(&self.new_memb, &self.trans_memb);
         self.delays.ring_formed(now, left.is_empty());
+        let was_blocked = |at: Time| now.since(at) >= self.config.token * 9 / 10;
+        let was_stalled = self.visited_at.take().is_some_and(was_blocked);
+        if was_stalled {
+            self.outputs.push_back(Output::Stalled);
+        }
         self.memb = self.new_memb.clone();
         self.delivery.push(Item::Config(ConfigChange {
             kind: ConfigKind::Transitional,
@@ -258,7 +267,7 @@ impl Srp {
         self.recovery.outgoing.clear();
         self.rotation.last_aru = 0;
         if self.gathering.has_failed_nodes() {
-            self.merge_guard.start_ignoring(now, &self.config);
+            self.merge_guard.start_ignoring(now, &self.config, was_stalled);
         }
         self.gathering.finish(&self.new_memb);
 
@@ -266,7 +275,12 @@ impl Srp {
         let left_unannounced: Vec<NodeId> =
             left.iter().copied().filter(|id| !self.gathering.leavers.contains(id)).collect();
         // Logged after the services' lines about the change, as upstream does.
-        let formed = Event::NewMembership { ring_id: self.ring_id, joined, left };
+        let formed = Event::NewMembership {
+            ring_id: self.ring_id,
+            joined,
+            left,
+            failed: left_unannounced.clone(),
+        };
         self.delivery.push(Item::Event(formed));
         if !left_unannounced.is_empty() {
             self.delivery.push(Item::Event(Event::LeaveMessageMissing(left_unannounced)));

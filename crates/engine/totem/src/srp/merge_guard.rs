@@ -43,12 +43,16 @@ impl MergeGuard {
     /// and so sends the same two messages back. With constant latency this never ends. It stops
     /// when one side ignores the other for a round trip. That time is unknown, so the period starts
     /// at `join` and doubles whenever it was too short.
-    pub(super) fn start_ignoring(&mut self, now: Time, config: &Config) {
+    ///
+    /// After a lost token the ring runs for at least a quarter of the token timeout, so that its
+    /// members can exchange what they know about the cause.
+    pub(super) fn start_ignoring(&mut self, now: Time, config: &Config, was_stalled: bool) {
         // An exclusion within one consensus timeout of the last period cannot come from that
         // timeout. A delayed message caused it, so the period was too short.
         let is_echo = now < self.ignore_foreign_until + config.consensus;
         let longer = if is_echo { self.ignore_foreign_for * 2 } else { Duration::ZERO };
         self.ignore_foreign_for = longer.max(config.join).min(config.token);
-        self.ignore_foreign_until = now + self.ignore_foreign_for;
+        let least = if was_stalled { config.token / 4 } else { Duration::ZERO };
+        self.ignore_foreign_until = now + self.ignore_foreign_for.max(least);
     }
 }

@@ -82,8 +82,10 @@ impl Srp {
     /// holding it.
     fn request_token(&mut self, now: Time) {
         if self.hold.has_token() {
-            self.release_token_if_due(now);
-        } else if std::mem::take(&mut self.hold.must_request_token) {
+            return self.release_token_if_due(now);
+        }
+        self.await_token(now);
+        if std::mem::take(&mut self.hold.must_request_token) {
             self.stats.token_hold_cancel_tx += 1;
             let message = Message::HoldCancel { ring_id: self.ring_id };
             let to = self.ring_id.rep;

@@ -11,14 +11,16 @@
 //! that follows each membership change ([`Srp::trans_ack`]), which changes how the next frame is
 //! reassembled.
 //!
-//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
-//! other modules each own one part of the state and have no access to `Srp`.
+//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token`, `messages`, `early`
+//! and `exclusion`. The other modules each own one part of the state and have no access to `Srp`.
 //!
 //! Source: `spec/totem.md` §3 to §8.
 
 mod delays;
 mod deliver;
+mod early;
 mod event;
+mod exclusion;
 mod gather;
 mod gathering;
 mod hold;
@@ -39,7 +41,8 @@ mod tests;
 
 pub use delays::Delays;
 pub use event::{Event, GatherReason};
-pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output};
+pub use exclusion::Standing;
+pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output, Suspicion};
 pub use stats::Stats;
 
 use crate::wire::{self, DecodeError, Header, Kind, Message};
@@ -47,6 +50,8 @@ use crate::{Bytes, Config, RingId};
 use base::{NodeId, Time};
 use delays::DelayRecorder;
 use deliver::DeliveryQueue;
+use early::Early;
+use exclusion::Exclusion;
 use gathering::Gathering;
 use hold::Hold;
 use merge_guard::MergeGuard;
@@ -55,6 +60,7 @@ use rotation::Rotation;
 use send::SendSide;
 use stats::TokenTimes;
 use std::collections::VecDeque;
+use std::time::Duration;
 use store::FrameStore;
 use timers::{Timer, Timers};
 
@@ -106,6 +112,8 @@ pub struct Srp {
     recovery: Recovery,
     rotation: Rotation,
     hold: Hold,
+    early: Early,
+    exclusion: Exclusion,
     send: SendSide,
     store: FrameStore,
     delivery: DeliveryQueue,
@@ -122,6 +130,12 @@ pub struct Srp {
     /// After a process pause, other nodes' join messages are dropped until this time.
     flush_until: Time,
     is_idle: bool,
+    /// When the token that this node forwarded should be back.
+    token_due: Time,
+    /// When the last ring's token was last here.
+    visited_at: Option<Time>,
+    /// See [`Srp::set_receive_grace`].
+    receive_grace: Duration,
 
     outputs: VecDeque<Output>,
     /// Our own control multicasts, waiting to be processed locally.
@@ -158,6 +172,8 @@ impl Srp {
             recovery: Recovery::default(),
             rotation: Rotation::default(),
             hold: Hold::default(),
+            early: Early::default(),
+            exclusion: Exclusion::default(),
             send: SendSide::new(max_frame),
             store: FrameStore::default(),
             delivery: DeliveryQueue::new(me),
@@ -168,6 +184,9 @@ impl Srp {
             pause_stamp: Time::ZERO,
             flush_until: Time::ZERO,
             is_idle: false,
+            token_due: Time::ZERO,
+            visited_at: None,
+            receive_grace: Duration::ZERO,
             outputs: VecDeque::new(),
             loopback: VecDeque::new(),
             self_token: None,
@@ -230,7 +249,7 @@ impl Srp {
             }
             Message::Join(join) => {
                 self.stats.memb_join_rx += 1;
-                if own || join.system_from != self.me {
+                if own || (join.system_from != self.me && !self.is_barred(join.system_from)) {
                     self.on_join(now, header.nodeid, join);
                 }
             }
@@ -276,6 +295,8 @@ impl Srp {
                     self.timers.set(Timer::TokenRetransmit, now + self.config.token_retransmit);
                 }
             }
+            Timer::EarlyRetransmit => self.retransmit_early(now),
+            Timer::RequestToken => self.repeat_token_request(now),
             Timer::TokenHold => self.release_token_if_due(now),
             Timer::Join => {
                 if matches!(self.state, State::Gather | State::Commit) {
@@ -309,6 +330,12 @@ impl Srp {
 
     /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
+        if self.exclusion.standing.is_isolated {
+            if let Some(leave) = self.exclusion.farewell.pop() {
+                return Some(Output::Multicast(leave));
+            }
+            self.outputs.retain(|output| !matches!(output, Output::Multicast(_)));
+        }
         self.outputs
             .pop_front()
             .or_else(|| self.delivery.poll_output(&mut self.send, &mut self.hold, &mut self.stats))
@@ -403,6 +430,11 @@ impl Srp {
     /// timeout is needed. It is left out of [`delays`](Self::delays).
     pub fn note_link_failure(&mut self) {
         self.delays.link_failed();
+    }
+
+    /// Discards the measured delays.
+    pub fn clear_delays(&mut self) {
+        self.delays = DelayRecorder::default();
     }
 
     /// Sets the counters and the delays back to 0 (`stats.clear.totem`).

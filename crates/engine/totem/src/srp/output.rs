@@ -32,7 +32,20 @@ pub enum Output {
     CheckInterface,
     /// The ring is idle: release spare buffers.
     Idle,
+    /// The transport should look for a fault.
+    Suspect(Suspicion),
+    /// The ring that is about to be announced follows a lost token.
+    Stalled,
     Event(Event),
+}
+
+/// A sign of a fault in the network.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Suspicion {
+    /// A token or frame is missing.
+    Loss,
+    /// A member does not get a frame although tokens reach it. It may be too large for the path.
+    Size,
 }
 
 /// A message, delivered in total order.

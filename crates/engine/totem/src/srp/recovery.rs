@@ -8,6 +8,8 @@ use std::collections::VecDeque;
 
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
+    /// The hop counter of the commit token that began the recovery.
+    pub(super) commit_token_seq: u32,
     /// Encapsulated frames of the old ring that this node has yet to send.
     pub(super) outgoing: VecDeque<Vec<u8>>,
     initial_token_sent: bool,

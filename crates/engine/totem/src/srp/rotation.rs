@@ -4,7 +4,11 @@
 
 use crate::wire::Token;
 use crate::{Config, seq};
-use base::NodeId;
+use base::{NodeId, Time};
+use std::time::Duration;
+
+/// A frame is stuck once it has been requested this often.
+const STUCK_REQUESTS: u32 = 10;
 
 #[derive(Debug, Default)]
 pub(super) struct Rotation {
@@ -18,6 +22,7 @@ pub(super) struct Rotation {
     pub(super) seq_unchanged: u32,
     /// Consecutive rotations in which a member lagged and the token's `aru` did not advance.
     aru_count: u32,
+    stuck_since: Option<Time>,
     /// Frames sent at the previous visit (`my_trc` in the specification).
     last_sent: u32,
     /// Frames queued at the previous visit (`my_pbl`).
@@ -71,6 +76,17 @@ impl Rotation {
         token.backlog = token.backlog.wrapping_add(self.backlog).wrapping_sub(self.last_backlog);
         self.last_sent = sent;
         self.last_backlog = self.backlog;
+    }
+
+    /// Whether a member still lacks a frame that it has requested many times.
+    pub(super) fn is_stuck(&mut self, now: Time, config: &Config) -> bool {
+        let is_stuck = self.aru_count >= config.miss_count_const.saturating_add(STUCK_REQUESTS);
+        self.stuck_since = self.stuck_since.or(Some(now)).filter(|_| is_stuck);
+        is_stuck
+    }
+
+    pub(super) fn has_waited_for_transport(&self, now: Time, grace: Duration) -> bool {
+        now.since(self.stuck_since.unwrap_or(now)) >= grace
     }
 
     /// Updates the token's `aru`. Returns true if this node has lagged for more than

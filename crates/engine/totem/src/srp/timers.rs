@@ -12,6 +12,10 @@ pub(super) enum Timer {
     TokenWarning,
     /// The successor may not have received the token.
     TokenRetransmit,
+    /// The token is overdue; see `early`.
+    EarlyRetransmit,
+    /// A queued message still waits for the token.
+    RequestToken,
     /// The token was held long enough.
     TokenHold,
     /// Resend the join message.
@@ -29,10 +33,12 @@ pub(super) enum Timer {
 }
 
 impl Timer {
-    const ALL: [Timer; 10] = [
+    const ALL: [Timer; 12] = [
         Timer::TokenLoss,
         Timer::TokenWarning,
         Timer::TokenRetransmit,
+        Timer::EarlyRetransmit,
+        Timer::RequestToken,
         Timer::TokenHold,
         Timer::Join,
         Timer::SendJoin,

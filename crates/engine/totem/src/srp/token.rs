@@ -3,7 +3,7 @@
 //! Source: `spec/totem.md` §6.
 
 use super::hold::{BATCH_FRAMES, RingView};
-use super::{Event, GatherReason, Output, Srp, State, Timer};
+use super::{Event, GatherReason, Output, Srp, State, Suspicion, Timer};
 use crate::Bytes;
 use crate::seq;
 use crate::sort_queue::SORT_QUEUE_SIZE;
@@ -32,8 +32,12 @@ impl Srp {
             return;
         }
         self.rotation.token_seq = token.token_seq;
+        self.early.token_returned(now);
+        self.timers.cancel(Timer::EarlyRetransmit);
+        self.timers.cancel(Timer::RequestToken);
         if self.state == State::Operational {
             self.merge_guard.count_round();
+            self.visited_at = Some(now);
         }
         if self.is_measuring() {
             self.delays.token_received(now, self.config.hold, self.config.token);
@@ -54,6 +58,9 @@ impl Srp {
             State::Operational | State::Gather | State::Commit => self.send.backlog(),
         };
         let mut allowed = self.rotation.flow_control(&mut token, waiting, &self.config);
+        if !token.rtr.is_empty() {
+            self.note_loss(now);
+        }
         let retransmitted = self.retransmit(&mut token, &mut allowed);
         // Send nothing new if the frames of one more rotation might not fit into the sort queue.
         let horizon = self
@@ -74,9 +81,16 @@ impl Srp {
             self.store.aru,
             self.me,
             &self.config,
-        ) {
+        ) && self.rotation.has_waited_for_transport(now, self.receive_grace)
+        {
             self.fail_to_receive(now);
             return;
+        }
+        if self.rotation.is_stuck(now, &self.config) {
+            self.outputs.push_back(Output::Suspect(Suspicion::Size));
+            // The member that answers the request may be one whose packets stay too large.
+            let missing = self.store.queue(self.state).get(token.aru.wrapping_add(1));
+            self.outputs.extend(missing.cloned().map(Output::Multicast));
         }
 
         token.token_seq = token.token_seq.wrapping_add(1);
@@ -88,9 +102,10 @@ impl Srp {
         if recovered {
             self.enter_operational(now);
         }
-        self.send_stored_token();
+        let hold_elsewhere = self.ring_view().longest_hold_elsewhere();
+        self.forward_token(now, hold_elsewhere);
         if self.is_measuring() {
-            self.delays.token_forwarded(now, self.ring_view().longest_hold_elsewhere());
+            self.delays.token_forwarded(now, hold_elsewhere);
         }
         self.hold.must_request_token =
             !self.is_rep() && self.rotation.seq_unchanged > 0 && sent == 0;
@@ -232,6 +247,12 @@ impl Srp {
         self.send.backlog() >= BATCH_FRAMES
     }
 
+    /// Sets how long a member that misses a frame waits for the transport to find a smaller MTU,
+    /// before it leaves the ring with "FAILED TO RECEIVE".
+    pub fn set_receive_grace(&mut self, grace: Duration) {
+        self.receive_grace = grace;
+    }
+
     /// Sets the minimum interval at which this node forwards the token; 0 disables it. The value is
     /// capped so that the token is not considered lost even if all members delay it.
     pub fn set_token_delay(&mut self, token_delay: Duration) {
@@ -287,6 +308,7 @@ impl Srp {
     pub(super) fn on_hold_cancel(&mut self, now: Time) {
         self.rotation.seq_unchanged = 0;
         self.hold.cancel_back_off(now);
+        self.retransmit_for_request(now);
         self.release_token_if_due(now);
     }
 

@@ -4,6 +4,7 @@ use base::text::escape_line;
 use status::incident::{Incident, span};
 use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, Time};
 use status::problems::{self, Problem};
+use status::readings::Readings;
 
 /// Limits that keep the overview on one screen.
 const PROBLEMS_MAX: usize = 3;
@@ -19,6 +20,7 @@ const GREEN: &str = "32";
 pub(super) struct Screen<'a> {
     pub model: &'a Model,
     pub problems: &'a [Problem],
+    pub readings: &'a Readings,
     pub has_colour: bool,
 }
 
@@ -26,6 +28,10 @@ impl Screen<'_> {
     pub(super) fn text(&self, part: Option<&str>, incident: Option<&Incident>) -> String {
         let parts = match part {
             Some("problems") => vec![problems::text(self.problems)],
+            Some("nodes") if self.readings.observed.is_engine_only => vec![self.ring()],
+            None if self.readings.observed.is_engine_only => {
+                vec![self.head(), self.worst_problems(), self.ring()]
+            }
             Some("nodes") => vec![table(self.model.nodes.iter().map(node_row))],
             Some(_) => vec![self.resources(usize::MAX)],
             None => vec![
@@ -69,6 +75,34 @@ impl Screen<'_> {
             (_, all) => format!("Fence devices: {} of {all} running.", status.fencing.answering),
         });
         format!("{headline}\n{}\n", facts.join(" "))
+    }
+
+    /// The members and links of a cluster without Pacemaker.
+    fn ring(&self) -> String {
+        let (observed, engine) = (&self.readings.observed, &self.readings.engine);
+        let Some((engine, votes)) = engine.as_ref().zip(observed.votes) else {
+            return String::new();
+        };
+        let members = engine.members.iter().map(|it| (&it.name, "member"));
+        let rows =
+            members.chain(observed.absent.iter().map(|it| (it, "absent"))).map(|(name, state)| {
+                let links = observed.links.iter().filter(|link| link.peer == *name);
+                let links = links
+                    .map(|it| format!("link {} {}", it.number, if it.up { "up" } else { "down" }));
+                let own = (*name == self.readings.node).then(|| "this node".to_owned());
+                [
+                    name.clone(),
+                    state.into(),
+                    Vec::from_iter(own.into_iter().chain(links)).join(", "),
+                ]
+            });
+        format!(
+            "Votes: {} of {}, {} needed.\n{}",
+            votes.total,
+            votes.expected,
+            votes.needed,
+            table(rows)
+        )
     }
 
     fn worst_problems(&self) -> String {

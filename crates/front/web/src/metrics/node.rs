@@ -84,4 +84,16 @@ fn links(out: &mut Exposition, engine: &Engine, observed: &Observed) {
     for link in &observed.links {
         family.flag(&[("link", &link.number.to_string()), ("peer", &link.peer)], link.up);
     }
+    let help = "A sick node or path, and the tokens that it has lost in the last minute.";
+    let mut family = out.gauge("quorate_sick_stalls", help);
+    for verdict in &observed.sick {
+        let place = &verdict.place;
+        let labels = [
+            ("kind", verdict.symptom.kind()),
+            ("link", &place.link.map(|link| link.to_string()).unwrap_or_default()),
+            ("node", &place.node),
+            ("peer", place.peer.as_deref().unwrap_or("")),
+        ];
+        family.add(&labels, f64::from(verdict.stalls));
+    }
 }

@@ -13,6 +13,7 @@ use cib::{CibVersion, ResultCode};
 use pacemaker_client::account;
 use pacemaker_client::cib::kept::Question;
 use qb::access::IpcService;
+use qb::background::{Background, Results};
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::core::{Based, Input, NewClient, Output};
@@ -37,6 +38,12 @@ const REMOTE: u64 = SERVICES.len() as u64;
 const REMOTE_BATCH: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
+const HISTORY: Token = Token(12);
+
+/// Reads logs and events for clients.
+static READER: Background = Background::new("history", 256);
+/// The node that asked, its request, and the answer.
+type HistoryRead = (Option<String>, xml::Element, Result<xml::Element, ResultCode>);
 
 /// Reads the requested logs, scheduler inputs or events of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
@@ -124,6 +131,7 @@ struct Shell {
     cluster: Option<(Wire, Group)>,
     core: Based,
     disk: Disk,
+    history: Results<HistoryRead>,
     listeners: RemoteListeners,
     length: CachedSize,
     exit: Option<i32>,
@@ -197,12 +205,15 @@ fn run(args: &Args) -> io::Result<i32> {
     }
     let lp = Loop::new()?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
+    let history = Results::new()?;
+    lp.add(&history, HISTORY, Interest::READ)?;
     let mut shell = Shell {
         lp,
         services: Vec::new(),
         cluster,
         core,
         disk,
+        history,
         listeners: RemoteListeners::default(),
         length: CachedSize::default(),
         exit: None,
@@ -237,6 +248,13 @@ impl Shell {
                 match event.token {
                     CLUSTER => self.on_cluster(),
                     SIGNALS => self.on_signals(signals),
+                    HISTORY => {
+                        for (to, request, result) in self.history.take() {
+                            let input = Input::HistoryRead { to, request, result };
+                            self.core.handle_input(wire::now(), input);
+                        }
+                        self.drain();
+                    }
                     token if token.0 >= FIRST_TOKEN => {
                         self.listeners.on_event(&self.lp, qb::mainloop::now(), event);
                     }
@@ -449,8 +467,14 @@ impl Shell {
                 }
                 Output::Persist(document) => self.disk.write(document),
                 Output::ReadHistory { to, request } => {
-                    let result = read_history(&request);
-                    self.core.handle_input(wire::now(), Input::HistoryRead { to, request, result });
+                    let (results, asked) = (self.history.clone(), (to.clone(), request.clone()));
+                    let read = move || {
+                        let result = read_history(&asked.1);
+                        results.put((asked.0, asked.1, result));
+                    };
+                    if !READER.run(read) {
+                        self.history.put((to, request, Err(ResultCode::ETIMEDOUT)));
+                    }
                 }
                 Output::Exit(code) => self.exit = Some(code),
                 Output::Log(priority, text) => base::log!(priority, "{text}"),

@@ -25,6 +25,7 @@ use super::clock::WallClock;
 use super::connections::Connections;
 pub use super::context::Setup;
 use super::context::{Context, Flags};
+use super::dc_watch::{self, DcWatch};
 use super::engine::initiate::Delegated;
 use super::engine::{Engine, EngineHandler};
 use super::fencing::{Fencing, FencingHandler};
@@ -62,6 +63,7 @@ pub struct Controller {
     pub(super) election: Election,
     pub(super) cpu_time: Age,
     pub(super) dc_name: Option<String>,
+    dc_watch: DcWatch,
     pub(super) feature_set: FeatureSetNegotiation,
     pub(super) quorum: Quorum,
     pub(super) exit_code: i32,
@@ -130,6 +132,7 @@ impl Controller {
             timers: Timers::default(),
             cpu_time: Age::default(),
             dc_name: None,
+            dc_watch: DcWatch::default(),
             feature_set: FeatureSetNegotiation::default(),
             quorum: Quorum::default(),
             exit_code: 0,
@@ -198,7 +201,12 @@ impl Controller {
                 let Some(call) = self.out.take_cib_call(tag) else { return };
                 self.on_cib_reply(call, rc, output);
             }
-            Input::CibChanged(patch) => self.on_cib_changed(patch),
+            Input::CibChanged(patch) => {
+                if let Some(dc) = self.dc_name.as_ref().filter(|_| self.state() == State::NotDc) {
+                    self.dc_watch.expect_message(now.mono, dc);
+                }
+                self.on_cib_changed(patch);
+            }
             Input::CibReplaced(sections) => self.on_cib_replaced(sections),
             Input::SchedulerMessage(message) => {
                 let readiness = self.readiness();
@@ -260,6 +268,10 @@ impl Controller {
         if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {
             self.fsm.queue_input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
         }
+        if self.dc_watch.is_ping_due(now) {
+            let ping = self.cx().request("ping", None, "dc", "crmd", None);
+            self.cx().send_peer(None, &ping);
+        }
         self.engine().on_planning_timeout();
         if due(&mut self.timers.shutdown, now) {
             let text = format!(
@@ -289,6 +301,7 @@ impl Controller {
         [
             self.timers.next_deadline(),
             self.connections.next_deadline(),
+            self.dc_watch.next_deadline(),
             self.election.next_deadline(),
             self.nodes.next_deadline(),
             self.engine.next_deadline(),
@@ -357,6 +370,39 @@ impl Controller {
             self.fsm.resume();
         }
         self.maybe_start_fast();
+        if self.dc_watch.dc().is_some() && self.dc_watch.dc() != self.dc_name.as_deref() {
+            self.end_dc_watch();
+        }
+    }
+
+    fn end_dc_watch(&mut self) {
+        if self.dc_watch.end() {
+            self.out.push(Output::SilentDc(None));
+        }
+    }
+
+    /// Reports, and in the end fences, a DC that answers no ping.
+    fn watch_dc(&mut self, sender: &str, message: &Element) {
+        let Some(dc) = self.dc_watch.dc().map(str::to_owned) else { return };
+        if sender.eq_ignore_ascii_case(&dc) {
+            return self.end_dc_watch();
+        }
+        let is_ping =
+            message.get("crm_task") == Some("ping") && message.get("crm_sys_from") == Some("crmd");
+        if !is_ping || !self.is_own(sender) {
+            return;
+        }
+        match self.dc_watch.ping_delivered(self.now.mono) {
+            dc_watch::Step::Report => {
+                let text = format!("The DC {dc} does not respond. Check its daemons and its disks");
+                self.out.log(Priority::Error, text);
+                self.out.push(Output::SilentDc(Some(dc)));
+            }
+            dc_watch::Step::Fence if self.options.may_fence && self.quorum.is_quorate => {
+                self.out.push(Output::FenceDc(dc));
+            }
+            dc_watch::Step::Wait | dc_watch::Step::Fence => {}
+        }
     }
 
     /// Initiates the graph's actions that are ready, and hands those that the transition engine
@@ -423,7 +469,10 @@ impl Controller {
         match event {
             // Corosync reports this controller's own departure like a failure.
             _ if self.flags.left_group => {}
-            GroupEvent::Message { name, xml, from } => self.on_peer_message(*from, name, xml),
+            GroupEvent::Message { name, xml, from } => {
+                self.watch_dc(name, xml);
+                self.on_peer_message(*from, name, xml);
+            }
             GroupEvent::Peer(change) => self.peer_changed(change),
             GroupEvent::Membership { .. } => self.nodes.set_leaving(&[]),
             GroupEvent::Refused { from, why: reason } => {

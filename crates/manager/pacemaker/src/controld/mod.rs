@@ -10,6 +10,7 @@ mod clock;
 mod connections;
 mod context;
 pub mod core;
+mod dc_watch;
 mod engine;
 mod events;
 pub mod executor;

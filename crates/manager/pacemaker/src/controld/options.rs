@@ -36,6 +36,8 @@ pub struct Options {
     /// The unparsed `fencing-watchdog-timeout`, unless it is zero.
     pub watchdog_timeout: Option<String>,
     pub shutdown_lock: bool,
+    /// Fencing is enabled, and the cluster is not in maintenance mode.
+    pub may_fence: bool,
     /// `node-pending-timeout` is not zero.
     pub has_pending_timeout: bool,
 }
@@ -83,6 +85,8 @@ impl Options {
             .max(1),
             watchdog_timeout: watchdog_timeout.filter(|_| watchdog).map(str::to_owned),
             shutdown_lock: values.get(&settings::SHUTDOWN_LOCK),
+            may_fence: values.get(&settings::FENCING_ENABLED)
+                && !values.get(&settings::MAINTENANCE_MODE),
             has_pending_timeout: !values.get(&settings::NODE_PENDING_TIMEOUT).is_zero(),
         }
     }

@@ -168,6 +168,10 @@ pub enum Output {
     /// Watchdog fencing is configured, with this timeout: end the process if sbd does not run here
     /// or cannot satisfy it.
     CheckWatchdog(String),
+    /// Publish the name of the DC while it does not respond.
+    SilentDc(Option<String>),
+    /// Have the DC fenced, if the other nodes keep quorum without it.
+    FenceDc(String),
     /// Reset this host.
     Panic(&'static str),
     /// End the process.

@@ -10,6 +10,7 @@ mod incoming;
 mod last_quorum;
 mod outgoing;
 mod remote;
+mod silent_dc;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -171,6 +172,9 @@ fn run() -> io::Result<i32> {
         recorder,
         exit: None,
     };
+    if shell.core.setup.respawned {
+        silent_dc::publish(None);
+    }
     shell.input(Input::Start);
     shell.drain();
     let mut events = Vec::new();
@@ -253,6 +257,7 @@ impl Shell {
     fn finish(mut self, code: i32) -> i32 {
         self.observe(Observer::on_exit);
         if let Some(recorder) = self.recorder.filter(|_| code != CrmExit::Panic.code()) {
+            last_quorum::flush();
             recorder.finish();
         }
         code
@@ -333,6 +338,12 @@ impl Shell {
             Output::Discarded { node, epoch, kept } => {
                 let data = EventData::Discarded { number: epoch, kept };
                 self.record(Some(Draft::new(data).on(node)));
+            }
+            Output::SilentDc(dc) => silent_dc::publish(dc),
+            Output::FenceDc(dc) => {
+                if let Some(peer) = self.core.group.peers().by_name(&dc) {
+                    silent_dc::fence(dc, peer.id);
+                }
             }
             Output::StoreLastQuorum(ring) => last_quorum::write(ring),
             Output::Exit(code) => {

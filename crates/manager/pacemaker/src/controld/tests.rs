@@ -230,6 +230,8 @@ impl Cluster {
                 | Output::JoinGroup
                 | Output::LeaveGroup
                 | Output::ReadLoad
+                | Output::SilentDc(_)
+                | Output::FenceDc(_)
                 | Output::Discarded { .. }
                 | Output::OpenIpc
                 | Output::CloseIpc

@@ -430,6 +430,7 @@ fn check_watchdog(value: &str) {
         watchdog::effective_timeout_ms(configured, &sbd, watchdog::sbd_pid().is_some())
     {
         base::crit!("Shutting down: {error}");
+        base::log::flush();
         std::process::exit(CrmExit::Fatal.code());
     }
 }

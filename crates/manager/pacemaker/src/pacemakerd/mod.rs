@@ -18,6 +18,7 @@ mod prepare;
 pub mod probe;
 pub mod sbd;
 pub mod shell;
+mod sick;
 pub mod spawn;
 
 /// The daemons, in the order they are started.

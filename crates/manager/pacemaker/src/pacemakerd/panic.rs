@@ -79,6 +79,7 @@ pub fn panic(action: Action, cause: &str) -> CrmExit {
     // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::power_off();
     if action.sync {
+        base::log::flush();
         rustix::fs::sync();
     }
     if !in_container()

@@ -23,7 +23,7 @@ use super::panic::{self, Action};
 use super::prepare::{allow_cluster_group, prepare_dirs, prepare_env, wait_for_engine};
 use super::probe::{Listener, Prober};
 use super::sbd::SbdSync;
-use super::{Daemon, env, probe, spawn};
+use super::{Daemon, env, probe, sick, spawn};
 use crate::cluster::envelope;
 use crate::daemon::{self, BUILD, FEATURE_SET};
 use crate::service::{self, Request, Service};
@@ -43,6 +43,7 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CFG: Token = Token(3);
 const PROBES: Token = Token(4);
+const LEAVING: Token = Token(5);
 /// The first event loop token for the daemons' processes.
 const CHILDREN: u64 = 100;
 
@@ -95,13 +96,15 @@ pub fn main(args: &[String]) -> i32 {
     }
     daemon::restrict_files();
     let logger = crate::logging::open("pacemakerd", &options, &|name| env.get(name).cloned());
-    let result = run(env, logger);
-    match result {
-        Ok(exit) => exit.code(),
-        Err((exit, text)) => {
-            base::crit!("{text}");
-            eprintln!("pacemakerd: {text}");
-            exit.code()
+    loop {
+        match run(env.clone(), logger.clone()) {
+            Ok(None) => {}
+            Ok(Some(exit)) => return exit.code(),
+            Err((exit, text)) => {
+                base::crit!("{text}");
+                eprintln!("pacemakerd: {text}");
+                return exit.code();
+            }
         }
     }
 }
@@ -232,7 +235,8 @@ fn fail<E: std::fmt::Display>(exit: CrmExit, what: &'static str) -> impl FnOnce(
     }
 }
 
-fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
+/// Returns `None` if the daemons have stopped only because the node is sick, and must start again.
+fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure> {
     if let Listener::Trusted(pid) = probe::find_listener("pacemakerd") {
         return Err((
             CrmExit::Fatal,
@@ -253,8 +257,12 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     logger.reopen();
     let Some(mut cmap) = wait_for_engine(&signals)? else {
         base::notice!("Shutdown requested before Corosync responded");
-        return Ok(CrmExit::Ok);
+        return Ok(Some(CrmExit::Ok));
     };
+    let is_tracked = sick::track(&mut cmap).is_ok();
+    if !sick::wait_for_return(&mut cmap, &signals) {
+        return Ok(Some(CrmExit::Ok));
+    }
     prepare_env(&mut env, &mut cmap);
     let quorum_provider = cmap.get_str("quorum.provider").ok().flatten();
     if quorum_provider.is_none() {
@@ -264,7 +272,6 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         );
     }
     allow_cluster_group(&mut cmap, user);
-    drop(cmap);
     let service = Service::bind(IpcService::Pacemakerd)
         .map_err(|error| (CrmExit::Oserr, format!("Cannot accept clients: {error}")))?;
     let prober =
@@ -273,6 +280,9 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     let watch = || {
         lp.add(service.fd(), IPC, Interest::READ)?;
         lp.add(&signals, SIGNALS, Interest::READ)?;
+        if is_tracked {
+            lp.add(cmap.fd(), LEAVING, Interest::READ)?;
+        }
         lp.add(&prober, PROBES, Interest::READ)
     };
     watch().map_err(fail(CrmExit::Oserr, "Cannot add file descriptors to the event loop"))?;
@@ -288,6 +298,9 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         core: Core::new(fail_fast),
         env,
         user,
+        cmap,
+        is_stopping: false,
+        restarts: false,
         cfg: None,
         reconnect_at: None,
         children: BTreeMap::new(),
@@ -307,7 +320,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
         std::thread::sleep(delay);
     }
     base::notice!("Shutdown complete");
-    Ok(exit)
+    Ok(Some(exit).filter(|exit| *exit != CrmExit::Ok || !shell.restarts))
 }
 
 fn unix_seconds() -> u64 {
@@ -323,6 +336,11 @@ struct Shell {
     env: Env,
     /// The uid and gid of the cluster user.
     user: Option<(u32, u32)>,
+    /// Tracks whether the node is leaving the ring.
+    cmap: Cmap,
+    is_stopping: bool,
+    /// The only reason to stop is that the node is leaving the ring.
+    restarts: bool,
     cfg: Option<Cfg>,
     reconnect_at: Option<Time>,
     children: BTreeMap<Daemon, ChildWatch>,
@@ -354,6 +372,7 @@ impl Shell {
                     IPC => self.on_ipc(),
                     SIGNALS => self.on_signal(),
                     CFG => self.on_cfg(),
+                    LEAVING => self.on_leaving(),
                     PROBES => {
                         for (daemon, check) in self.prober.take() {
                             self.input(Input::HealthChecked(daemon, check));
@@ -371,7 +390,23 @@ impl Shell {
         }
     }
 
+    fn on_leaving(&mut self) {
+        match sick::has_begun(&mut self.cmap) {
+            Ok(true) if !self.is_stopping => {
+                base::warning!("Shutting down Pacemaker until this sick node returns to the ring");
+                self.input(Input::Stop);
+                self.restarts = true;
+            }
+            Ok(_) => {}
+            // The engine has stopped, which `on_cfg` handles.
+            Err(_) => _ = self.lp.remove(self.cmap.fd()),
+        }
+    }
+
     fn input(&mut self, input: Input) {
+        if matches!(input, Input::Stop) {
+            (self.is_stopping, self.restarts) = (true, false);
+        }
         let before = self.core.last_good();
         self.core.handle_input(qb::mainloop::now(), input);
         if self.core.last_good() != before {

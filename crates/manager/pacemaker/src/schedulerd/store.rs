@@ -14,7 +14,7 @@ use super::Series;
 /// Where inputs are kept.
 pub(super) use base::paths::SCHEDULER_INPUTS as DIR;
 
-fn next_number(dir: &Path, series: Series) -> i64 {
+pub(super) fn next_number(dir: &Path, series: Series) -> i64 {
     fs::read_to_string(dir.join(format!("{}.last", series.name())))
         .ok()
         .and_then(|text| text.trim().parse().ok())
@@ -22,24 +22,24 @@ fn next_number(dir: &Path, series: Series) -> i64 {
         .unwrap_or(0)
 }
 
-/// The path for the next input of a series.
-pub(super) fn next_file(dir: &Path, series: Series) -> PathBuf {
-    dir.join(format!("{}-{}.bz2", series.name(), next_number(dir, series)))
+pub(super) fn file(dir: &Path, series: Series, number: i64) -> PathBuf {
+    dir.join(format!("{}-{number}.bz2", series.name()))
 }
 
-/// Writes an input and returns its path. If `wrap` is positive, the file numbers restart from 0
-/// when they reach it.
+/// If `wrap` is positive, the file numbers restart from 0 when they reach it.
+pub(super) fn number_after(number: i64, wrap: i64) -> i64 {
+    let next = number.saturating_add(1);
+    if wrap > 0 && next >= wrap { 0 } else { next }
+}
+
+/// Writes an input as `number`, and records `next` as the number to continue with.
 pub(super) fn save(
     dir: &Path,
     series: Series,
-    wrap: i64,
-    cib: &Element,
+    (number, next): (i64, i64),
+    mut input: Element,
     now: i64,
-) -> io::Result<PathBuf> {
-    // Use the recorded number even if the limit has since been lowered.
-    let number = next_number(dir, series);
-    let file = next_file(dir, series);
-    let mut input = cib.clone();
+) -> io::Result<()> {
     input.set("execution-date", now.to_string());
     // Write and rename, so that readers never see a partial file.
     let temporary = dir.join(format!(".{}-{number}.new", series.name()));
@@ -47,13 +47,8 @@ pub(super) fn save(
     let mut encoder = BzEncoder::new(fs::File::create(&temporary)?, Compression::fast());
     encoder.write_all(input.to_pretty().as_bytes())?;
     encoder.finish()?;
-    fs::rename(&temporary, &file)?;
-    let mut next = number.saturating_add(1);
-    if wrap > 0 && next >= wrap {
-        next = 0;
-    }
-    fs::write(dir.join(format!("{}.last", series.name())), next.to_string())?;
-    Ok(file)
+    fs::rename(&temporary, file(dir, series, number))?;
+    fs::write(dir.join(format!("{}.last", series.name())), next.to_string())
 }
 
 #[cfg(test)]
@@ -69,9 +64,10 @@ mod tests {
         let cib = Element::new("cib");
         let names: Vec<String> = (0..3)
             .map(|n| {
-                let next = next_file(&dir, Series::Warn);
-                let file = save(&dir, Series::Warn, 2, &cib, n).unwrap();
-                assert_eq!(file, next);
+                let number = next_number(&dir, Series::Warn);
+                save(&dir, Series::Warn, (number, number_after(number, 2)), cib.clone(), n)
+                    .unwrap();
+                let file = file(&dir, Series::Warn, number);
                 file.file_name().unwrap().to_str().unwrap().to_owned()
             })
             .collect();

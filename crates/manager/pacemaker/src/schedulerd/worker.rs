@@ -3,15 +3,21 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use pacemaker_client::envelope::data;
+use qb::background::Background;
 use rustix::event::EventfdFlags;
 use scheduler::model::{Message, Severity};
 use xml::Element;
 
 use super::shell::local_offset;
 use super::{Answer, Core, SaveDecision, Series, store};
+
+/// Compresses and writes the inputs, which takes longer than planning. Each holds a whole CIB.
+static SAVER: Background = Background::new("save", 4);
+/// A full queue is waited for unless the disk has blocked it for this long.
+const SAVE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
 /// answer them.
@@ -20,6 +26,7 @@ struct PanicGuard;
 impl Drop for PanicGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
+            base::log::flush();
             std::process::abort();
         }
     }
@@ -45,16 +52,12 @@ impl Worker {
             let _guard = PanicGuard;
             let mut planner = Planner::default();
             for (client, request) in incoming {
-                let (reply, input) = planner.plan(&request);
+                let reply = planner.plan(&request);
                 if answered.send((client, reply)).is_err() {
                     return;
                 }
                 // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&waker, &1u64.to_ne_bytes());
-                // Save after replying, because compressing takes longer than scheduling.
-                if let Some(input) = input {
-                    planner.save(&request, &input);
-                }
             }
         })?;
         Ok(Worker { requests, replies, wake })
@@ -73,17 +76,16 @@ impl Worker {
     }
 }
 
+impl Drop for Worker {
+    fn drop(&mut self) {
+        SAVER.flush(SAVE_WAIT_MAX);
+    }
+}
+
 impl AsFd for Worker {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.wake.as_fd()
     }
-}
-
-struct InputToSave {
-    series: Series,
-    /// The file number at which the series starts again from 0; negative for no limit.
-    wrap: i64,
-    now: i64,
 }
 
 #[derive(Default)]
@@ -92,33 +94,56 @@ struct Planner {
     /// The file of the latest input, which is reported again while the input is unchanged. `None`
     /// if that input was not saved.
     last_file: Option<String>,
+    /// The next number of each series that has been used.
+    numbers: Vec<(Series, i64)>,
 }
 
 impl Planner {
-    fn save(&mut self, request: &Element, input: &InputToSave) {
-        let Some(cib) = data(request) else { return };
-        let saved = store::save(store::DIR.path(), input.series, input.wrap, cib, input.now);
-        if let Err(error) = saved {
-            base::warning!(
-                "Cannot save the scheduler input in {}: {error}. The transition is not affected. \
-                 Check that the disk has free space and that hacluster owns the directory",
-                store::DIR
-            );
-            self.last_file = None;
+    /// Queues an input for saving, and returns its path.
+    fn save(&mut self, series: Series, wrap: i64, cib: &Element, now: i64) -> Option<String> {
+        let (dir, known) = (store::DIR.path(), self.numbers.iter().position(|it| it.0 == series));
+        // Use the recorded number even if the limit has since been lowered.
+        let number = known.map_or_else(|| store::next_number(dir, series), |at| self.numbers[at].1);
+        let next = store::number_after(number, wrap);
+        let queue = || {
+            let cib = cib.clone();
+            SAVER.run(move || {
+                if let Err(error) = store::save(dir, series, (number, next), cib, now) {
+                    base::warning!(
+                        "Cannot save the scheduler input in {}: {error}. The transition is not \
+                         affected. Check that the disk has free space and that hacluster owns the \
+                         directory",
+                        store::DIR
+                    );
+                }
+            })
+        };
+        while !queue() {
+            if SAVER.busy_for() >= SAVE_WAIT_MAX {
+                base::warning!(
+                    "Not saving the scheduler input: the disk of {} is too slow",
+                    store::DIR
+                );
+                return None;
+            }
+            std::thread::sleep(Duration::from_millis(5));
         }
+        self.numbers.retain(|it| it.0 != series);
+        self.numbers.push((series, next));
+        Some(store::file(dir, series, number).to_string_lossy().into_owned())
     }
 
-    fn plan(&mut self, request: &Element) -> (Element, Option<InputToSave>) {
+    fn plan(&mut self, request: &Element) -> Element {
         let empty = Element::new("cib");
         let cib = data(request).unwrap_or(&empty);
         let now = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |since| i64::try_from(since.as_secs()).unwrap_or(i64::MAX));
         let answer = self.core.calculate(request, cib, now, local_offset(now));
-        self.finish(now, answer)
+        self.finish(now, cib, answer)
     }
 
-    fn finish(&mut self, now: i64, answer: Answer) -> (Element, Option<InputToSave>) {
+    fn finish(&mut self, now: i64, cib: &Element, answer: Answer) -> Element {
         for message in &answer.messages {
             log(message);
         }
@@ -126,14 +151,11 @@ impl Planner {
             base::notice!("Actions: {item}");
         }
         let Answer { mut reply, saving, transition, decision, .. } = answer;
-        let mut input = None;
         match saving {
             SaveDecision::Unchanged => {}
             SaveDecision::Skip => self.last_file = None,
             SaveDecision::Save { series, wrap } => {
-                let file = store::next_file(store::DIR.path(), series);
-                self.last_file = Some(file.to_string_lossy().into_owned());
-                input = Some(InputToSave { series, wrap, now });
+                self.last_file = self.save(series, wrap, cib, now)
             }
         }
         events::submit(&events::Draft::new(decision.event(transition, self.last_file.as_deref())));
@@ -155,7 +177,7 @@ impl Planner {
                  please run \"crm_verify -L\" to identify issues"
             );
         }
-        (reply, input)
+        reply
     }
 }
 

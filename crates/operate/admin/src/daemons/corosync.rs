@@ -8,8 +8,9 @@ use corosync_client::cfg::Cfg;
 use corosync_client::cmap::Cmap;
 use corosync_client::votequorum::{Event, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
-use status::problems::{Link, Votes};
+use status::problems::{Link, Observed, Verdict, Votes};
 
+use super::replace;
 use status::readings::{Engine, Member};
 
 /// `Info::state` of a member.
@@ -27,11 +28,26 @@ pub(crate) struct Corosync {
 }
 
 pub(crate) struct Report {
-    pub votes: Votes,
-    pub links: Vec<Link>,
+    votes: Votes,
+    links: Vec<Link>,
+    sick: Vec<Verdict<String>>,
+    silent_dc: Option<String>,
+    absent: Vec<String>,
     pub engine: Engine,
     /// The name of this node, if the node list or the CIB has it.
     pub node: Option<String>,
+}
+
+impl Report {
+    /// Stores the report, or without one what is known then. Returns whether anything changed.
+    pub fn store(report: Option<&Report>, observed: &mut Observed) -> bool {
+        replace(&mut observed.votes, report.map(|it| it.votes))
+            | replace(&mut observed.links, report.map(|it| it.links.clone()).unwrap_or_default())
+            | replace(&mut observed.sick, report.map(|it| it.sick.clone()).unwrap_or_default())
+            | replace(&mut observed.absent, report.map(|it| it.absent.clone()).unwrap_or_default())
+            | replace(&mut observed.silent_dc, report.and_then(|it| it.silent_dc.clone()))
+            | replace(&mut observed.is_engine_only, base::paths::is_engine_only())
+    }
 }
 
 impl Corosync {
@@ -98,7 +114,18 @@ impl Corosync {
                 engine.own_addresses.insert(number, link.source);
             }
         }
-        let report = Report { votes: votes_of(&own), links, engine, node: known_name(own.node.0) };
+        let mut text = |key| self.cmap.get_str(key).ok().flatten();
+        let verdicts = Verdict::parse_all(&text(health::KEY).unwrap_or_default());
+        let is_absent = |id: &u32| self.members.iter().all(|(member, _)| member != id);
+        let report = Report {
+            votes: votes_of(&own),
+            links,
+            sick: verdicts.iter().map(|it| it.named(name)).collect(),
+            silent_dc: text(pacemaker_client::controld::SILENT_DC_KEY),
+            absent: nodes.keys().copied().filter(is_absent).map(name).collect(),
+            engine,
+            node: known_name(own.node.0),
+        };
         self.nodes = Some(nodes);
         Ok(report)
     }

@@ -136,7 +136,7 @@ fn explain(rc: ResultCode) -> String {
             "it runs a release that keeps no journal of events; read its logs instead".into()
         }
         ResultCode::ETIMEDOUT => {
-            "it did not answer; check that it runs a current release of Quorate".into()
+            "it did not answer; check its disks, and that it runs a current release".into()
         }
         rc => rc.to_string(),
     }

@@ -38,6 +38,7 @@ fn finding(problem: &Problem, host: &str) -> Finding {
         _ if problem.kind == Kind::CibNotSaved && is_local => {
             Finding::problem(CHECK, what, escape_line(&advice))
         }
+        _ if problem.kind.is_sickness() => Finding::warning(CHECK, what, escape_line(&advice)),
         Level::Act => Finding::warning(CHECK, what, escape_line(&advice)),
         Level::Wait | Level::Watch => Finding::note(CHECK, what),
     }

@@ -58,6 +58,11 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
             let advice = format!("{}{}", first.unwrap_or_default(), how_to_apply(facts, ms));
             Finding::warning(CHECK, too_short(&measured), advice)
         }
+        Advice::FixLink => Finding::warning(
+            CHECK,
+            "the token timeout was not judged, because a link loses or delays packets",
+            "repair the link that `quorate status` names; a longer timeout does not help",
+        ),
         Advice::FixDelay => Finding::warning(
             CHECK,
             too_short(&measured),

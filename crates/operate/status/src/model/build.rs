@@ -71,7 +71,10 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         live: context.live,
         as_of: context.as_of,
         version: cluster.map(|(view, _)| version(&view.cib)),
-        headline: context.secrets.redact(&problems::headline(context.problems)),
+        headline: match context.problems {
+            [] if context.observed.is_engine_only => "All nodes are in the ring.".into(),
+            all => context.secrets.redact(&problems::headline(all)),
+        },
         level: problems.first().map(|worst| worst.level),
         quorum: Quorum {
             has: votes.map(|votes| votes.quorate).or(context.live.then_some(true)),

@@ -6,7 +6,7 @@ use scheduler::text::{base_id, parse_op_key};
 
 use super::services::Service;
 use super::table::Finding;
-use super::{Observed, Problem};
+use super::{Kind, Observed, Problem, Votes};
 use crate::View;
 
 /// Prefers votequorum's state to the CIB's, which changes only after a DC is elected.
@@ -39,6 +39,41 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     Some(Problem { unavailable: unavailable.collect(), ..finding.problem() })
 }
 
+fn quorum_at_risk(observed: &Observed) -> Option<Finding<'_>> {
+    let is_at_risk = |it: &Votes| it.quorate && it.total < it.expected && it.total <= it.needed;
+    observed.votes.filter(is_at_risk).map(Finding::QuorumAtRisk)
+}
+
+/// The problems of a node on which Pacemaker does not run.
+pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
+    let node = observed.node.as_deref();
+    let mut found = match observed.votes.filter(|_| observed.is_engine_only) {
+        None => vec![Finding::ClusterDown { node }],
+        Some(votes) => {
+            let absent = observed.absent.iter().map(|node| Finding::NodeAbsent { node });
+            let no_quorum =
+                (!votes.quorate).then_some(Finding::NoQuorum { node, votes: Some(votes) });
+            no_quorum.into_iter().chain(absent).chain(quorum_at_risk(observed)).collect()
+        }
+    };
+    // Pacemaker starts again when the node returns.
+    let is_out = |it: &health::Verdict<String>| {
+        Some(it.place.node.as_str()) == node && it.state == health::State::Excluded
+    };
+    found.retain(|_| !observed.sick.iter().any(is_out));
+    found.extend(super::nodes::links(observed));
+    let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
+    for problem in problems.iter_mut().filter(|_| observed.is_engine_only) {
+        match problem.kind {
+            Kind::ClusterDown => problem.command = Some("systemctl start corosync".into()),
+            Kind::NoQuorum => problem.now = None,
+            _ => {}
+        }
+    }
+    problems.sort_by_key(|problem| (problem.level, problem.kind));
+    problems
+}
+
 /// The problems that are listed whether or not there is a [`blocker`].
 pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
     let sched = &view.sched;
@@ -46,13 +81,7 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
     for daemon in &observed.daemons_down {
         found.push(Finding::DaemonDown { daemon, node: local_node(view, observed) }.problem());
     }
-    if let Some(votes) = observed.votes
-        && votes.quorate
-        && votes.total < votes.expected
-        && votes.total <= votes.needed
-    {
-        found.push(Finding::QuorumAtRisk(votes).problem());
-    }
+    found.extend(quorum_at_risk(observed).map(|it| it.problem()));
     if sched.dc.is_some()
         && !is_quorate(view, observed)
         && sched.options.no_quorum == NoQuorum::Ignore

@@ -59,6 +59,8 @@ kinds! {
     NodeLost = "node_lost",
     DaemonDown = "daemon_down",
     NoDc = "no_dc",
+    /// The DC is a member, but does not respond.
+    NodeUnresponsive = "node_unresponsive",
     /// Fencing is enabled without a fence device, so no resource starts.
     NoFenceDevice = "no_fence_device",
     /// The cluster does not recover a resource, for example after a failed stop.
@@ -77,7 +79,16 @@ kinds! {
     FencingUnsafe = "fencing_unsafe",
     /// A node cannot write the CIB to its disk.
     CibNotSaved = "cib_not_saved",
+    DiskHangs = "disk_hangs",
+    NodePausing = "node_pausing",
+    LinkLossy = "link_lossy",
+    LinkFlapping = "link_flapping",
+    LinkSlow = "link_slow",
+    /// A link drops large packets without an error.
+    PathMtu = "path_mtu",
     NodeOffline = "node_offline",
+    /// Like `NodeOffline`, in a cluster without Pacemaker.
+    NodeAbsent = "node_absent",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
     FenceDeviceDown = "fence_device_down",
@@ -100,6 +111,11 @@ kinds! {
 impl Kind {
     pub fn parse(word: &str) -> Option<Kind> {
         Kind::ALL.iter().copied().find(|kind| kind.word() == word)
+    }
+
+    /// Whether the engine has found a node or link to be sick but not dead.
+    pub fn is_sickness(self) -> bool {
+        (Kind::DiskHangs..=Kind::PathMtu).contains(&self)
     }
 
     /// Whether an administrator set this state on purpose.

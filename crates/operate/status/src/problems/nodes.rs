@@ -100,17 +100,27 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
             found.push(Finding::NodeStandby { node, after_failure: n.fail_standby });
         }
     }
-    for link in observed.links.iter().filter(|link| !link.up) {
-        let links_up = observed.links.iter().filter(|other| other.peer == link.peer && other.up);
-        // A node whose links are all down is reported as lost or offline instead.
-        if let links_up @ 1.. = links_up.count() {
-            found.push(Finding::LinkDown { link, links_up });
-        }
+    if let Some(dc) = sched.dc.map(|dc| sched.nodes[dc].name.as_str())
+        && observed.silent_dc.as_deref() == Some(dc)
+    {
+        let is_fenced = sched.options.fencing && !sched.options.maintenance;
+        found.push(Finding::SilentDc { node: dc, is_fenced });
     }
+    found.extend(links(observed));
     found.extend(observed.not_survived.iter().map(Finding::NotSurvived));
     let unsaved = sched.nodes.iter().filter(|n| n.online).filter_map(|n| {
         let reason = Some(n.attrs.get(cib::store::UNSAVED_ATTRIBUTE)?.to_string());
         Some(Problem { reason, ..Finding::CibNotSaved { node: &n.name }.problem() })
     });
     found.iter().map(Finding::problem).chain(unsaved).collect()
+}
+
+/// What the engine knows about links and sick nodes.
+pub(super) fn links(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {
+    let down = observed.links.iter().filter(|link| !link.up).filter_map(|link| {
+        let up = observed.links.iter().filter(|other| other.peer == link.peer && other.up).count();
+        // A node whose links are all down is reported as lost or offline instead.
+        (up > 0).then_some(Finding::LinkDown { link, links_up: up })
+    });
+    observed.sick.iter().map(Finding::Sick).chain(down)
 }

@@ -21,6 +21,14 @@ pub struct Observed {
     pub not_survived: Vec<NotSurvived>,
     /// The nodes that an incident took away, latest first.
     pub lost: Vec<LostNode>,
+    /// The nodes and links that the engine has found to be sick.
+    pub sick: Vec<health::Verdict<String>>,
+    /// The DC, while it does not answer this node's controller.
+    pub silent_dc: Option<String>,
+    /// The configured nodes that are not in the ring.
+    pub absent: Vec<String>,
+    /// Whether this node uses the engine without Pacemaker.
+    pub is_engine_only: bool,
 }
 
 /// A node that was lost and has not returned.

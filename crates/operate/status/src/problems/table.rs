@@ -1,6 +1,7 @@
 //! Converts each finding to a [`Problem`], with its level, headline and advice. All those texts are
 //! here.
 
+use health::{Symptom, Verdict};
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
@@ -49,6 +50,9 @@ pub(super) enum Finding<'a> {
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
+    Sick(&'a Verdict<String>),
+    SilentDc { node: &'a str, is_fenced: bool },
+    NodeAbsent { node: &'a str },
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
     StartsNowhere { resource: &'a str, failure: &'a Failure },
     StartsLater { resource: &'a str, failure: &'a Failure, at: i64, is_soon: bool },
@@ -241,6 +245,34 @@ impl Finding<'_> {
                     format!("Link {number} to {peer} is down.{risk}"))
                     .help("Check the cable, switch and firewall of that link.")
                     .command("corosync-cfgtool -n", None)
+            }
+            Finding::Sick(verdict) => {
+                let (kind, help) = match verdict.symptom {
+                    Symptom::Loss { .. } => (Kind::LinkLossy, "Check the cable, the switch port and the load of that link."),
+                    Symptom::Cut => (Kind::LinkLossy, "Check the firewalls and the routes between the two nodes."),
+                    Symptom::Flapping { .. } => (Kind::LinkFlapping, "Check the cable, the switch port and the driver of that link."),
+                    Symptom::Delay { .. } => (Kind::LinkSlow, "Check the route of that link, and whether other traffic fills it."),
+                    Symptom::Mtu { .. } => (Kind::PathMtu, "Give the interfaces and switches of that link the same MTU."),
+                    Symptom::Pauses { .. } => (Kind::NodePausing, "Check that node for swapping and snapshots, and the load of its hypervisor."),
+                    Symptom::Disk => (Kind::DiskHangs, "Check the storage of /var/lib on that node, and its kernel log."),
+                };
+                let level = if verdict.is_urgent() { Act } else { Watch };
+                let problem = row(level, kind, on(&verdict.place.node), verdict.sentence()).help(help);
+                Problem { id: verdict.id(), now: verdict.consequence(), ..problem }
+            }
+            Finding::SilentDc { node, is_fenced } => {
+                row(Act, Kind::NodeUnresponsive, on(node), format!("The DC {node} does not respond."))
+                    .now(match is_fenced {
+                        true => "Nothing is recovered. After a minute it is fenced, unless quorum needs its vote.",
+                        false => "Nothing is recovered until it responds or leaves.",
+                    })
+                    .help("Check the daemons and the disks of that node, or fence it.")
+                    .command("crm node fence", Some(node))
+            }
+            Finding::NodeAbsent { node } => {
+                row(Watch, Kind::NodeAbsent, on(node), format!("{node} is not in the ring."))
+                    .help("Check that node and its network, then start Corosync there.")
+                    .command("quorate timeline", None)
             }
             Finding::NotSurvived(NotSurvived { node, resources }) => {
                 let text = if resources.is_empty() {

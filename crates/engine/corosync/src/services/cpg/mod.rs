@@ -100,6 +100,12 @@ pub struct Cpg {
 }
 
 impl Cpg {
+    pub fn has_process(&self, node: NodeId, group: &[u8]) -> bool {
+        // Pacemaker's group names end with a zero byte.
+        let is_named = |it: &Process| it.group.strip_suffix(b"\0").unwrap_or(&it.group) == group;
+        self.processes.iter().any(|it| it.node == node && is_named(it))
+    }
+
     pub fn handle_connect(&mut self, conn: ConnId) {
         self.clients.push_front(Client {
             conn,

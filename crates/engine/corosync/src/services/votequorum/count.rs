@@ -43,6 +43,13 @@ impl Votequorum {
         (new, total)
     }
 
+    /// Whether the other members have enough votes without this one.
+    pub fn can_spare(&self, member: NodeId) -> bool {
+        let (needed, present) = self.needed(false, 0);
+        let own = self.nodes.iter().find(|node| node.id == member.0);
+        own.is_some_and(|node| present.saturating_sub(node.votes) >= needed)
+    }
+
     /// Recomputes the quorum and whether this partition has it. `allow_decrease` lets the quorum
     /// fall. `by_current_nodes` sets the expected votes to the number of current members.
     pub(super) fn recalculate(

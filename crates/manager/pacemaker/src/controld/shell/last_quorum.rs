@@ -4,6 +4,11 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
+
+use qb::background::Background;
+
+static WRITER: Background = Background::new("last-quorum", 1024);
 
 fn path() -> PathBuf {
     base::paths::CIB.path().join("last-quorum")
@@ -16,6 +21,15 @@ pub(super) fn read() -> Option<u64> {
 /// Does not wait for the disk, since this runs during a failover. The CIB manager syncs the folder
 /// with the next change, and an incomplete file is read as unknown.
 pub(super) fn write(ring: Option<u64>) {
+    WRITER.run(move || store(ring));
+}
+
+/// Call this before the process exits.
+pub(super) fn flush() {
+    WRITER.flush(Duration::from_secs(1));
+}
+
+fn store(ring: Option<u64>) {
     let path = path();
     let _ = fs::remove_file(&path);
     if let Some(ring) = ring

@@ -1,0 +1,139 @@
+//! Drives the [`health::Monitor`], and publishes what happens in the ring: in the log, in cmap and
+//! in the journal of events.
+
+use base::{NodeId, Time};
+use corosync_client::LEAVING_KEY;
+use events::{Draft, EventData, NodeState};
+use health::{Local, State, Verdict};
+
+use super::event_loop::Daemon;
+use super::status;
+use crate::cmap::Value;
+use crate::engine::Input;
+
+/// The CPG group of Pacemaker's controllers.
+const CONTROLLERS: &[u8] = b"crmd";
+
+impl Daemon {
+    pub(super) fn check_health(&mut self, now: Time) {
+        if now < self.monitor.next_deadline() {
+            return;
+        }
+        if self.disk.has_failed() {
+            self.exit = Some(status::RING_ID);
+        }
+        let engine = &self.engine;
+        let local = Local {
+            acts: self.config.timing.exclude_sick_nodes,
+            disk_hangs: self.disk.hangs(now),
+            is_quorate: engine.is_quorate(),
+            has_resources: engine.has_local_process(CONTROLLERS),
+            can_spare: &|node| engine.keeps_quorum_without(node),
+        };
+        let links = self.transport.knet().map(|knet| knet.core());
+        self.monitor.handle_timeout(now, &mut self.srp, links, &local);
+        if let Some(before) = self.monitor.poll_output() {
+            self.publish_verdicts(now, &before);
+        }
+    }
+
+    fn publish_verdicts(&mut self, now: Time, before: &[Verdict]) {
+        let all = self.monitor.verdicts().to_vec();
+        let named = |all: &[Verdict]| -> Vec<Verdict<String>> {
+            all.iter().map(|it| it.named(|id| self.name_of(NodeId(id)))).collect()
+        };
+        let (old, new) = (named(before), named(&all));
+        for verdict in &new {
+            let stage = |it: &Verdict<String>| (it.id(), it.is_urgent(), it.state);
+            if old.iter().all(|it| stage(it) != stage(verdict)) {
+                self.announce(verdict);
+            }
+        }
+        for verdict in old.iter().filter(|it| new.iter().all(|other| other.id() != it.id())) {
+            let (problem, subject) = (verdict.id(), verdict.place.node.clone());
+            base::notice!(sub: "HEALTH", "The problem {problem} has ended");
+            self.record(Draft::new(EventData::ProblemOver { problem, subject, lasted_s: None }));
+        }
+        // The delays that a bad link has caused say nothing about the token timeout.
+        if before.iter().any(Verdict::is_about_link) {
+            self.srp.clear_delays();
+        }
+        let me = self.config.node_id.0;
+        let is_leaving = |it: &Verdict| {
+            it.place.node == me && matches!(it.state, State::Leaving | State::Excluded)
+        };
+        let keys = [
+            (health::KEY, (!all.is_empty()).then(|| Verdict::format_all(&all).as_str().into())),
+            (LEAVING_KEY, all.iter().any(is_leaving).then_some(Value::U8(1))),
+        ];
+        for (key, value) in keys {
+            match value {
+                Some(value) => self.engine.map_mut().put(key, value),
+                None => _ = self.engine.map_mut().delete(key),
+            }
+        }
+        self.engine.handle_input(now, Input::MapChanged);
+    }
+
+    fn announce(&self, verdict: &Verdict<String>) {
+        let text = [Some(verdict.sentence()), verdict.consequence()].into_iter().flatten();
+        let text = Vec::from_iter(text).join(" ");
+        base::warning!(sub: "HEALTH", "{text}");
+        let data = EventData::Problem {
+            problem: verdict.id(),
+            problem_kind: verdict.symptom.kind().into(),
+            level: if verdict.is_urgent() { "act" } else { "watch" }.into(),
+            subject: verdict.place.node.clone(),
+            says: None,
+        };
+        self.record(Draft::new(data).with_text(text));
+    }
+
+    /// The name in the node list, or else the id.
+    fn name_of(&self, node: NodeId) -> String {
+        let map = self.engine.map();
+        let mut entries =
+            map.iter("nodelist.node.").filter_map(|(key, _)| key.strip_suffix("nodeid"));
+        let entry = entries.find(|it| map.get_u32(&format!("{it}nodeid")) == Some(node.0));
+        entry
+            .and_then(|it| map.get_text(&format!("{it}name")))
+            .unwrap_or_else(|| node.0.to_string())
+    }
+
+    /// Adds an event to the journal. Does not block.
+    pub(super) fn record(&self, draft: Draft) {
+        events::submit(&draft);
+        self.record_without_pacemaker(draft);
+    }
+
+    fn record_without_pacemaker(&self, draft: Draft) {
+        self.disk.record_without_pacemaker(draft, self.name_of(self.config.node_id));
+    }
+
+    pub(super) fn record_links(&mut self) {
+        let changes = self.transport.knet_mut().map(|knet| knet.take_link_changes());
+        for (host, link, up) in changes.into_iter().flatten() {
+            let peer = self.name_of(NodeId(host.into()));
+            self.record(Draft::new(EventData::Link { peer, link, up }));
+        }
+    }
+
+    /// Where Pacemaker runs, its controller records nodes and quorum instead.
+    pub(super) fn record_membership(&self, event: &totem::Event) {
+        let totem::Event::NewMembership { joined, left, failed, .. } = event else { return };
+        let state = |node| if failed.contains(node) { NodeState::Lost } else { NodeState::Offline };
+        let changes = left.iter().map(|node| (node, state(node)));
+        for (node, state) in changes.chain(joined.iter().map(|node| (node, NodeState::Online))) {
+            let draft = Draft::new(EventData::Node { state });
+            self.record_without_pacemaker(draft.on(self.name_of(*node)));
+        }
+    }
+
+    pub(super) fn record_quorum(&mut self) {
+        let quorate = self.engine.is_quorate();
+        if self.was_quorate.replace(quorate) != Some(quorate) {
+            let members = self.srp.members().iter().map(|node| self.name_of(*node)).collect();
+            self.record_without_pacemaker(Draft::new(EventData::Quorum { quorate, members }));
+        }
+    }
+}

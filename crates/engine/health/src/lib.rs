@@ -1,0 +1,15 @@
+//! Finds the node or link that is sick but not dead, and keeps a sick node out of the ring.
+//!
+//! Each engine turns the [evidence](knet::Evidence) about its links into a report, and sends it in
+//! a Totem group that other implementations ignore. Every member applies the same rules to the same
+//! reports (`judge`), and so reaches the same [`Verdict`]s. `action` decides what follows from them.
+//! [`Monitor`] connects these to the ring and the links; it has no I/O.
+
+mod action;
+mod judge;
+mod monitor;
+mod report;
+mod verdict;
+
+pub use monitor::{GROUP, Local, Monitor};
+pub use verdict::{KEY, Place, State, Symptom, Verdict};

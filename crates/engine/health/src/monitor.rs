@@ -1,0 +1,321 @@
+//! Connects the rules to one node's ring and links.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use base::{NodeId, Time};
+use knet::quality::WINDOW;
+use knet::{Evidence, Knet};
+use totem::{Admission, ConfigKind, Guarantee, Srp, Standing, Suspicion};
+
+use crate::action::{Action, Facts};
+use crate::judge::{self, Finding, Reports};
+use crate::report::{Path, Report};
+use crate::verdict::{Place, State, Symptom, Verdict};
+
+/// The Totem group of the reports.
+pub const GROUP: &[u8] = b"quorate";
+
+/// The interval of the checks while something is wrong, and otherwise.
+const BUSY_INTERVAL: Duration = Duration::from_millis(100);
+const QUIET_INTERVAL: Duration = Duration::from_millis(400);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// The reports of a new ring have arrived this long after this node's own.
+const SETTLE_TIME: Duration = Duration::from_millis(300);
+/// A finding must last this long, because the members notice a fault at different times.
+const NODE_CONFIRMATION: Duration = Duration::from_millis(300);
+const LINK_CONFIRMATION: Duration = Duration::from_millis(1500);
+const PATH_CONFIRMATION: Duration = Duration::from_secs(5);
+/// A pause counts from an eighth of the token timeout, and at least from this time.
+const PAUSE_MIN: Duration = Duration::from_millis(450);
+/// A link counts as doubtful for this long after a fault, and as silent after this time.
+const DOUBT_TIME: Duration = Duration::from_secs(10);
+const SILENCE_MIN: Duration = Duration::from_millis(500);
+const STALL_MEMORY: Duration = Duration::from_secs(60);
+/// See [`Srp::set_receive_grace`]. Upstream's nodes measure the MTU every 30 s, for up to as long.
+const RECEIVE_GRACE: Duration = Duration::from_secs(90);
+
+/// The state of this node above the ring.
+pub struct Local<'a> {
+    /// `totem.exclude_sick_nodes`.
+    pub acts: bool,
+    pub disk_hangs: bool,
+    pub is_quorate: bool,
+    /// The resource manager runs on this node.
+    pub has_resources: bool,
+    /// Whether the other members keep quorum without this one.
+    pub can_spare: &'a dyn Fn(NodeId) -> bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Monitor {
+    next_check: Time,
+    busy_until: Time,
+    /// The ends of this engine's pauses.
+    pauses: VecDeque<Time>,
+    members: Vec<u32>,
+    reports: Reports,
+    /// This node's last report in this ring, and when it was sent.
+    sent: Option<(Time, Report)>,
+    /// From when on `reports` is complete.
+    settled_at: Option<Time>,
+    /// The lost tokens, each with the members that it removed.
+    stalls: VecDeque<(Time, Vec<u32>)>,
+    is_stalled: bool,
+    /// Since when each finding has lasted.
+    unconfirmed: BTreeMap<(Place, &'static str), Time>,
+    verdicts: Vec<Verdict>,
+    /// The nodes that are not admitted, because a member cannot reach them.
+    cut_off: Vec<NodeId>,
+    action: Action,
+    /// The verdicts before the last change that was not polled yet.
+    replaced: Option<Vec<Verdict>>,
+}
+
+impl Monitor {
+    pub fn verdicts(&self) -> &[Verdict] {
+        &self.verdicts
+    }
+
+    /// If [`Self::verdicts`] has changed, returns its earlier value.
+    pub fn poll_output(&mut self) -> Option<Vec<Verdict>> {
+        self.replaced.take()
+    }
+
+    pub fn next_deadline(&self) -> Time {
+        self.next_check
+    }
+
+    /// Call this with each output of the ring.
+    pub fn handle_input(&mut self, now: Time, output: &totem::Output, links: Option<&mut Knet>) {
+        match (output, links) {
+            (totem::Output::Suspect(suspicion), Some(links)) => {
+                links.suspect_loss(now);
+                if *suspicion == Suspicion::Size {
+                    links.suspect_mtu(now);
+                }
+            }
+            (totem::Output::Stalled, _) => self.is_stalled = true,
+            (totem::Output::Config(change), _) if change.kind == ConfigKind::Regular => {
+                let members: Vec<u32> = change.members.iter().map(|node| node.0).collect();
+                let mut left = std::mem::replace(&mut self.members, members);
+                left.retain(|node| !self.members.contains(node));
+                if std::mem::take(&mut self.is_stalled) {
+                    self.stalls.push_back((now, left));
+                }
+                (self.reports, self.sent, self.settled_at) = (Reports::new(), None, None);
+                self.busy_until = now + REPORT_INTERVAL;
+                self.next_check = self.next_check.min(now + BUSY_INTERVAL);
+            }
+            (totem::Output::Deliver(it), links) if it.groups.contains(GROUP) => {
+                let Ok(report) = serde_json::from_slice::<Report>(&it.payload) else { return };
+                let has_loss = report.paths.iter().any(|path| path.gaps > 0);
+                if let Some(links) = links.filter(|_| has_loss) {
+                    // Only equal numbers of pings show that the other paths are good.
+                    links.suspect_loss(now);
+                }
+                self.reports.insert(it.from.0, report);
+            }
+            _ => {}
+        }
+    }
+
+    /// Drain the outputs of `ring` afterwards.
+    pub fn handle_timeout(
+        &mut self,
+        now: Time,
+        ring: &mut Srp,
+        links: Option<&Knet>,
+        local: &Local<'_>,
+    ) {
+        if now < self.next_check {
+            return;
+        }
+        let (me, config) = (ring.me().0, ring.config().clone());
+        let pause_min = (config.token / 8).max(PAUSE_MIN);
+        if self.next_check > Time::ZERO && now.since(self.next_check) >= pause_min {
+            self.pauses.push_back(now);
+        }
+        self.pauses.retain(|at| now.since(*at) < WINDOW);
+        self.stalls.retain(|(at, _)| now.since(*at) < STALL_MEMORY);
+        let paths = Paths::read(now, links, pause_min);
+        let report = Report {
+            acts: local.acts,
+            pauses: self.pauses.len() as u32,
+            disk_hangs: local.disk_hangs,
+            unreachable: paths.unreachable.clone(),
+            paths: paths.faults(),
+        };
+        if !report.paths.is_empty() || report.pauses > 0 || !self.verdicts.is_empty() {
+            self.busy_until = now + REPORT_INTERVAL;
+        }
+        self.send(now, ring, report);
+        if self.reports.contains_key(&me) {
+            self.settled_at.get_or_insert(now + SETTLE_TIME);
+        }
+        let is_settled = self.settled_at.is_some_and(|at| at <= now);
+        let before = self.verdicts.clone();
+        if is_settled {
+            self.judge(now, me, &paths, links.is_some());
+        }
+        self.count_stalls();
+        let facts = Facts {
+            me,
+            members: &self.members,
+            reports: &self.reports,
+            verdicts: &self.verdicts,
+            acts: local.acts,
+            is_quorate: local.is_quorate,
+            has_resources: local.has_resources,
+            can_spare: &|node| (local.can_spare)(NodeId(node)),
+            silent_for: &|node| paths.silent_for(node),
+            is_clean: &|node| {
+                let has_paused = self.pauses.back().is_some_and(|at| now.since(*at) < DOUBT_TIME);
+                !has_paused && !paths.is_doubted(now, node)
+            },
+            detection_time: config.token + config.consensus,
+        };
+        let was_excluded = self.action.subject().filter(|(_, state)| *state == State::Excluded);
+        self.action.update(now, &facts, is_settled);
+        if is_settled {
+            let outside = judge::cuts(&self.reports).map(|(node, _)| node);
+            let barred = outside.filter(|it| !self.members.contains(it) && facts.can_exclude(*it));
+            self.cut_off = barred.map(NodeId).collect();
+        }
+        if was_excluded.is_some() && self.action.subject().is_none() {
+            self.stalls.clear();
+        }
+        self.set_states();
+        ring.set_receive_grace(if links.is_some() { RECEIVE_GRACE } else { Duration::ZERO });
+        ring.set_standing(now, self.standing(now, me, &paths));
+        if self.verdicts != before {
+            self.replaced.get_or_insert(before);
+        }
+        self.next_check = now + if now < self.busy_until { BUSY_INTERVAL } else { QUIET_INTERVAL };
+    }
+
+    fn send(&mut self, now: Time, ring: &mut Srp, report: Report) {
+        let is_due =
+            |(at, sent): &(Time, Report)| *sent != report && now.since(*at) >= REPORT_INTERVAL;
+        // Reports must not pile up while the ring is blocked.
+        let is_open = ring.state() == totem::State::Operational && !ring.waiting_trans_ack();
+        if is_open && self.sent.as_ref().is_none_or(is_due) {
+            let mut payload = serde_json::to_vec(&report).unwrap_or_default();
+            if let Admission::Room(_) = ring.multicast(now, Guarantee::Agreed, GROUP, &mut payload)
+            {
+                self.sent = Some((now, report));
+            }
+        }
+    }
+
+    /// Replaces the verdicts. One about a node outside the ring stays until that node returns.
+    fn judge(&mut self, now: Time, me: u32, paths: &Paths, has_links: bool) {
+        let mut found = judge::judge(&self.members, &self.reports);
+        let key = |(place, symptom): &Finding| (*place, symptom.kind());
+        self.unconfirmed.retain(|old, _| found.iter().any(|it| key(it) == *old));
+        let known = std::mem::take(&mut self.verdicts);
+        found.retain(|it @ (place, symptom)| {
+            let time = match (place.peer, symptom) {
+                (Some(_), _) => PATH_CONFIRMATION,
+                (None, Symptom::Loss { .. } | Symptom::Delay { .. }) => LINK_CONFIRMATION,
+                (None, _) => NODE_CONFIRMATION,
+            };
+            let since = *self.unconfirmed.entry(key(it)).or_insert(now);
+            now.since(since) >= time || known.iter().any(|old| old.place == *place)
+        });
+        let acted_on = self.action.subject().map(|(node, _)| node);
+        let is_configured = |node| !has_links || paths.links.contains_key(&node);
+        for old in known {
+            let node = old.place.node;
+            let is_away = !self.members.contains(&node) && is_configured(node);
+            // A node that has lost the others knows nothing new about itself.
+            let stays = is_away || (node == me && self.members.len() == 1 && acted_on == Some(me));
+            if stays && old.place.peer.is_none() {
+                found.retain(|(place, _)| place.node != node && place.peer != Some(node));
+                self.verdicts.push(old);
+            } else if stays && found.iter().all(|(place, _)| place.node != node) {
+                self.verdicts.push(old);
+            }
+        }
+        let verdict =
+            |(place, symptom)| Verdict { place, symptom, stalls: 0, state: State::Member };
+        self.verdicts.extend(found.into_iter().map(verdict));
+        self.verdicts.sort_by_key(|it| it.place);
+    }
+
+    /// A stall that removed another node is not the culprit's.
+    fn count_stalls(&mut self) {
+        for verdict in &mut self.verdicts {
+            let own =
+                |(_, left): &&(Time, Vec<u32>)| left.iter().all(|it| *it == verdict.place.node);
+            verdict.stalls = self.stalls.iter().filter(own).count() as u32;
+        }
+    }
+
+    fn set_states(&mut self) {
+        for verdict in &mut self.verdicts {
+            let node = verdict.place.node;
+            verdict.state = match self.action.subject() {
+                Some((subject, state)) if subject == node => state,
+                _ if self.cut_off.contains(&NodeId(node)) => State::Excluded,
+                _ if self.members.contains(&node) => State::Member,
+                _ => State::Gone,
+            };
+        }
+    }
+
+    fn standing(&self, now: Time, me: u32, paths: &Paths) -> Standing {
+        let excluded = self.action.subject().filter(|(_, state)| *state == State::Excluded);
+        let excluded = excluded.map(|(node, _)| node);
+        let doubted = paths.links.keys().copied().filter(|node| paths.is_doubted(now, *node));
+        Standing {
+            doubted: doubted.map(NodeId).collect(),
+            barred: excluded.map(NodeId).into_iter().chain(self.cut_off.iter().copied()).collect(),
+            is_isolated: excluded == Some(me),
+        }
+    }
+}
+
+/// The evidence about this node's links. It is empty with the transports udp and udpu.
+#[derive(Default)]
+struct Paths {
+    links: BTreeMap<u32, Vec<(u8, Evidence)>>,
+    unreachable: Vec<u32>,
+}
+
+impl Paths {
+    fn read(now: Time, knet: Option<&Knet>, pause_min: Duration) -> Paths {
+        let mut paths = Paths::default();
+        let Some(knet) = knet else { return paths };
+        for (host, link, evidence) in knet.evidence(now, pause_min) {
+            paths.links.entry(host.into()).or_default().push((link, evidence));
+        }
+        let is_reachable = |host: &u32| u16::try_from(*host).is_ok_and(|it| knet.is_reachable(it));
+        paths.unreachable = paths.links.keys().copied().filter(|it| !is_reachable(it)).collect();
+        paths
+    }
+
+    fn of(&self, node: u32) -> impl Iterator<Item = &Evidence> {
+        self.links.get(&node).into_iter().flatten().map(|(_, evidence)| evidence)
+    }
+
+    fn faults(&self) -> Vec<Path> {
+        let all =
+            self.links.iter().flat_map(|(peer, links)| links.iter().map(move |it| (peer, it)));
+        all.filter_map(|(peer, (link, evidence))| Path::of(*peer, *link, evidence)).collect()
+    }
+
+    fn silent_for(&self, node: u32) -> Duration {
+        self.of(node).map(|it| it.silent_for).min().unwrap_or_default()
+    }
+
+    /// Whether no link to the node works without fault.
+    fn is_doubted(&self, now: Time, node: u32) -> bool {
+        let is_faulty = |it: &Evidence| {
+            it.silent_for >= SILENCE_MIN
+                || it.faulty_at.is_some_and(|at| now.since(at) < DOUBT_TIME)
+        };
+        self.unreachable.contains(&node)
+            || (self.links.contains_key(&node) && self.of(node).all(is_faulty))
+    }
+}
