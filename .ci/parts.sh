@@ -61,6 +61,7 @@ unit_tests() {
 simulation() {
     $quorate sim --seeds 0..150 &&
         $quorate sim --knet --seeds 0..40 &&
+        $quorate sim --witness --seeds 0..200 &&
         $quorate sim --gray --seeds 0..25 &&
         $quorate sim --stack --seeds 0..10 &&
         $quorate sim --stack --fencing --seeds 0..10
@@ -231,6 +232,7 @@ long_simulation() {
     times=${times:-1}
     $optimized sim --seeds 0..$((10000 * times)) &&
         $optimized sim --knet --seeds 0..$((1000 * times)) &&
+        $optimized sim --witness --seeds 0..$((5000 * times)) &&
         $optimized sim --gray --seeds 0..$((2000 * times)) &&
         $optimized sim --stack --seeds 0..$((150 * times)) &&
         $optimized sim --stack --fencing --seeds 0..$((300 * times)) &&

@@ -34,6 +34,8 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
   --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
   --gray            simulate one node or link that is sick but not dead (3 to 5 nodes); the seed
                     chooses the fault. No healthy node may be excluded or blamed
+  --witness         simulate a cluster with a witness and watchdogs: splits, lost connections and
+                    restarts of the witness. No resource may run twice
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
                     20 ms to 12 s apart
   --verbose         print every node's log with time stamps (alias: --talk)
@@ -55,6 +57,7 @@ const OPTIONS: &[Opt] = &[
     flag("stack", ' ', "", ""),
     flag("fencing", ' ', "", ""),
     flag("remotes", ' ', "", ""),
+    flag("witness", ' ', "", ""),
     flag("gray", ' ', "", ""),
     flag("knet", ' ', "", ""),
     flag("verbose", ' ', "", ""),
@@ -71,6 +74,7 @@ struct Args {
     verbose: bool,
     knet: bool,
     gray: bool,
+    witness: bool,
     stack: bool,
     fencing: bool,
     remotes: bool,
@@ -137,6 +141,7 @@ impl Args {
             verbose: parsed.has("verbose"),
             knet: parsed.has("knet"),
             gray: parsed.has("gray"),
+            witness: parsed.has("witness"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
             remotes: parsed.has("remotes"),
@@ -176,6 +181,18 @@ impl Args {
         }
         if settings.knet && settings.stack {
             return Err("--knet cannot be combined with --stack".into());
+        }
+        let others = [
+            settings.gray,
+            settings.knet,
+            settings.stack,
+            settings.nodes.or(settings.faults).is_some(),
+        ];
+        if settings.witness && others.contains(&true) {
+            return Err(
+                "--witness cannot be combined with --gray, --knet, --stack, --nodes or --faults"
+                    .into(),
+            );
         }
         if settings.gray && (settings.knet || settings.stack || settings.faults.is_some()) {
             return Err("--gray cannot be combined with --knet, --stack or --faults".into());
@@ -268,11 +285,8 @@ fn stack(run_config: &StackConfig) -> Report {
     }
 }
 
-fn gray(seed: u64, settings: &Args) -> Report {
-    let crate::gray::Outcome { summary, problems, events, lasted } =
-        crate::gray::run_gray(seed, settings.nodes, settings.verbose);
-    let nodes = settings.nodes.map(|nodes| format!(" --nodes {nodes}")).unwrap_or_default();
-    let replay = format!("quorate sim --gray --seed {seed}{nodes}");
+fn report_of(outcome: crate::gray::Outcome, replay: String) -> Report {
+    let crate::gray::Outcome { summary, problems, events, lasted } = outcome;
     Report { summary, problems, replay, delivered: 0, events, lasted }
 }
 
@@ -301,7 +315,15 @@ fn run(settings: &Args) -> Totals {
             let report = if settings.stack {
                 stack(&settings.stack_config(seed))
             } else if settings.gray {
-                gray(seed, settings)
+                let nodes =
+                    settings.nodes.map(|nodes| format!(" --nodes {nodes}")).unwrap_or_default();
+                let outcome = crate::gray::run_gray(seed, settings.nodes, settings.verbose);
+                report_of(outcome, format!("quorate sim --gray --seed {seed}{nodes}"))
+            } else if settings.witness {
+                report_of(
+                    crate::witness::run_witness(seed),
+                    format!("quorate sim --witness --seed {seed}"),
+                )
             } else {
                 ring(&settings.ring_config(seed))
             };
@@ -502,6 +524,7 @@ mod tests {
             verbose: false,
             knet: false,
             gray: false,
+            witness: false,
             stack: false,
             fencing: false,
             remotes: false,

@@ -7,7 +7,8 @@
 //!
 //! Reading order: [`world`] (time and network), [`node`] (Totem and a minimal service),
 //! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
-//! [`gray`] has one sick node or link instead. [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
+//! [`gray`] has one sick node or link instead, and [`witness`] a cluster with a witness.
+//! [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
 
 pub mod check;
 mod command;
@@ -17,6 +18,7 @@ pub mod run;
 pub mod services;
 pub mod stack;
 pub mod transport;
+pub mod witness;
 pub mod world;
 
 pub use check::{Violation, check};

@@ -154,7 +154,7 @@ fn a_routed_host_is_listed_with_its_source_address() {
 #[test]
 fn older_transports_have_one_link_and_no_encryption() {
     let text = initial_conf("web", "m1", &ips(&["10.0.0.1"]), Transport::Udpu).unwrap();
-    assert!(text.contains("transport: udpu\n}") && !text.contains("crypto"), "{text}");
+    assert!(text.contains("transport: udpu\n") && !text.contains("crypto"), "{text}");
     let two = initial_conf("web", "m1", &ips(&["10.0.0.1", "10.1.0.1"]), Transport::Udp);
     assert_eq!(two, Err(LayoutError::OneLink("udp", 2)));
     assert_eq!(Transport::parse("udpu"), Some(Transport::Udpu));

@@ -138,7 +138,7 @@ options! {
         "Whether resources can run on any node by default";
 
     MAINTENANCE_MODE: bool = "maintenance-mode", Some("false");
-        Schedulerd [Scheduler, Doctor];
+        Schedulerd [Scheduler, Controller, Doctor];
         "Whether the cluster should refrain from monitoring, starting, and stopping resources";
 
     START_FAILURE_IS_FATAL: bool = "start-failure-is-fatal", Some("true");
@@ -160,7 +160,7 @@ options! {
          will be able to fence remote nodes regardless.";
 
     FENCING_ENABLED: bool = "fencing-enabled" formerly "stonith-enabled", Some("true");
-        Schedulerd [Scheduler, Doctor] advanced;
+        Schedulerd [Scheduler, Controller, Doctor] advanced;
         "Whether nodes may be fenced as part of recovery",
         "If false, unresponsive nodes are immediately assumed to be harmless, and resources that \
          were active on them may be recovered elsewhere. This can result in a \"split-brain\" \

@@ -2,17 +2,14 @@
 //! threads.
 
 use base::NodeId;
+use corosync_client::cfg::Cfg;
 use corosync_client::cmap::{Cmap, Value};
 use corosync_client::votequorum::Votequorum;
 use pacemaker_client::controld::SILENT_DC_KEY;
-use pacemaker_client::fenced::{Fence, Fenced};
 use qb::background::Background;
 
 static PUBLISHER: Background = Background::new("silent-dc", 16);
 static FENCER: Background = Background::new("fence-dc", 1);
-const FENCING_TIMEOUT_S: u32 = 120;
-/// Every other node makes the same request. One that arrives late must not fence the node again.
-const FENCING_TOLERANCE_S: u32 = 60;
 
 /// The key is in the local engine, because the attribute managers may depend on the DC's node.
 pub(super) fn publish(dc: Option<String>) {
@@ -32,13 +29,12 @@ pub(super) fn fence(dc: String, id: NodeId) {
             base::error!("Not fencing the DC {dc}, which does not respond: quorum needs its vote");
             return;
         }
-        base::error!("Requesting fencing of the DC {dc}: it has not responded for a minute");
-        let (timeout, tolerance) = (FENCING_TIMEOUT_S, FENCING_TOLERANCE_S);
-        let request =
-            Fence { target: &dc, action: "reboot", timeout, tolerance, delay: 0, options: 0 };
-        let outcome = Fenced::connect("quorate-dc-watch").and_then(|mut it| it.fence(&request));
-        if !outcome.is_ok_and(|it| it.is_ok()) {
-            base::error!("Fencing the DC {dc} failed; `stonith_admin --history {dc}` shows why");
+        // The fencers would wait for the DC's fencer, which probably hangs, too. Without its engine
+        // the node is lost, and the next DC fences it.
+        base::error!("Removing the DC {dc} from the ring: it has not responded for a minute");
+        let reason = "the DC does not respond";
+        if let Err(error) = Cfg::connect().and_then(|mut cfg| cfg.kill_node(id, reason)) {
+            base::error!("Cannot remove the DC {dc}: {error}. Run `crm node fence {dc}`");
         }
     });
 }

@@ -1,0 +1,16 @@
+//! The witness and its client, with the protocol of corosync-qnetd and corosync-qdevice.
+//!
+//! A witness runs outside the cluster. On each node a [`client`] reports the membership to it, and
+//! passes its vote to the engine. The [`server`] gives the vote to one partition, which `choice`
+//! selects. Both are state machines without I/O. [`Timeouts`] derives the timeouts of the witness
+//! and of the watchdog, which depend on each other.
+//!
+//! Source: `spec/witness.md`.
+
+mod choice;
+pub mod client;
+pub mod server;
+mod timeouts;
+pub mod wire;
+
+pub use timeouts::Timeouts;

@@ -1,0 +1,397 @@
+//! The witness: serves any number of clusters, and gives the vote to one partition of each.
+//!
+//! A cluster is its name together with the certificate that its clients show, so one cluster
+//! cannot speak for another. The vote is withdrawn before it is granted.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use base::Time;
+
+use crate::choice::{self, Report};
+use crate::wire::{
+    self, Algorithm, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
+};
+
+/// A connection must complete its `Init` within this time.
+const GREETING_TIME: Duration = Duration::from_secs(10);
+const HEARTBEATS_MS: std::ops::RangeInclusive<u32> = 1000..=120_000;
+const NAME_MAX: usize = 256;
+
+/// Identifies a connection.
+pub type Id = u64;
+
+#[derive(Debug)]
+pub enum Input {
+    Connected(Id),
+    /// The client has shown an enrolled certificate with this fingerprint.
+    Authenticated(Id, String),
+    Message(Id, Result<Message, Fault>),
+    Closed(Id),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Output {
+    Send(Id, Box<Message>),
+    /// The next bytes are a TLS handshake.
+    StartTls(Id),
+    Close(Id),
+}
+
+/// One client, for people.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Status {
+    pub cluster: String,
+    pub node: u32,
+    pub members: Vec<u32>,
+    pub has_vote: Option<bool>,
+}
+
+#[derive(Debug)]
+struct Connection {
+    deadline: Time,
+    name: Option<String>,
+    has_tls: bool,
+    certificate: Option<String>,
+    session: Option<Session>,
+}
+
+#[derive(Debug)]
+struct Session {
+    cluster: (String, Option<String>),
+    algorithm: Algorithm,
+    tie_breaker: TieBreaker,
+    heartbeat_ms: u32,
+    report: Report,
+    /// The vote that was sent for the reported ring.
+    vote: Option<bool>,
+    votes_sent: u32,
+    /// The number of a NACK that the client has not confirmed.
+    unconfirmed: Option<u32>,
+}
+
+#[derive(Debug)]
+pub struct Server {
+    tls: Tls,
+    connections: BTreeMap<Id, Connection>,
+    outputs: VecDeque<Output>,
+}
+
+impl Server {
+    pub fn new(tls: Tls) -> Server {
+        Server { tls, connections: BTreeMap::new(), outputs: VecDeque::new() }
+    }
+
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.connections.values().map(|it| it.deadline).min()
+    }
+
+    pub fn handle_timeout(&mut self, now: Time) {
+        while let Some((&id, _)) = self.connections.iter().find(|(_, it)| it.deadline <= now) {
+            self.outputs.push_back(Output::Close(id));
+            self.handle_input(now, Input::Closed(id));
+        }
+    }
+
+    /// The cluster name that a connection has announced.
+    pub fn name_of(&self, id: Id) -> Option<&str> {
+        self.connections.get(&id)?.name.as_deref()
+    }
+
+    /// Whether a connection has completed its `Init`.
+    pub fn has_session(&self, id: Id) -> bool {
+        self.connections.get(&id).is_some_and(|it| it.session.is_some())
+    }
+
+    pub fn status(&self) -> Vec<Status> {
+        let status = |it: &Session| Status {
+            cluster: it.cluster.0.clone(),
+            node: it.report.node,
+            members: it.report.members.iter().copied().collect(),
+            has_vote: it.vote,
+        };
+        let mut all: Vec<Status> = self.sessions().map(status).collect();
+        all.sort_by(|a, b| (&a.cluster, a.node).cmp(&(&b.cluster, b.node)));
+        all
+    }
+
+    fn sessions(&self) -> impl Iterator<Item = &Session> {
+        self.connections.values().filter_map(|it| it.session.as_ref())
+    }
+
+    pub fn handle_input(&mut self, now: Time, input: Input) {
+        match input {
+            Input::Connected(id) => {
+                let deadline = now + GREETING_TIME;
+                let new = Connection {
+                    deadline,
+                    name: None,
+                    has_tls: false,
+                    certificate: None,
+                    session: None,
+                };
+                self.connections.insert(id, new);
+            }
+            Input::Authenticated(id, certificate) => {
+                self.connections.entry(id).and_modify(|it| it.certificate = Some(certificate));
+            }
+            Input::Closed(id) => {
+                if let Some(session) = self.connections.remove(&id).and_then(|it| it.session) {
+                    self.decide(&session.cluster);
+                }
+            }
+            Input::Message(id, message) => self.on_message(now, id, message),
+        }
+    }
+
+    fn on_message(&mut self, now: Time, id: Id, message: Result<Message, Fault>) {
+        let Some(mut connection) = self.connections.remove(&id) else { return };
+        let number = message.as_ref().ok().and_then(|it| it.number);
+        let is_echo = message.as_ref().is_ok_and(|it| it.kind == Kind::Echo);
+        let reply = message.and_then(|message| self.answer(id, &mut connection, message));
+        let refusal =
+            |fault| Some(Message { fault: Some(fault), ..Message::new(Kind::Error, number) });
+        self.outputs.extend(reply.unwrap_or_else(refusal).map(|it| Output::Send(id, it.into())));
+        let cluster = connection.session.as_ref().map(|session| {
+            connection.deadline = now + Duration::from_millis(session.heartbeat_ms.into()) * 3 / 2;
+            session.cluster.clone()
+        });
+        self.connections.insert(id, connection);
+        if let Some(cluster) = cluster.filter(|_| !is_echo) {
+            self.decide(&cluster);
+        }
+    }
+
+    /// `connection` is not in `self.connections` meanwhile.
+    fn answer(
+        &mut self,
+        id: Id,
+        connection: &mut Connection,
+        request: Message,
+    ) -> Result<Option<Message>, Fault> {
+        let reply = |kind| Message::new(kind, request.number);
+        match (request.kind, &connection.name, &mut connection.session) {
+            (Kind::Preinit, None, _) => {
+                let name = request.cluster.clone().filter(|it| (1..=NAME_MAX).contains(&it.len()));
+                connection.name = Some(name.ok_or(Fault::MissingOption)?);
+                let (tls, needs_certificate) = (Some(self.tls), Some(self.tls != Tls::Off));
+                Ok(Some(Message { tls, needs_certificate, ..reply(Kind::PreinitReply) }))
+            }
+            (_, None, _) => Err(Fault::PreinitRequired),
+            (Kind::StartTls, _, None) if self.tls != Tls::Off && !connection.has_tls => {
+                connection.has_tls = true;
+                self.outputs.push_back(Output::StartTls(id));
+                Ok(None)
+            }
+            _ if self.tls == Tls::Required && !connection.has_tls => Err(Fault::TlsRequired),
+            (Kind::Init, Some(name), None) => {
+                let session = match connection.has_tls && connection.certificate.is_none() {
+                    true => Err(Fault::NotEnrolled),
+                    false => self.admit((name.clone(), connection.certificate.clone()), &request),
+                };
+                let (messages, options) = wire::supported();
+                let reply = Message {
+                    fault: Some(session.as_ref().err().copied().unwrap_or(Fault::None)),
+                    messages: request.messages.as_ref().and(Some(messages)),
+                    options: request.options.as_ref().and(Some(options)),
+                    request_max: Some(MESSAGE_MAX as u32),
+                    reply_max: Some(MESSAGE_MAX as u32),
+                    algorithms: Some(vec![Algorithm::Ffsplit as u16, Algorithm::Lms as u16]),
+                    ..reply(Kind::InitReply)
+                };
+                connection.session = session.ok();
+                Ok(Some(reply))
+            }
+            (_, _, None) => Err(Fault::InitRequired),
+            (_, _, Some(session)) => self.serve(session, request),
+        }
+    }
+
+    fn admit(&self, cluster: (String, Option<String>), init: &Message) -> Result<Session, Fault> {
+        let Message {
+            node: Some(node),
+            algorithm: Some(algorithm),
+            heartbeat_ms: Some(heartbeat_ms),
+            tie_breaker: Some(tie_breaker),
+            ring: Some(ring),
+            ..
+        } = *init
+        else {
+            return Err(Fault::MissingOption);
+        };
+        let others = || self.sessions().filter(|it| it.cluster == cluster);
+        let faults = [
+            (
+                !matches!(algorithm, Algorithm::Ffsplit | Algorithm::Lms),
+                Fault::UnsupportedAlgorithm,
+            ),
+            (!HEARTBEATS_MS.contains(&heartbeat_ms), Fault::InvalidHeartbeat),
+            (others().any(|it| it.tie_breaker != tie_breaker), Fault::TieBreakerDiffers),
+            (others().any(|it| it.algorithm != algorithm), Fault::AlgorithmDiffers),
+            (others().any(|it| it.report.node == node), Fault::DuplicateNode),
+        ];
+        if let Some((_, fault)) = faults.iter().find(|(is_true, _)| *is_true) {
+            return Err(*fault);
+        }
+        let report = Report { node, ring, ..Report::default() };
+        Ok(Session {
+            cluster,
+            algorithm,
+            tie_breaker,
+            heartbeat_ms,
+            report,
+            vote: None,
+            votes_sent: 0,
+            unconfirmed: None,
+        })
+    }
+
+    fn serve(&self, session: &mut Session, request: Message) -> Result<Option<Message>, Fault> {
+        let reply = |kind| Message::new(kind, request.number);
+        let report = &mut session.report;
+        let (kind, vote) = match request.kind {
+            Kind::Echo => return Ok(Some(Message { kind: Kind::EchoReply, ..request })),
+            Kind::SetOption => {
+                let wanted = request.heartbeat_ms.unwrap_or(session.heartbeat_ms);
+                session.heartbeat_ms = HEARTBEATS_MS
+                    .contains(&wanted)
+                    .then_some(wanted)
+                    .ok_or(Fault::InvalidHeartbeat)?;
+                report.keeps_active = request.keeps_active.unwrap_or(report.keeps_active);
+                return Ok(Some(Message { kind: Kind::SetOptionReply, ..request }));
+            }
+            Kind::VoteReply => {
+                session.unconfirmed.take_if(|number| Some(*number) == request.number);
+                return Ok(None);
+            }
+            Kind::List => {
+                let nodes: choice::Nodes = request.nodes.iter().map(|node| node.id).collect();
+                let has_sender = nodes.contains(&report.node);
+                match request.list.ok_or(Fault::MissingOption)? {
+                    ListKind::Quorum => (Kind::ListReply, Vote::NoChange),
+                    ListKind::Membership if !has_sender => return Err(Fault::InvalidMembership),
+                    ListKind::Membership => {
+                        report.ring = request.ring.ok_or(Fault::MissingOption)?;
+                        (report.members, report.heuristics) = (nodes, request.heuristics);
+                        session.vote = None;
+                        (Kind::ListReply, Vote::Wait)
+                    }
+                    _ if !has_sender => return Err(Fault::InvalidConfiguration),
+                    _ => {
+                        report.configured = nodes;
+                        let is_first =
+                            report.members.is_empty() && session.algorithm == Algorithm::Ffsplit;
+                        (Kind::ListReply, if is_first { Vote::AskLater } else { Vote::NoChange })
+                    }
+                }
+            }
+            Kind::Heuristics => {
+                report.heuristics = Some(request.heuristics.ok_or(Fault::MissingOption)?);
+                (Kind::HeuristicsReply, Vote::NoChange)
+            }
+            Kind::AskVote if session.algorithm == Algorithm::Ffsplit => {
+                return Err(Fault::NotForAlgorithm);
+            }
+            Kind::AskVote => {
+                session.vote = None;
+                (Kind::AskVoteReply, Vote::Wait)
+            }
+            _ => return Err(Fault::Unexpected),
+        };
+        let heuristics = request.heuristics.filter(|_| kind == Kind::HeuristicsReply);
+        Ok(Some(Message {
+            list: request.list,
+            ring: Some(report.ring),
+            vote: Some(vote),
+            heuristics,
+            ..reply(kind)
+        }))
+    }
+
+    fn decide(&mut self, cluster: &(String, Option<String>)) {
+        let all =
+            self.connections.iter_mut().filter_map(|(id, it)| Some((*id, it.session.as_mut()?)));
+        let mut sessions: Vec<(Id, &mut Session)> =
+            all.filter(|(_, it)| it.cluster == *cluster).collect();
+        let Some((algorithm, tie_breaker)) =
+            sessions.first().map(|(_, it)| (it.algorithm, it.tie_breaker))
+        else {
+            return;
+        };
+        let reports: Vec<&Report> = sessions.iter().map(|(_, it)| &it.report).collect();
+        if !choice::agree(algorithm, &reports) {
+            return;
+        }
+        let winner = choice::choose(algorithm, tie_breaker, &reports);
+        for wins in [false, true] {
+            if wins && sessions.iter().any(|(_, it)| it.unconfirmed.is_some()) {
+                return;
+            }
+            let is_due =
+                |it: &Session| (Some(it.report.ring) == winner) == wins && it.vote != Some(wins);
+            for (id, session) in sessions.iter_mut().filter(|(_, it)| is_due(it)) {
+                session.votes_sent = session.votes_sent.wrapping_add(1);
+                (session.vote, session.report.was_winner) = (Some(wins), Some(wins));
+                session.unconfirmed = (!wins).then_some(session.votes_sent);
+                let (vote, ring) =
+                    (Some(if wins { Vote::Ack } else { Vote::Nack }), Some(session.report.ring));
+                let message =
+                    Message { vote, ring, ..Message::new(Kind::Vote, Some(session.votes_sent)) };
+                self.outputs.push_back(Output::Send(*id, message.into()));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::Ring;
+
+    /// Greets as node 1 of the cluster `web`, and returns the fault of the last reply.
+    fn greet(
+        server: &mut Server,
+        id: Id,
+        has_tls: bool,
+        certificate: Option<&str>,
+    ) -> Option<Fault> {
+        let init = Message {
+            node: Some(1),
+            algorithm: Some(Algorithm::Ffsplit),
+            heartbeat_ms: Some(1000),
+            tie_breaker: Some(TieBreaker::Lowest),
+            ring: Some(Ring::default()),
+            ..Message::new(Kind::Init, None)
+        };
+        let preinit = Message { cluster: Some("web".into()), ..Message::new(Kind::Preinit, None) };
+        let inputs = [
+            Some(Input::Connected(id)),
+            Some(Input::Message(id, Ok(preinit))),
+            has_tls.then(|| Input::Message(id, Ok(Message::new(Kind::StartTls, None)))),
+            certificate.map(|it| Input::Authenticated(id, it.into())),
+            Some(Input::Message(id, Ok(init))),
+        ];
+        inputs.into_iter().flatten().for_each(|input| server.handle_input(Time::ZERO, input));
+        let Some(Output::Send(_, reply)) = std::iter::from_fn(|| server.poll_output()).last()
+        else {
+            panic!()
+        };
+        reply.fault
+    }
+
+    #[test]
+    fn only_its_certificate_speaks_for_a_cluster() {
+        let mut server = Server::new(Tls::Required);
+        assert_eq!(greet(&mut server, 1, false, None), Some(Fault::TlsRequired));
+        assert_eq!(greet(&mut server, 2, true, None), Some(Fault::NotEnrolled));
+        assert_eq!(greet(&mut server, 3, true, Some("a")), Some(Fault::None));
+        assert_eq!(greet(&mut server, 4, true, Some("b")), Some(Fault::None));
+        assert_eq!(greet(&mut server, 5, true, Some("a")), Some(Fault::DuplicateNode));
+        server.handle_timeout(Time::from_millis(10_000));
+        assert_eq!((server.status(), server.next_deadline()), (Vec::new(), None));
+    }
+}
