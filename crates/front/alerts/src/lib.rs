@@ -9,6 +9,7 @@ mod command;
 mod config;
 mod formats;
 mod http;
+mod jobs;
 mod ledger;
 mod mail;
 mod message;
@@ -29,6 +30,7 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "alert", dir: "", run: command::run },
         Applet { name: config::WEBHOOK_PROGRAM, dir: "bin", run: wake::run },
         Applet { name: config::MAIL_PROGRAM, dir: "bin", run: wake::run },
+        Applet { name: status::jobs::PROGRAM, dir: "bin", run: jobs::run },
     ]
 }
 

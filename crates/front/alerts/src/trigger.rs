@@ -17,8 +17,13 @@ pub struct Trigger {
 
 impl Trigger {
     pub fn open(folder: &Path, name: &Name) -> io::Result<Trigger> {
-        let lock = File::create(folder.join(format!("alert-{name}.lock")))?;
-        Ok(Trigger { lock, flag: folder.join(format!("alert-{name}.event")) })
+        Trigger::at(&folder.join(format!("alert-{name}")))
+    }
+
+    /// The names of the two files begin with `stem`.
+    pub fn at(stem: &Path) -> io::Result<Trigger> {
+        let file = |ending: &str| PathBuf::from(format!("{}.{ending}", stem.display()));
+        Ok(Trigger { lock: File::create(file("lock"))?, flag: file("event") })
     }
 
     pub fn set(&self) -> io::Result<()> {

@@ -13,7 +13,15 @@ use crate::settings::key;
 use crate::trigger::Trigger;
 
 /// The internal option with which the program starts itself as the background sender.
-const SEND: &str = "--send";
+pub const SEND: &str = "--send";
+
+/// Starts the background process. It exits at once if another one is running.
+pub fn start(program: &str, trigger: &Trigger) -> std::io::Result<()> {
+    trigger.set()?;
+    let mut sender = Command::new(std::env::current_exe()?);
+    sender.arg0(program).arg(SEND).process_group(0);
+    sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
+}
 
 pub fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("", String::as_str);
@@ -29,11 +37,7 @@ pub fn run(args: &[String]) -> i32 {
         if is_sender {
             return trigger.serve(|| sender::run(&name, &trigger));
         }
-        trigger.set()?;
-        // The new process exits at once if a sender is running.
-        let mut sender = Command::new(std::env::current_exe()?);
-        sender.arg0(program).arg(SEND).process_group(0);
-        sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
+        start(program, &trigger)
     });
     match result {
         Ok(()) => CrmExit::Ok.code(),

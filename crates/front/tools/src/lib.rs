@@ -38,6 +38,7 @@ pub mod plan;
 pub mod schemas;
 pub mod stonith_admin;
 mod timeline;
+pub mod work;
 pub mod wrappers;
 pub mod xml_input;
 
@@ -101,6 +102,8 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "changes", dir: "", run: |args| run(changes::changes, args) },
         Applet { name: "timeline", dir: "", run: |args| run(timeline::main, args) },
         Applet { name: "undo", dir: "", run: |args| run(changes::undo_one, args) },
+        Applet { name: "apply", dir: "", run: |args| run(work::apply::main, args) },
+        Applet { name: "export", dir: "", run: |args| run(work::export::main, args) },
         sbin("fence_legacy", fence_agents::legacy),
         sbin("fence_watchdog", fence_agents::watchdog),
         sbin("iso8601", iso8601::main),
@@ -126,6 +129,8 @@ pub fn commands() -> Vec<cli::Command> {
         timeline::command(),
         changes::changes_command(),
         changes::undo_command(),
+        work::apply::command(),
+        work::export::command(),
         docs::command(),
         schemas::command(),
     ]

@@ -1,6 +1,7 @@
 //! Describes a change of the configuration, one line per object, without its secrets.
 
 use cib::patch;
+use status::jobs;
 use status::secrets::Secrets;
 use xml::Element;
 
@@ -62,6 +63,8 @@ fn truncated(cib: &Element) -> Element {
 
 /// The lines begin with `+` for a new object, `-` for a deleted one, and else with two spaces.
 pub fn lines(before: &Element, after: &Element, secrets: &Secrets, detail: Detail) -> Vec<String> {
+    let shorten = if detail == Detail::Whole { jobs::without } else { jobs::summarized };
+    let (before, after) = (&shorten(before), &shorten(after));
     let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
     let line = |change: patch::Change<'_>| {
         let owner = owner(change.path).map(|id| {

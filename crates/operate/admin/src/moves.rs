@@ -179,6 +179,12 @@ fn temporary_ban_id(resource: &str, node: &str) -> String {
 const BAN: &str = "cli-ban-";
 const PREFER: &str = "cli-prefer-";
 
+/// Whether a move or ban has created this constraint.
+pub fn is_temporary(constraint: &Element) -> bool {
+    constraint.name() == "rsc_location"
+        && constraint.id().is_some_and(|id| id.starts_with(BAN) || id.starts_with(PREFER))
+}
+
 /// Finds the resource to move. A single clone instance is rejected.
 fn resolve_resource(cluster: &Cluster, name: &str) -> Result<RscIx, AdminError> {
     let rsc = cluster.resource(name)?;

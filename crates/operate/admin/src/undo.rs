@@ -77,6 +77,7 @@ pub fn undo(
             LookupError::Broken => UndoError::JournalGap(version),
             LookupError::Behind => UndoError::JournalBehind,
         })?;
+    status::jobs::keep(&after, &mut before);
     let mut not_restored = Vec::new();
     keep_passwords(&mut before, &after, &mut not_restored);
     change::commit_reviewed(store, &after, &before, force)?;

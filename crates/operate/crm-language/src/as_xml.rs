@@ -41,13 +41,7 @@ pub fn xml_text(session: &Session, wanted: &[String]) -> String {
 
 /// Replaces the session's configuration with the document's or, with `update`, merges the two.
 pub fn load_xml(session: &mut Session, document: Element, update: bool) -> Result<(), String> {
-    let configuration = match document.name() {
-        "configuration" => Some(&document),
-        _ => document.child("configuration"),
-    };
-    let Some(configuration) = configuration else {
-        return Err(format!("expected <cib> with <configuration>, found <{}>", document.name()));
-    };
+    let configuration = configuration_of(&document)?;
     if update {
         let definitions = objects_of(configuration);
         return session.load(Scope::Update, definitions).map_err(|error| error.to_string());
@@ -55,8 +49,17 @@ pub fn load_xml(session: &mut Session, document: Element, update: bool) -> Resul
     session.set_configuration(configuration.clone()).map_err(|error| error.to_string())
 }
 
+pub(crate) fn configuration_of(document: &Element) -> Result<&Element, String> {
+    let configuration = match document.name() {
+        "configuration" => Some(document),
+        _ => document.child("configuration"),
+    };
+    configuration
+        .ok_or_else(|| format!("expected <cib> with <configuration>, found <{}>", document.name()))
+}
+
 /// Converts each object of a configuration to a definition.
-fn objects_of(configuration: &Element) -> Vec<Definition> {
+pub(crate) fn objects_of(configuration: &Element) -> Vec<Definition> {
     let kinds = [DefaultsKind::Property, DefaultsKind::Resources, DefaultsKind::Operations];
     let mut definitions = Vec::new();
     for section in configuration.children() {

@@ -84,6 +84,29 @@ pub fn load(
     Ok((session.cib().clone(), notes.collect()))
 }
 
+/// Like [`load`], but XML is loaded object by object in every scope, as text is. So nodes are never
+/// removed, and the order of the objects does not matter.
+///
+/// # Errors
+/// One message per error.
+pub fn load_objects(
+    cib: Element,
+    content: &str,
+    format: Format,
+    scope: Scope<'_>,
+) -> Result<(Element, Vec<String>), Vec<String>> {
+    if format == Format::Text {
+        return load(cib, content, format, scope);
+    }
+    let document = xml::parse(content.trim_start_matches('\u{feff}'));
+    let document = document.map_err(|error| vec![error.to_string()])?;
+    let configuration = as_xml::configuration_of(&document).map_err(|error| vec![error])?;
+    let mut session = Session::new(cib);
+    session.load(scope, as_xml::objects_of(configuration)).map_err(|it| vec![it.to_string()])?;
+    let notes = session.take_notes().into_iter().map(Note::into_text);
+    Ok((session.cib().clone(), notes.collect()))
+}
+
 /// Checks the objects that differ between two CIBs against their agents and each other, as
 /// `crm configure commit` does. Returns the warnings.
 ///

@@ -5,12 +5,16 @@ use std::sync::Arc;
 use admin::change::{self, CibStore, CommitError, PatchError};
 use admin::source::Source;
 use cib::CibVersion;
+use status::jobs::Job;
 use status::model::{Time, build};
 use status::secrets::Secrets;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::{ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, configure, propose};
+use crate::trial::{Limits, Trial};
+use crate::{
+    ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, configure, propose,
+};
 
 /// Writes the plan's change of the configuration, if it has one.
 ///
@@ -23,7 +27,7 @@ pub fn write(
 ) -> Result<Option<ChangeNumber>> {
     let secrets = host.secrets(&[&proposal.read, &proposal.wanted, &real]);
     let change = (&proposal.read, &proposal.wanted);
-    let is_empty = cib::diff::same(&proposal.read, &proposal.wanted);
+    let is_empty = !proposal.changes_configuration();
     let merged = match is_empty {
         true => Element::clone(&real),
         false => propose::merge_into(&real, change, host, &secrets)?,
@@ -46,10 +50,16 @@ pub fn write(
     }
     // Another change may have removed the node's other fence device since the plan was made.
     propose::review(host, (&real, &merged), proposal.force, &secrets)?;
+    let (read, wanted) = match proposal.trial {
+        Some(limits) => {
+            (Element::clone(&real), on_trial(host, &real, merged.clone(), proposal, limits)?)
+        }
+        None => (proposal.read.clone(), proposal.wanted.clone()),
+    };
     let (reader, writer) = (host.open_complete()?, host.open_as_caller()?);
     let mut store =
         Store { reader, writer, first: Some(real), read: CibVersion::default(), written: None };
-    change::commit(&mut store, &proposal.read, &proposal.wanted).map_err(|error| match error {
+    change::commit(&mut store, &read, &wanted).map_err(|error| match error {
         CommitError::Conflicts(all) if host.restricted(&merged).is_none() => {
             configure::conflict(ErrorKind::Conflict, &all, &secrets)
         }
@@ -60,6 +70,31 @@ pub fn write(
         CommitError::TooManyRetries(_) => Error::new(ErrorKind::Busy, error.to_string()),
     })?;
     Ok(store.written.map(ChangeNumber))
+}
+
+/// Adds the job to the change itself, so that no failure can separate the two.
+fn on_trial(
+    host: &dyn Host,
+    real: &Element,
+    mut merged: Element,
+    proposal: &Proposal,
+    limits: Limits,
+) -> Result<Element> {
+    if Trial::of(real).is_some() {
+        let detail = "Another change is still on trial. Nothing was committed.";
+        return Err(
+            Error::new(ErrorKind::Busy, detail).with_help("Retry when the cluster is idle.")
+        );
+    }
+    if host.restricted(real).is_some() {
+        let detail = "The automatic revert is not available under access-control roles.";
+        return Err(
+            Error::new(ErrorKind::Denied, detail).with_help("Commit the change without it.")
+        );
+    }
+    let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
+    Trial::new(&seen, &merged, &proposal.placement, limits).store(&mut merged);
+    Ok(merged)
 }
 
 /// Whether the cluster would now do something that the plan does not show, or end differently. It

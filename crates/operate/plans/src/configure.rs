@@ -20,7 +20,7 @@ use crate::error::{self, Error, ErrorKind, Place, Result};
 use status::secrets::{HIDDEN, Secrets, without_status};
 
 /// The cluster options that the controller maintains.
-const MAINTAINED: [&str; 5] =
+pub(crate) const MAINTAINED: [&str; 5] =
     ["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
 /// The path of the cluster options in the CIB.
 const OPTIONS: [&str; 2] = ["configuration", "crm_config"];
@@ -51,7 +51,7 @@ pub(crate) fn load(
 }
 
 /// Replaces the masked address of each alert recipient with the real one.
-fn restore_addresses(
+pub(crate) fn restore_addresses(
     old: &Element,
     new: &mut Element,
     secrets: &Secrets,
@@ -218,7 +218,7 @@ fn is_checked_with_agents(op: &Op, cib: &Element) -> bool {
         })
     };
     match op {
-        Op::Configure { .. } => true,
+        Op::Configure { .. } | Op::Apply { .. } => true,
         Op::Set { resource: Some(id), .. } => {
             let resource = cib.at(&["configuration", "resources"]).and_then(|all| all.find_id(id));
             resource.is_some_and(|it| it.descendants().any(is_installed))

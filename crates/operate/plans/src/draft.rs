@@ -1,6 +1,6 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Options, Section, configure};
+use crate::{Effect, FenceAction, Host, Op, Options, Section, configure, declared};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
@@ -73,7 +73,7 @@ impl Draft<'_> {
             | Op::Ready { node }
             | Op::Fence { node, .. }
             | Op::ConfirmOff { node, .. } => (None, Some(node), None),
-            Op::Configure { .. } | Op::Undo { .. } => (None, None, None),
+            Op::Configure { .. } | Op::Apply { .. } | Op::Undo { .. } => (None, None, None),
         };
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
         let ids = || {
@@ -174,6 +174,16 @@ impl Draft<'_> {
                 self.accept_result(loaded.map_err(|errors| configure::refused(member, errors))?);
                 Ok(())
             }
+            Op::Apply { text, .. } if text.trim().is_empty() => {
+                Err(Error::invalid("/text", "The file is empty. `quorate export` prints one."))
+            }
+            Op::Apply { text, prune, secrets } => {
+                require_storable("/text", text)?;
+                secrets.values().try_for_each(|value| require_storable("/secrets", value))?;
+                let file = declared::File { content: text, prune: *prune, secrets };
+                self.accept_result(declared::apply(self.host, &self.cib, &file, self.secrets)?);
+                Ok(())
+            }
             Op::Undo { change } => {
                 self.accept_result(configure::undo(self.host, &self.cib, *change, self.secrets)?);
                 Ok(())
@@ -181,7 +191,8 @@ impl Draft<'_> {
         }
     }
 
-    fn accept_result(&mut self, (cib, warnings): (Element, Vec<String>)) {
+    fn accept_result(&mut self, (mut cib, warnings): (Element, Vec<String>)) {
+        status::jobs::keep(&self.cib, &mut cib);
         self.cib = cib;
         self.warnings.extend(warnings);
     }

@@ -9,17 +9,23 @@
 mod commands;
 pub mod commit;
 mod configure;
+pub mod declared;
 mod draft;
 pub mod effects;
 pub mod error;
+#[cfg(test)]
+mod fixture;
 mod forecast;
 mod host;
+pub mod jobs;
 mod number;
 mod objects;
 mod op;
 mod propose;
 mod run;
+mod seen;
 mod simulate;
+pub mod trial;
 mod warnings;
 
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};
@@ -32,4 +38,5 @@ pub use objects::changed_objects;
 pub use op::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
 pub use propose::{Proposal, propose};
 pub use run::Options;
+pub use seen::Seen;
 pub use simulate::Prediction;

@@ -30,7 +30,8 @@ pub fn changed_objects(before: &Element, after: &Element) -> Vec<String> {
             && a.children().count() == b.children().count()
             && a.children().zip(b.children()).all(is_same_part)
     };
-    let (old, new) = (objects(before), objects(after));
+    let [before, after] = [before, after].map(status::jobs::without);
+    let (old, new) = (objects(&before), objects(&after));
     let changed = new.iter().filter(|(id, it)| !old.get(*id).is_some_and(|was| is_same(was, it)));
     let deleted = old.iter().filter(|(id, _)| !new.contains_key(*id));
     changed.chain(deleted).map(|(id, _)| (*id).to_owned()).collect()

@@ -21,7 +21,7 @@ words! {
     Section { Parameter = "parameter", Meta = "meta", }
 }
 
-/// One thing to do. `set`, `configure` and `undo` need the role `administer`, all others `operate`.
+/// One thing to do. `set`, `configure`, `apply` and `undo` need the role `administer`, all others `operate`.
 #[derive(Clone, Debug, PartialEq, Deserialize, ToSchema)]
 #[serde(tag = "op", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Op {
@@ -111,6 +111,16 @@ pub enum Op {
         #[serde(default)]
         objects: Vec<String>,
     },
+    /// Makes the configuration equal to `text`, in the `crm` language or XML, as `quorate apply` does.
+    Apply {
+        text: String,
+        /// Also removes what `text` lacks.
+        #[serde(default)]
+        prune: bool,
+        /// The value of each `${secret:NAME}`. One that is missing keeps its current value.
+        #[serde(default)]
+        secrets: BTreeMap<String, String>,
+    },
     Undo {
         change: ChangeNumber,
     },
@@ -153,7 +163,7 @@ pub struct Outcome {
 }
 
 /// A resource that should run but does not.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NotRunning {
     pub resource: String,
     pub why: String,

@@ -10,6 +10,7 @@ use xml::Element;
 
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
+use crate::trial::Limits;
 use status::secrets::{Secrets, without_status};
 
 const LIFETIME_MS: i64 = 600_000;
@@ -24,6 +25,14 @@ pub struct Proposal {
     pub effects: Vec<Effect>,
     /// Where the resources are expected to end.
     pub placement: Placement,
+    /// Set it to put the change on [trial](crate::trial) when it is committed.
+    pub trial: Option<Limits>,
+}
+
+impl Proposal {
+    pub fn changes_configuration(&self) -> bool {
+        !cib::diff::same(&self.read, &self.wanted)
+    }
 }
 
 /// Merges the caller's change, from `read` to `wanted`, into the unfiltered CIB `real`. Checks the
@@ -133,5 +142,14 @@ pub fn propose(
         commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
     };
     let (read, wanted) = (without_status(&read), without_status(&wanted));
-    Ok(Proposal { plan, ops, force, read, wanted, effects, placement: report.placement })
+    Ok(Proposal {
+        plan,
+        ops,
+        force,
+        read,
+        wanted,
+        effects,
+        placement: report.placement,
+        trial: None,
+    })
 }

@@ -39,6 +39,7 @@ mod mixed;
 mod monitoring;
 mod nozzle;
 mod pages;
+mod planned;
 mod pload;
 mod progress;
 mod remote;
@@ -96,6 +97,7 @@ const SCENARIOS: &[Scenario] = &[
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
+    ("planned", "planned work, also when its command or node is lost", planned::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),

@@ -77,6 +77,7 @@ pub(super) async fn make_plan(
     let ops = request.ops.into_iter().enumerate().map(parse).collect::<Result<Vec<Op>>>()?;
     let configuration = |op: &Op| match op {
         Op::Configure { text, xml, .. } => text.iter().chain(xml).map(String::len).sum(),
+        Op::Apply { text, .. } => text.len(),
         _ => 0,
     };
     let configuration: usize = ops.iter().map(configuration).sum();

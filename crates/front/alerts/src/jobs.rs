@@ -1,0 +1,37 @@
+//! The alert program `quorate-alert-jobs`. It starts the background process that finishes the
+//! cluster's [jobs](plans::jobs).
+
+use base::{CrmExit, paths};
+
+use crate::trigger::Trigger;
+use crate::wake;
+
+pub fn run(args: &[String]) -> i32 {
+    let program = args.first().map_or("", String::as_str);
+    let is_background = args.get(1..) == Some(&[wake::SEND.to_owned()]);
+    // The executor sets this variable.
+    if !is_background && (args.len() > 1 || std::env::var_os("CRM_alert_version").is_none()) {
+        println!("The cluster runs this program to finish planned work, such as `quorate apply`.");
+        let is_help = args.get(1).is_some_and(|arg| arg == "--help");
+        return if is_help { CrmExit::Ok } else { CrmExit::Usage }.code();
+    }
+    let result = Trigger::at(&paths::CRM_RUN.path().join("jobs")).and_then(|trigger| {
+        if !is_background {
+            return wake::start(program, &trigger);
+        }
+        trigger.serve(|| {
+            trigger.clear();
+            // A controller that starts runs this program again.
+            while plans::jobs::serve().is_err() && paths::EVENTS_SOCKET.path().exists() {
+                std::thread::sleep(std::time::Duration::from_secs(5));
+            }
+        })
+    });
+    let Err(error) = result else { return CrmExit::Ok.code() };
+    eprintln!(
+        "{program}: cannot start the process that finishes planned work: {error}; check that {} \
+         exists and that the user hacluster can write to it",
+        paths::CRM_RUN
+    );
+    CrmExit::Error.code()
+}

@@ -1,0 +1,128 @@
+//! The commands for planned work, and what they share: showing a plan, asking, and progress.
+
+pub mod apply;
+pub mod export;
+
+use std::io::IsTerminal;
+
+use admin::source::{CibLocation, OpenMode};
+use base::CrmExit;
+use base::text::escape_line;
+use cli::{Command, Parsed};
+use plans::{ErrorKind, Plan};
+use xml::Element;
+
+use crate::output::{Fail, print_error, print_escaped};
+
+/// Parses `args`, and reports the error of `work`.
+fn run(command: Command, args: &[String], work: impl FnOnce(&Parsed) -> Result<i32, Fail>) -> i32 {
+    let name = command.get_name().to_owned();
+    cli::run(command, args, |parsed| {
+        work(parsed).unwrap_or_else(|fail| {
+            print_error(&format!("quorate {name}: {}", fail.message));
+            fail.exit.code()
+        })
+    })
+}
+
+fn failed(message: impl Into<String>) -> Fail {
+    Fail::new(CrmExit::Error, message)
+}
+
+impl From<plans::Error> for Fail {
+    fn from(error: plans::Error) -> Fail {
+        let places = error.more.errors.iter();
+        let mut lines = vec![error.detail.clone()];
+        lines.extend(places.clone().skip(1).map(|it| it.detail.clone()));
+        lines.extend(
+            places.filter_map(|it| it.near.first()).map(|it| format!("Did you mean {it}?")),
+        );
+        lines.extend(match error.kind {
+            _ if error.more.needs_force => Some("Correct that, or repeat with --force.".into()),
+            ErrorKind::Unreachable => {
+                Some("Run this as root on a node where the cluster runs.".into())
+            }
+            ErrorKind::Outdated => Some("Repeat the command.".into()),
+            _ => error.help.map(str::to_owned),
+        });
+        failed(lines.join("\n"))
+    }
+}
+
+fn read_cib(location: &CibLocation) -> Result<Element, Fail> {
+    let cib = location.open("quorate", OpenMode::ReadOnly).and_then(|mut it| it.document());
+    Ok(cib.map_err(plans::Error::unreachable)?)
+}
+
+fn seconds(parsed: &Parsed, option: &str, default: u32) -> Result<u32, Fail> {
+    let Some(text) = parsed.value(option) else { return Ok(default) };
+    let ms = base::interval::parse_ms(text).map_err(|_| {
+        Fail::usage(format!(
+            "invalid value `{text}` for --{option}: expected a time, such as 90s or 10min"
+        ))
+    })?;
+    Ok(ms / 1000)
+}
+
+/// Prints lines for people, unless the output is JSON.
+struct Console {
+    is_silent: bool,
+    waits_for: String,
+}
+
+impl Console {
+    fn new(parsed: &Parsed) -> Console {
+        Console { is_silent: parsed.has("json"), waits_for: String::new() }
+    }
+
+    fn line(&self, text: &str) {
+        if !self.is_silent {
+            print_escaped(&format!("{}\n", escape_line(text)));
+        }
+    }
+
+    /// Prints what the command waits for, if that is new.
+    fn waiting(&mut self, what: &str) {
+        if self.waits_for != what {
+            self.line(&format!("Waiting for {what}"));
+            what.clone_into(&mut self.waits_for);
+        }
+    }
+
+    fn section(&self, title: &str, lines: impl IntoIterator<Item = String>) {
+        for (at, line) in lines.into_iter().enumerate() {
+            if at == 0 {
+                self.line(&format!("{title}:"));
+            }
+            self.line(&format!("  {line}"));
+        }
+    }
+
+    fn plan(&self, plan: &Plan) {
+        self.section("Changes", plan.changes.clone());
+        self.section("The cluster will", plan.steps.clone());
+        let stopped = plan.not_running.iter().map(|it| format!("{}: {}", it.resource, it.why));
+        self.section("Will not run", stopped);
+        let interrupted = plan.in_the_end.iter().filter(|it| {
+            matches!(it.what.as_str(), "moves" | "restarts")
+                || plan.away_s.contains_key(&it.resource)
+        });
+        let downtime = interrupted.map(|it| match plan.away_s.get(&it.resource) {
+            Some(seconds) => format!("{}: about {:.1} s", it.resource, seconds.max(0.1)),
+            None => format!("{}: unknown", it.resource),
+        });
+        self.section("Expected downtime", downtime);
+        self.section("Warnings", plan.warnings.clone());
+    }
+}
+
+fn confirm(question: &str) -> Result<(), Fail> {
+    if !std::io::stdin().is_terminal() {
+        return Err(Fail::usage("nothing was changed: cannot ask without a terminal. Add --yes"));
+    }
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    let is_yes = std::io::stdin().read_line(&mut answer).is_ok()
+        && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
+    is_yes.then_some(()).ok_or_else(|| failed("nothing was changed"))
+}

@@ -1,0 +1,49 @@
+//! Small clusters for unit tests.
+
+use std::sync::Arc;
+
+use crm_language::embedded::{self, Format, Scope};
+use scheduler::simulate::OpSpec;
+use scheduler::whatif::{SettleOptions, settle};
+use status::model::{Time, build};
+use status::secrets::Secrets;
+use xml::Element;
+
+use crate::Seen;
+
+/// Three online nodes.
+pub fn empty() -> Element {
+    let each = |text: &str| ["1", "2", "3"].map(|n| text.replace('N', n)).concat();
+    let nodes = each("<node id='N' uname='nN'/>");
+    let states = each(
+        "<node_state id='N' uname='nN' in_ccm='true' crmd='online' join='member' expected='member'/>",
+    );
+    xml::parse(&format!(
+        "<cib admin_epoch='0' epoch='1' num_updates='0' validate-with='pacemaker-3.9' \
+         crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config/>\
+         <nodes>{nodes}</nodes><resources/><constraints/></configuration><status>{states}</status>\
+         </cib>"
+    ))
+    .unwrap()
+}
+
+pub fn load(cib: &Element, text: &str) -> Element {
+    embedded::load(cib.clone(), text, Format::Text, Scope::Update).unwrap().0
+}
+
+/// The CIB once the cluster is idle. `failing` are actions as for `crm_simulate --op-fail`.
+pub fn settled(cib: &Element, failing: &[&str]) -> Element {
+    let op_fail: &[OpSpec] = &Vec::from_iter(failing.iter().map(|it| OpSpec::parse(it).unwrap()));
+    let input = build::input(cib, Time::now().s());
+    let options = SettleOptions { input, op_fail, stop_when_placed: false };
+    Element::clone(&settle(&Arc::new(cib.clone()), options).cib)
+}
+
+/// An idle cluster without fencing.
+pub fn running(text: &str) -> Element {
+    settled(&load(&empty(), &format!("{text}\nproperty stonith-enabled=false")), &[])
+}
+
+pub fn seen(cib: &Element) -> Seen {
+    Seen::new(cib.clone(), None, &Secrets::default())
+}

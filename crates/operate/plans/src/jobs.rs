@@ -1,0 +1,163 @@
+//! Carries out the [jobs](status::jobs) in the CIB.
+//!
+//! Each job decides on its next [`Step`] without I/O. The command that created the job performs the
+//! steps at once. A process on every node ([`serve`]) performs those that stay undone. A step's
+//! change applies only to the CIB version that it was decided on, so it happens only once.
+
+use std::time::{Duration, Instant};
+
+use admin::change::{CibStore, PatchError};
+use admin::source::{AGENT_SEPARATOR, Call, CibLocation, OpenMode, Source, call};
+use cib::{CibVersion, merge};
+use status::jobs::Job;
+use status::model::Time;
+use xml::Element;
+
+use crate::error::{Error, ErrorKind, Result};
+use crate::trial::Trial;
+use crate::{Effect, Local, Seen, effects};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long [`serve`] leaves a step to the job's command: on the DC, and on the other nodes.
+const DELAY_ON_DC: Duration = Duration::from_secs(3);
+const DELAY: Duration = Duration::from_secs(8);
+/// Rules and failure timeouts change the state without a change of the CIB.
+const REREAD_INTERVAL: Duration = Duration::from_secs(5);
+/// The CIB may look idle between an action's result and the attributes that follow from it.
+pub const QUIET: Duration = Duration::from_secs(1);
+
+#[derive(Debug, PartialEq)]
+pub enum Step {
+    /// The text follows "Waiting for".
+    Wait(String),
+    /// Sends the requests, then writes this CIB.
+    Change(Vec<Effect>, Element),
+}
+
+impl Step {
+    pub(crate) fn edit(seen: &Seen, edit: impl FnOnce(&mut Element)) -> Step {
+        let mut cib = seen.cib.clone();
+        edit(&mut cib);
+        Step::Change(Vec::new(), cib)
+    }
+}
+
+pub(crate) fn after(now: Time, seconds: u32) -> Time {
+    Time::from_s(now.s() + i64::from(seconds))
+}
+
+/// A connection that follows the cluster's state.
+pub struct Watch {
+    location: CibLocation,
+    source: Source,
+    read_at: Instant,
+    idle_since: Option<Instant>,
+    pub seen: Seen,
+}
+
+impl Watch {
+    pub fn open(location: &CibLocation) -> Result<Watch> {
+        // With the separator, `quorate undo` does not take a job's step for the last change.
+        let client = format!("quorate{AGENT_SEPARATOR}job");
+        let mut source = location.open(&client, OpenMode::ReadWrite).map_err(Error::unreachable)?;
+        let seen = read(location, &mut source)?;
+        let (location, read_at) = (location.clone(), Instant::now());
+        Ok(Watch { location, source, read_at, idle_since: None, seen })
+    }
+
+    /// Pauses, then updates `seen`.
+    pub fn next(&mut self) -> Result<()> {
+        std::thread::sleep(POLL_INTERVAL);
+        let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
+        let root = self.source.call(&query).map_err(Error::unreachable)?.output;
+        let is_same = root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.seen.cib));
+        if !is_same || self.read_at.elapsed() > REREAD_INTERVAL {
+            self.reread()?;
+        }
+        self.idle_since = self.seen.idle_for.map(|_| self.idle_since.unwrap_or_else(Instant::now));
+        (self.seen.now, self.seen.idle_for) = (Time::now(), self.idle_since.map(|it| it.elapsed()));
+        Ok(())
+    }
+
+    fn reread(&mut self) -> Result<()> {
+        (self.seen, self.read_at) = (read(&self.location, &mut self.source)?, Instant::now());
+        Ok(())
+    }
+
+    /// Replaces the configuration of `seen`. Returns false if the CIB has changed since.
+    pub fn write(&mut self, cib: &Element) -> Result<bool> {
+        let Some(patch) = merge::patch(&self.seen.cib, cib) else { return Ok(true) };
+        let is_written = match self.source.patch(&patch) {
+            Ok(()) => true,
+            Err(PatchError::Outdated) => false,
+            Err(PatchError::Other(why)) => {
+                let detail = format!("The CIB manager has rejected the change: {why}.");
+                return Err(Error::new(ErrorKind::Refused, detail));
+            }
+        };
+        self.idle_since = self.idle_since.filter(|_| !is_written);
+        self.reread()?;
+        Ok(is_written)
+    }
+
+    /// Performs a step. `waiting` receives what it waits for.
+    pub fn perform(&mut self, step: Step, waiting: &mut dyn FnMut(&str)) -> Result<()> {
+        match step {
+            Step::Wait(what) => waiting(&what),
+            Step::Change(requests, cib) => {
+                let host = Local(self.location.clone());
+                for failed in requests.iter().filter_map(|it| effects::perform(&host, it).err()) {
+                    base::warning!("{failed}");
+                }
+                self.write(&cib)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns false if the cluster is still busy after `timeout_s`.
+    pub fn until_idle(&mut self, timeout_s: u32, waiting: &mut dyn FnMut(&str)) -> Result<bool> {
+        let deadline = after(Time::now(), timeout_s);
+        while !self.seen.is_idle_for(QUIET) && self.seen.now < deadline {
+            if self.seen.idle_for.is_none() {
+                waiting(&self.seen.activity());
+            }
+            self.next()?;
+        }
+        Ok(self.seen.idle_for.is_some())
+    }
+}
+
+fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
+    let cib = source.document().map_err(Error::unreachable)?;
+    let votes = location.is_local().then(admin::problems::votes).flatten();
+    let secrets = admin::secrets::of(&[&cib]);
+    Ok(Seen::new(cib, votes, &secrets))
+}
+
+/// The first change that a job wants to make.
+fn due(seen: &Seen) -> Option<Step> {
+    let steps = [Trial::of(&seen.cib).map(|job| job.next(seen))];
+    steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))
+}
+
+/// Finishes the jobs whose commands are gone. Returns when the cluster has no job.
+///
+/// # Errors
+/// The cluster has stopped on this node, or rejects a change.
+pub fn serve() -> Result<()> {
+    let mut watch = Watch::open(&CibLocation::local())?;
+    let mut due_since: Option<Instant> = None;
+    while status::jobs::has_any(&watch.seen.cib) {
+        let status = &watch.seen.model.status;
+        let is_dc = status.dc.as_ref() == Some(&status.seen_from);
+        let step = due(&watch.seen);
+        due_since = step.as_ref().map(|_| due_since.unwrap_or_else(Instant::now));
+        let delay = if is_dc { DELAY_ON_DC } else { DELAY };
+        if let Some(step) = step.filter(|_| due_since.is_some_and(|it| it.elapsed() >= delay)) {
+            watch.perform(step, &mut |_| {})?;
+        }
+        watch.next()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,118 @@
+//! The state of the cluster that jobs decide on, and what they expect of its services.
+
+use std::time::Duration;
+
+use scheduler::model::Role;
+use scheduler::whatif::Placement;
+use serde::{Deserialize, Serialize};
+use status::model::{Model, Resource, ResourceRole, ResourceState, Time};
+use status::problems::Votes;
+use status::readings::Readings;
+use status::secrets::Secrets;
+use xml::Element;
+
+use crate::NotRunning;
+
+pub struct Seen {
+    pub cib: Element,
+    pub model: Model,
+    pub now: Time,
+    /// For how long the cluster has been idle.
+    pub idle_for: Option<Duration>,
+}
+
+/// How many instances of a service run, and how many of them are promoted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Count {
+    pub resource: String,
+    pub running: usize,
+    pub promoted: usize,
+}
+
+impl Count {
+    pub fn of(resource: &Resource) -> Count {
+        let running = || resource.instances.iter().filter(|it| it.state == ResourceState::Running);
+        let promoted = running().filter(|it| it.role == ResourceRole::Promoted).count();
+        Count { resource: resource.id.clone(), running: running().count(), promoted }
+    }
+
+    pub fn planned(resource: &str, placement: &Placement) -> Count {
+        let places = placement.of(resource);
+        let promoted = places.iter().filter(|(_, role)| *role == Role::Promoted).count();
+        Count { resource: resource.to_owned(), running: places.len(), promoted }
+    }
+
+    /// Whether the service is unavailable with this count, but available with `other`.
+    pub fn is_down_compared_with(&self, other: &Count) -> bool {
+        self.running == 0 && other.running > 0 || self.promoted == 0 && other.promoted > 0
+    }
+}
+
+impl Seen {
+    pub fn new(cib: Element, votes: Option<Votes>, secrets: &Secrets) -> Seen {
+        let mut readings = Readings::of_cib(cib.clone(), &base::paths::host_name());
+        readings.observed.votes = votes;
+        let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
+        let status = &model.status;
+        let is_idle = status.live && status.at_rest && status.dc.is_some();
+        Seen { cib, model, now: Time::now(), idle_for: is_idle.then_some(Duration::ZERO) }
+    }
+
+    pub fn is_idle_for(&self, time: Duration) -> bool {
+        self.idle_for.is_some_and(|it| it >= time)
+    }
+
+    /// The primitives, and the bundles without one.
+    pub fn services(&self) -> impl Iterator<Item = &Resource> {
+        self.model.resources.iter().filter(|it| it.members.is_empty())
+    }
+
+    /// The service, unless an administrator has deleted or disabled it.
+    pub fn enabled(&self, id: &str) -> Option<&Resource> {
+        self.model.resource(id).filter(|it| it.wanted != ResourceRole::Stopped)
+    }
+
+    /// The services that are unavailable, although `placement` has them.
+    pub fn missing_from(&self, placement: &Placement) -> Vec<NotRunning> {
+        let is_down = |it: &&Resource| {
+            Count::of(it).is_down_compared_with(&Count::planned(&it.id, placement))
+        };
+        self.services().filter(is_down).map(|it| self.explain(it)).collect()
+    }
+
+    /// Why a service does not run as it should.
+    pub fn explain(&self, service: &Resource) -> NotRunning {
+        let id = &service.id;
+        let problem =
+            self.model.problems.iter().find(|it| it.subject == *id || it.away.contains(id));
+        let why = match (service.failures.last(), problem) {
+            (Some(it), _) => {
+                let reason = it.says.as_ref().unwrap_or(&it.name).trim_end_matches('.');
+                format!("Its {} failed on {}: {reason}.", it.task, it.node)
+            }
+            (None, Some(problem)) => problem.text.clone(),
+            (None, None) => format!("`quorate explain {id}` shows the reason."),
+        };
+        NotRunning { resource: id.clone(), why }
+    }
+
+    /// What keeps the cluster from being idle, to follow "Waiting for".
+    pub fn activity(&self) -> String {
+        if !self.model.status.live || self.model.status.dc.is_none() {
+            return "quorum and a DC".into();
+        }
+        let describe = |it: &Resource| {
+            let stopping = it.instances.iter().find(|it| it.state == ResourceState::Stopping);
+            let step = match (stopping, it.next.first()) {
+                (Some(at), _) => format!("stop on {}", at.node),
+                (_, Some(to)) if to.role == ResourceRole::Promoted => {
+                    format!("be promoted on {}", to.node)
+                }
+                (_, to) => format!("start on {}", to?.node),
+            };
+            Some(format!("{} to {step}", it.id))
+        };
+        let steps: Vec<String> = self.services().filter_map(describe).take(3).collect();
+        if steps.is_empty() { "the cluster to become idle".into() } else { steps.join(", ") }
+    }
+}

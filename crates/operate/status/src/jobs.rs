@@ -1,0 +1,113 @@
+//! Stores jobs in the CIB. A job is work that must be finished even if its command or node is lost.
+//!
+//! Each job is an entry of the `alerts` section, because every controller starts the program of
+//! such an entry when it reads the configuration. That program finishes the job.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use xml::Element;
+
+pub const PROGRAM: &str = "quorate-alert-jobs";
+const PREFIX: &str = "quorate-job-";
+const SUMMARY: &str = "summary";
+const ALERTS: [&str; 2] = ["configuration", "alerts"];
+
+/// A cluster has at most one job of each type.
+pub trait Job: Serialize + DeserializeOwned {
+    const NAME: &str;
+    /// The attribute that holds the job as JSON.
+    const ATTRIBUTE: &str = "state";
+
+    /// One line for `quorate changes`, without secrets.
+    fn summary(&self) -> String;
+
+    fn of(cib: &Element) -> Option<Self> {
+        let entry = cib.at(&ALERTS)?.child_with_id("alert", &id_of::<Self>())?;
+        let pair = entry.descendants().find(|it| it.get("name") == Some(Self::ATTRIBUTE))?;
+        serde_json::from_str(pair.get("value")?).ok()
+    }
+
+    /// Adds or replaces the job.
+    fn store(&self, cib: &mut Element) {
+        let id = id_of::<Self>();
+        let pair = |name: &str, value: &str| {
+            let pair = Element::new("nvpair").with("id", format!("{id}-{name}"));
+            pair.with("name", name).with("value", base::text::for_xml(value))
+        };
+        let set = Element::new("meta_attributes")
+            .with("id", format!("{id}-meta"))
+            .with_child(pair(SUMMARY, &self.summary()))
+            .with_child(pair(Self::ATTRIBUTE, &serde_json::to_string(self).unwrap_or_default()));
+        let program = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/quorate".into());
+        let entry = Element::new("alert")
+            .with("id", &id)
+            .with("path", program.with_file_name(PROGRAM).to_string_lossy())
+            .with_child(Element::new("select").with_child(Element::new("select_nodes")))
+            .with_child(set);
+        let alerts = cib.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]);
+        match alerts.child_with_id_mut("alert", &id) {
+            Some(old) => *old = entry,
+            None => alerts.push(entry),
+        }
+    }
+
+    fn remove(cib: &mut Element) {
+        remove_if(cib, |entry| entry.id() == Some(&id_of::<Self>()));
+    }
+}
+
+fn id_of<J: Job>() -> String {
+    format!("{PREFIX}{}", J::NAME)
+}
+
+fn is_job(entry: &Element) -> bool {
+    entry.id().is_some_and(|id| id.starts_with(PREFIX))
+}
+
+fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
+    cib.at(&ALERTS).into_iter().flat_map(Element::children).filter(|it| is_job(it))
+}
+
+pub fn has_any(cib: &Element) -> bool {
+    entries(cib).next().is_some()
+}
+
+/// Also removes the section if that leaves it empty, so that a job leaves no trace.
+fn remove_if(cib: &mut Element, is_selected: impl Fn(&Element) -> bool) {
+    if !entries(cib).any(&is_selected) {
+        return;
+    }
+    let configuration = cib.child_or_new(ALERTS[0]);
+    configuration.child_or_new(ALERTS[1]).retain_children(|entry| !is_selected(entry));
+    configuration.retain_children(|it| it.name() != ALERTS[1] || !it.nodes().is_empty());
+}
+
+/// A copy of a CIB without jobs.
+pub fn without(cib: &Element) -> Element {
+    let mut copy = cib.clone();
+    remove_if(&mut copy, is_job);
+    copy
+}
+
+/// A copy of a CIB whose jobs have only their summaries.
+pub fn summarized(cib: &Element) -> Element {
+    let mut copy = cib.clone();
+    if has_any(cib) {
+        let all = copy.at_mut(&ALERTS).into_iter().flat_map(Element::children_mut);
+        for set in all.filter(|it| is_job(it)).filter_map(|it| it.child_mut("meta_attributes")) {
+            set.retain_children(|pair| pair.get("name") == Some(SUMMARY));
+        }
+    }
+    copy
+}
+
+/// Gives `new` the jobs of `old`. A loaded file or an undo must neither end nor repeat a job.
+pub fn keep(old: &Element, new: &mut Element) {
+    if entries(old).eq(entries(new)) {
+        return;
+    }
+    remove_if(new, is_job);
+    for entry in entries(old) {
+        new.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]).push(entry.clone());
+    }
+}

@@ -1,0 +1,86 @@
+//! Tests the commands for planned work, also when the command or its node is lost.
+
+use std::io;
+
+use super::Runner;
+
+const FILE: &str = "primitive web ocf:pacemaker:Dummy params passwd=\"${secret:WEB_PASSWD}\" \
+                    op monitor interval=10s\n\
+                    property stonith-enabled=false\n";
+const APPLY: &str = "quorate apply --settle 1s --yes";
+const HAS_NO_JOB: &str = "! cibadmin -Q | grep quorate-job";
+
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
+    apply(runner)?;
+    lost_node(runner)
+}
+
+fn apply(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.share("good.crm", FILE)?;
+    // The agent cannot create this file, so its start fails on every node.
+    runner.lab.share("bad.crm", &FILE.replace("params", "params state=/nonexistent/web"))?;
+    runner
+        .step(
+            "apply starts a service",
+            1,
+            &format!("WEB_PASSWD=hunter22 {APPLY} /run/lab/good.crm"),
+        )
+        .has(&["+ primitive web", "start web on", "The change is applied."])
+        .lacks(&["hunter22"])
+        .check();
+    runner
+        .step("  a second run changes nothing", 2, &format!("{APPLY} --json /run/lab/good.crm"))
+        .has(&["\"result\":\"unchanged\",\"changed\":false"])
+        .check();
+    let line = "quorate export | quorate apply --check --prune -";
+    runner.step("  nor does the export", 3, line).has(&["Nothing to change."]).check();
+    let line = "quorate apply --check /run/lab/bad.crm; echo status $?";
+    runner.step("  --check reports a difference", 1, line).has(&["status 2"]).check();
+    let line = "quorate apply /run/lab/bad.crm </dev/null";
+    runner.step("  a script needs --yes", 1, line).has(&["Add --yes"]).fails().check();
+    runner
+        .step("the configuration is saved", 1, "cibadmin -Q -o configuration >/run/lab/old")
+        .check();
+    runner
+        .step("a file that breaks the service is reverted", 1, &format!("{APPLY} /run/lab/bad.crm"))
+        .has(&["web: Its start failed on", "The change was reverted, and the services run again."])
+        .fails()
+        .check();
+    is_as_before(runner, 1);
+    Ok(())
+}
+
+fn is_as_before(runner: &mut Runner, host: usize) {
+    let line = format!("{HAS_NO_JOB} && cibadmin -Q -o configuration | diff /run/lab/old -");
+    runner.step("  the configuration is the old one", host, &line).within(90).check();
+    runner
+        .step("  the service runs, without failures", host, "crm_mon -1f")
+        .has(&["web*Started"])
+        .lacks(&["Failed", "fail-count"])
+        .within(30)
+        .check();
+}
+
+fn lost_node(runner: &mut Runner) -> io::Result<()> {
+    let dc = runner.dc(1).unwrap_or(1);
+    let other = dc % 3 + 1;
+    runner
+        .step("the configuration is saved", dc, "cibadmin -Q -o configuration >/run/lab/old")
+        .check();
+    let line = format!(
+        "WEB_PASSWD=another {APPLY} /run/lab/bad.crm >/run/lab/out 2>&1 & \
+         timeout 60 sh -c 'until grep -qs Committed /run/lab/out; do sleep 0.02; done' && kill -KILL $!"
+    );
+    runner.step("apply is killed after its commit, and its node loses power", dc, &line).check();
+    runner.lab.power_off(dc)?;
+    let line = "quorate changes";
+    runner
+        .step("  another node reverts the change, and records why", other, line)
+        .has(&["The change was reverted. web did not run. Its start failed"])
+        .lacks(&["hunter22", "another"])
+        .within(90)
+        .check();
+    is_as_before(runner, other);
+    Ok(())
+}
