@@ -1,7 +1,10 @@
 //! The commands for planned work, and what they share: showing a plan, asking, and progress.
 
 pub mod apply;
+pub mod drain;
 pub mod export;
+pub mod maintain;
+mod turn;
 
 use std::io::IsTerminal;
 
@@ -34,9 +37,8 @@ impl From<plans::Error> for Fail {
         let places = error.more.errors.iter();
         let mut lines = vec![error.detail.clone()];
         lines.extend(places.clone().skip(1).map(|it| it.detail.clone()));
-        lines.extend(
-            places.filter_map(|it| it.near.first()).map(|it| format!("Did you mean {it}?")),
-        );
+        let near = places.filter_map(|it| it.near.first()).chain(error.more.near.first());
+        lines.extend(near.map(|it| format!("Did you mean {it}?")));
         lines.extend(match error.kind {
             _ if error.more.needs_force => Some("Correct that, or repeat with --force.".into()),
             ErrorKind::Unreachable => {
@@ -52,6 +54,15 @@ impl From<plans::Error> for Fail {
 fn read_cib(location: &CibLocation) -> Result<Element, Fail> {
     let cib = location.open("quorate", OpenMode::ReadOnly).and_then(|mut it| it.document());
     Ok(cib.map_err(plans::Error::unreachable)?)
+}
+
+fn watch(location: &CibLocation) -> Result<plans::jobs::Watch, Fail> {
+    if location.file.is_some() || location.shadow.is_some() {
+        return Err(Fail::usage(
+            "this command needs a running cluster: unset CIB_file and CIB_shadow",
+        ));
+    }
+    Ok(plans::jobs::Watch::open(location)?)
 }
 
 fn seconds(parsed: &Parsed, option: &str, default: u32) -> Result<u32, Fail> {

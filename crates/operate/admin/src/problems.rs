@@ -71,6 +71,12 @@ pub fn votes() -> Option<Votes> {
     Corosync::connect().ok()?.votes().ok()
 }
 
+/// The votes of a member of this node's partition.
+pub fn votes_of(node_id: u32) -> Option<u32> {
+    let report = Corosync::connect().ok()?.report(|_| None).ok()?;
+    Some(report.engine.members.iter().find(|it| it.id == node_id)?.votes)
+}
+
 fn daemons_down() -> Vec<String> {
     let down = DAEMONS
         .iter()

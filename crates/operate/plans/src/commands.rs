@@ -42,6 +42,8 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         }
         Op::Standby { node, .. } => add("crm node standby", &[Some(node)]),
         Op::Online { node } => add("crm node online", &[Some(node)]),
+        Op::Drain { node } => add("quorate drain", &[Some(node)]),
+        Op::Undrain { node } => add("quorate undrain", &[Some(node)]),
         Op::Maintenance { node, .. } => add("crm node maintenance", &[Some(node)]),
         Op::Ready { node } => add("crm node ready", &[Some(node)]),
         Op::Fence { node, action: Some(FenceAction::Off), .. } => {

@@ -1,15 +1,17 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Options, Section, configure, declared};
+use crate::{Effect, FenceAction, Host, Op, Options, Section, Seen, configure, declared, turns};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
 use admin::params::{self, Kind, Parameter};
+use admin::review::Force;
 use admin::source::Source;
 use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
 use status::model::{ResourceRole, Time};
+use status::turn::Stage;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
@@ -28,6 +30,7 @@ pub(crate) struct Draft<'a> {
     pub real: &'a Element,
     /// What the caller may read, with the operations so far.
     pub cib: Element,
+    pub force: Force,
     pub effects: Vec<Effect>,
     pub warnings: Vec<String>,
 }
@@ -69,6 +72,8 @@ impl Draft<'_> {
             }
             Op::Standby { node, .. }
             | Op::Online { node }
+            | Op::Drain { node }
+            | Op::Undrain { node }
             | Op::Maintenance { node, .. }
             | Op::Ready { node }
             | Op::Fence { node, .. }
@@ -139,6 +144,20 @@ impl Draft<'_> {
                 self.end_transient_mode(op)?;
                 self.edit_node(op)
             }
+            Op::Drain { node } => self.drain(node),
+            Op::Undrain { node } => {
+                let seen = self.seen()?;
+                if !turns::is_online(&seen, node) {
+                    return Err(refused(format!(
+                        "{node} is not online. Start the cluster there first."
+                    )));
+                }
+                self.end_transient_mode(&Op::Online { node: node.clone() })?;
+                let (cib, notes) = turns::end_standby(&seen, node, Stage::Returning)?;
+                self.cib = cib;
+                self.warnings.extend(notes);
+                Ok(())
+            }
             Op::Fence { node, action, .. } => {
                 self.host.require_fencing(self.real, node)?;
                 self.warnings.push(fencing_warning(node));
@@ -189,6 +208,34 @@ impl Draft<'_> {
                 Ok(())
             }
         }
+    }
+
+    /// The state for an operation that stores a job, which ACLs do not provide for.
+    fn seen(&self) -> Result<Seen> {
+        if self.host.restricted(self.real).is_some() {
+            let detail = "This operation is not available under access-control roles.";
+            return Err(
+                Error::new(ErrorKind::Denied, detail).with_help("Use standby or move instead.")
+            );
+        }
+        Ok(Seen::new(self.cib.clone(), self.host.votes(), self.secrets))
+    }
+
+    fn drain(&mut self, node: &str) -> Result<()> {
+        let seen = self.seen()?;
+        self.cib = turns::take(&seen, node, Stage::Drained, turns::DEFAULT_TIMEOUT_S)?;
+        let id = seen.model.node(node).and_then(|it| it.id).filter(|_| self.host.votes().is_some());
+        let votes = id.and_then(admin::problems::votes_of).unwrap_or(1);
+        match turns::obstacle(&seen, node, votes) {
+            Some(why) if self.force == Force::No => {
+                let mut error = refused(format!("Cannot drain {node}. {why}"))
+                    .with_help("Solve that first. An administrator can also force the drain.");
+                error.more.needs_force = true;
+                return Err(error);
+            }
+            why => self.warnings.extend(why),
+        }
+        Ok(())
     }
 
     fn accept_result(&mut self, (mut cib, warnings): (Element, Vec<String>)) {

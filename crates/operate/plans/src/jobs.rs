@@ -11,11 +11,12 @@ use admin::source::{AGENT_SEPARATOR, Call, CibLocation, OpenMode, Source, call};
 use cib::{CibVersion, merge};
 use status::jobs::Job;
 use status::model::Time;
+use status::turn::Turn;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::trial::Trial;
-use crate::{Effect, Local, Seen, effects};
+use crate::{Effect, Local, Seen, effects, turns};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long [`serve`] leaves a step to the job's command: on the DC, and on the other nodes.
@@ -136,8 +137,11 @@ fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
 }
 
 /// The first change that a job wants to make.
-fn due(seen: &Seen) -> Option<Step> {
-    let steps = [Trial::of(&seen.cib).map(|job| job.next(seen))];
+fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
+    let steps = [
+        Trial::of(&seen.cib).map(|job| job.next(seen)),
+        Turn::of(&seen.cib).map(|job| turns::next(&job, seen, own)),
+    ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))
 }
 
@@ -147,11 +151,11 @@ fn due(seen: &Seen) -> Option<Step> {
 /// The cluster has stopped on this node, or rejects a change.
 pub fn serve() -> Result<()> {
     let mut watch = Watch::open(&CibLocation::local())?;
+    let (node, boot) = (admin::nodes::local_name().map_err(Error::unreachable)?, turns::boot_id());
     let mut due_since: Option<Instant> = None;
     while status::jobs::has_any(&watch.seen.cib) {
-        let status = &watch.seen.model.status;
-        let is_dc = status.dc.as_ref() == Some(&status.seen_from);
-        let step = due(&watch.seen);
+        let is_dc = watch.seen.model.status.dc.as_ref() == Some(&node);
+        let step = due(&watch.seen, (&node, &boot));
         due_since = step.as_ref().map(|_| due_since.unwrap_or_else(Instant::now));
         let delay = if is_dc { DELAY_ON_DC } else { DELAY };
         if let Some(step) = step.filter(|_| due_since.is_some_and(|it| it.elapsed() >= delay)) {

@@ -25,7 +25,9 @@ mod propose;
 mod run;
 mod seen;
 mod simulate;
+mod staying;
 pub mod trial;
+pub mod turns;
 mod warnings;
 
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};

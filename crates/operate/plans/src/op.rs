@@ -70,6 +70,14 @@ pub enum Op {
     Online {
         node: String,
     },
+    /// Takes the turn for planned work and puts the node in standby, if the cluster can do without it.
+    Drain {
+        node: String,
+    },
+    /// Ends the node's standby. Its turn ends when its replicas are healthy.
+    Undrain {
+        node: String,
+    },
     Maintenance {
         node: String,
         reason: Option<String>,

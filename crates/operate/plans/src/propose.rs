@@ -95,7 +95,8 @@ pub fn propose(
 ) -> Result<Proposal> {
     let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
     let (effects, warnings) = Default::default();
-    let mut draft = Draft { host, secrets: &secrets, real, cib: read.clone(), effects, warnings };
+    let mut draft =
+        Draft { host, secrets: &secrets, real, cib: read.clone(), force, effects, warnings };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
             return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
@@ -130,7 +131,7 @@ pub fn propose(
         by: host.author(),
         on_version: build::version(real),
         ends_at: Time::from_ms(Time::now().ms() + LIFETIME_MS),
-        undoable: !changes.is_empty(),
+        undoable: !changes.is_empty() && !ops.iter().any(Op::is_job),
         changes,
         objects,
         steps: forecast.steps,

@@ -90,6 +90,11 @@ impl Op {
         }
     }
 
+    /// Whether the operation stores a job, which an undo would not end.
+    pub(crate) fn is_job(&self) -> bool {
+        matches!(self, Op::Drain { .. } | Op::Undrain { .. })
+    }
+
     /// The node and the mode that the operation begins or ends.
     pub(crate) fn mode(&self) -> Option<(&str, NodeMode)> {
         match self {

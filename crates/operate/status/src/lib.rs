@@ -35,6 +35,7 @@ pub mod secrets;
 pub mod sections;
 pub mod text;
 pub mod tickets;
+pub mod turn;
 pub mod wording;
 pub mod xml_resources;
 pub mod xml_view;

@@ -13,6 +13,7 @@ const HAS_NO_JOB: &str = "! cibadmin -Q | grep quorate-job";
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     apply(runner)?;
+    maintain(runner)?;
     lost_node(runner)
 }
 
@@ -60,6 +61,60 @@ fn is_as_before(runner: &mut Runner, host: usize) {
         .lacks(&["Failed", "fail-count"])
         .within(30)
         .check();
+}
+
+fn maintain(runner: &mut Runner) -> io::Result<()> {
+    // The folder is a lock: `mkdir` fails if two nodes work at the same time.
+    let work = "#!/bin/sh -e\nmkdir /run/lab/working\n\
+                if crm_resource -W -r web | grep \"$(crm_node -n)\"; then exit 1; fi\n\
+                crm_node -n >>/run/lab/worked\nsleep 1\nrmdir /run/lab/working\n";
+    runner.lab.share("work", work)?;
+    for n in 1..=3 {
+        let line = format!(
+            "(quorate maintain -- sh -e /run/lab/work; echo status $?) >/run/lab/maintain{n} 2>&1 &"
+        );
+        runner.lab.sh(n, &line)?;
+    }
+    let line = "cat /run/lab/maintain?; echo $(cat /run/lab/maintain? | grep -c 'status 0') ended, $(sort -u /run/lab/worked | wc -l) worked";
+    runner
+        .step("three nodes that start together work one at a time, without the service", 1, line)
+        .has(&["3 ended, 3 worked", "Waiting for the turn, which pacemaker0* has"])
+        .within(180)
+        .check();
+    runner
+        .step("a command fails", 1, "quorate maintain -- false")
+        .has(&["false has failed", "keeps the turn"])
+        .fails()
+        .check();
+    runner
+        .step("  the next node does not start", 2, "quorate maintain -- echo has begun")
+        .has(&["pacemaker02 does not start, because the work on pacemaker01"])
+        .lacks(&["has begun"])
+        .fails()
+        .check();
+    runner
+        .step("  that is a problem", 3, "quorate status problems")
+        .has(&["act*The planned work on pacemaker01 has failed", "quorate undrain pacemaker01"])
+        .fails()
+        .check();
+    runner
+        .step("  undrain ends it", 3, &format!("quorate undrain pacemaker01 && {HAS_NO_JOB}"))
+        .has(&["is back"])
+        .check();
+    let line = "quorate drain pacemaker02 && quorate status; quorate maintain --release && quorate undrain pacemaker02";
+    runner
+        .step(
+            "a node is drained by hand, and its turn released",
+            1,
+            &format!("{line} && {HAS_NO_JOB}"),
+        )
+        .has(&[
+            "pacemaker02 has the turn: it is drained",
+            "The turn of pacemaker02 is released",
+            "is back",
+        ])
+        .check();
+    Ok(())
 }
 
 fn lost_node(runner: &mut Runner) -> io::Result<()> {

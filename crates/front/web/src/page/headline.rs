@@ -161,6 +161,11 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
             }
         }
         (Kind::NodeStandby, Subject::Node(node)) => button(Verb::Online, node),
+        (Kind::PlannedWork | Kind::PlannedWorkStuck, Subject::Node(node))
+            if problem.command.is_some() =>
+        {
+            button(Verb::Undrain, node)
+        }
         (Kind::NodeMaintenance, Subject::Node(node)) => button(Verb::Ready, node),
         (Kind::ResourceUnmanaged, Subject::Resource(id)) => button(Verb::Manage, id),
         (_, Subject::Resource(id)) => more(url::resource(id), id),

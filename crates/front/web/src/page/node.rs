@@ -1,7 +1,7 @@
 //! A node: what its failure would cause, its resources, its links and its fencing.
 
 use maud::{Markup, html};
-use status::problems::Subject;
+use status::problems::{Kind, Subject};
 
 use super::action::{Action, Verb};
 use super::board::{self, Mark};
@@ -80,11 +80,15 @@ fn buttons(context: Context<'_>, node: &Node) -> Markup {
     let name = &node.name;
     let button =
         |verb, label: &str| context.button(&Action::new(verb, name), label, Weight::Normal);
+    let has_turn = context.model.problems.iter().any(|it| {
+        matches!(it.typed.0, Kind::PlannedWork | Kind::PlannedWorkStuck) && it.subject == *name
+    });
     html! {
         div.buttons {
             @if node.state == NodeState::Lost { (button(Verb::ConfirmOff, &format!("Confirm that {name} is off"))) }
-            @if node.standby { (button(Verb::Online, "End standby")) }
-            @else { (button(Verb::Standby, "Standby")) }
+            @if has_turn { (button(Verb::Undrain, "Bring back")) }
+            @else if node.standby { (button(Verb::Online, "End standby")) }
+            @else { (button(Verb::Drain, "Drain")) (button(Verb::Standby, "Standby")) }
             @if node.maintenance { (button(Verb::Ready, "End maintenance")) }
             @else { (button(Verb::Maintenance, "Maintenance")) }
             @if context.model.status.fencing.enabled == Some(true) { (button(Verb::Fence, "Fence")) }

@@ -8,8 +8,8 @@ use crm_language::show::is_resource;
 use status::secrets::without_status;
 use xml::Element;
 
-use crate::TOKEN_SET;
 use crate::configure::MAINTAINED;
+use crate::{TOKEN_SET, staying};
 
 const NODE_MODES: [&str; 4] = ["standby", "standby-reason", "maintenance", "maintenance-reason"];
 /// The sets of cluster options, and the beginnings of names, that known agents write.
@@ -64,6 +64,9 @@ pub(super) fn without(cib: &Element) -> Element {
                 set.id().is_some_and(|id| id == TOKEN_SET || AGENT_SETS.contains(&id))
                     || MAINTAINED.contains(&&*name(pair))
                     || AGENT_PREFIXES.iter().any(|prefix| name(pair).starts_with(prefix))
+            }),
+            "rsc_defaults" => remove_pairs(section, |_, pair| {
+                pair.id() == Some(staying::PAIR) && pair.get("value") == Some("1")
             }),
             "constraints" => section.retain_children(|it| !moves::is_temporary(it)),
             _ => {}

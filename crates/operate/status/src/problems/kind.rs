@@ -77,6 +77,10 @@ kinds! {
     FencingUnsafe = "fencing_unsafe",
     /// A node cannot write the CIB to its disk.
     CibNotSaved = "cib_not_saved",
+    /// The node that has the turn has failed its work, or has not returned in time.
+    PlannedWorkStuck = "planned_work_stuck",
+    /// A node has the turn for planned work.
+    PlannedWork = "planned_work",
     NodeOffline = "node_offline",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
@@ -104,8 +108,11 @@ impl Kind {
 
     /// Whether an administrator set this state on purpose.
     pub fn is_intentional(self) -> bool {
-        use Kind::{Maintenance, NodeMaintenance, NodeStandby, ResourceUnmanaged};
-        matches!(self, Maintenance | NodeMaintenance | NodeStandby | ResourceUnmanaged)
+        use Kind::{Maintenance, NodeMaintenance, NodeStandby, PlannedWork, ResourceUnmanaged};
+        matches!(
+            self,
+            Maintenance | NodeMaintenance | NodeStandby | PlannedWork | ResourceUnmanaged
+        )
     }
 }
 

@@ -9,6 +9,9 @@ use scheduler::model::NodeKind;
 use super::services::Service;
 use super::table::{Fencing, Finding};
 use super::{Observed, Problem};
+use crate::jobs::Job;
+use crate::model::Time;
+use crate::turn::Turn;
 use crate::{FenceEvent, FenceState, View};
 
 /// The number of failed fencing attempts at which the administrator must act. A single failure
@@ -75,6 +78,7 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
 pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
+    let turn = Turn::of(&view.cib);
     // Until a DC is elected, the CIB shows every node as offline.
     for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
     {
@@ -96,7 +100,7 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         if n.maintenance {
             found.push(Finding::NodeMaintenance { node });
         }
-        if n.standby || n.fail_standby {
+        if n.fail_standby || n.standby && turn.as_ref().is_none_or(|it| it.node != node) {
             found.push(Finding::NodeStandby { node, after_failure: n.fail_standby });
         }
     }
@@ -112,5 +116,9 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         let reason = Some(n.attrs.get(cib::store::UNSAVED_ATTRIBUTE)?.to_string());
         Some(Problem { reason, ..Finding::CibNotSaved { node: &n.name }.problem() })
     });
-    found.iter().map(Finding::problem).chain(unsaved).collect()
+    let turn = turn.as_ref().map(|turn| {
+        let finding = Finding::Turn { turn, is_stuck: turn.is_stuck(Time::from_s(view.now)) };
+        Problem { since: Some(turn.since.s()), ..finding.problem() }
+    });
+    found.iter().map(Finding::problem).chain(unsaved).chain(turn).collect()
 }

@@ -8,6 +8,8 @@ use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Subject, Votes};
 use crate::coverage::Risk;
 use crate::facts::Failure;
 use crate::incident::time_of_day;
+use crate::jobs::Job;
+use crate::turn::{Stage, Turn};
 
 /// The state of the fencing of an unclean node.
 #[derive(Clone, Copy)]
@@ -46,6 +48,7 @@ pub(super) enum Finding<'a> {
     NodeGone(&'a LostNode),
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
+    Turn { turn: &'a Turn, is_stuck: bool },
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
@@ -222,6 +225,22 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby after a resource failed."))
                     .help("Fix the cause, then clean up the failures on the node.")
                     .command("crm_resource --cleanup --node", Some(node))
+            }
+            Finding::Turn { turn, is_stuck: true } => {
+                let node = &turn.node;
+                let late = if matches!(turn.stage, Stage::Failed { .. }) { "has failed" } else { "takes too long" };
+                row(Act, Kind::PlannedWorkStuck, on(node), format!("The planned work on {node} {late}: {}.", turn.activity()))
+                    .now("No other node starts its planned work.")
+                    .help("Repair the node, then end its turn. To let the other nodes continue without \
+                           it, run quorate maintain --release.")
+                    .command("quorate undrain", Some(node))
+            }
+            Finding::Turn { turn, is_stuck: false } => {
+                let row = row(Watch, Kind::PlannedWork, on(&turn.node), turn.summary());
+                match turn.stage {
+                    Stage::Drained => row.help("End its turn when the work is done.").command("quorate undrain", Some(&turn.node)),
+                    _ => row.help(NOTHING_YET),
+                }
             }
             Finding::ConfigurationDiscarded { node, epoch } => {
                 row(Watch, Kind::ConfigurationDiscarded, on(node),

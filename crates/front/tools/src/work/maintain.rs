@@ -1,0 +1,99 @@
+//! `quorate maintain`: runs a command or reboots this node, when it is its turn.
+
+use std::process;
+
+use admin::source::CibLocation;
+use cli::{Command, flag, operands};
+use status::model::NodeKind;
+use status::turn::Stage;
+
+use super::failed;
+use super::turn::{self, Work};
+use crate::output::Fail;
+
+pub fn command() -> Command {
+    cli::command("maintain", "run a command or reboot this node, one node at a time")
+        .before_help(
+            "Waits for this node's turn, moves its services away, runs COMMAND, reboots if asked, and\n\
+             passes the turn on when the node is healthy again. Start it on all nodes at once to\n\
+             update a cluster. If it fails on one node, the others do not start.",
+        )
+        .args([
+            operands("COMMAND", "the program and its arguments, after --").last(true),
+            flag("reboot", ' ', "then reboot; the cluster ends the turn when the node is back"),
+            flag("release", ' ', "only end the turn of the node that has it").conflicts_with_all(["COMMAND", "reboot"]),
+        ])
+        .args(turn::waiting_options())
+        .after_help("Exit status: 0 the node is back or reboots, 1 the work has failed or has not begun.")
+}
+
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    super::run(command(), args, |parsed| {
+        let reboots = parsed.has("reboot");
+        if parsed.rest.is_empty() && !reboots && !parsed.has("release") {
+            return Err(Fail::usage("nothing to do: add --reboot, or a command after --"));
+        }
+        if !location.is_local() {
+            return Err(Fail::usage(
+                "run this on the node, without CIB_file, CIB_shadow and CIB_server",
+            ));
+        }
+        let mut work = Work::new(location, parsed, None)?;
+        if parsed.has("release") {
+            return work.release().map(|()| 0);
+        }
+        if reboots {
+            check_reboot(&work)?;
+        }
+        work.drain(&Stage::Draining)?;
+        if !parsed.rest.is_empty() {
+            perform(&mut work, &Stage::Working, &parsed.rest)?;
+        }
+        if !reboots {
+            return work.undrain().map(|()| 0);
+        }
+        let stage = Stage::Rebooting { boot: plans::turns::boot_id() };
+        perform(&mut work, &stage, &["systemctl".into(), "reboot".into()])?;
+        work.console
+            .line("The node reboots. `quorate status` on another node shows when it is back.");
+        Ok(0)
+    })
+}
+
+/// Rejects a reboot after which the turn would not end.
+fn check_reboot(work: &Work) -> Result<(), Fail> {
+    if work.node().is_some_and(|it| it.kind != NodeKind::Member) {
+        return Err(failed(
+            "--reboot works only on cluster nodes; use `quorate drain` and `undrain`",
+        ));
+    }
+    let enabled =
+        process::Command::new("systemctl").args(["is-enabled", "pacemaker.service"]).output();
+    enabled.is_ok_and(|it| it.status.success()).then_some(()).ok_or_else(|| {
+        failed(
+            "the node would not return, because systemd does not start Pacemaker at boot. Run \
+             `systemctl enable pacemaker`, or use `quorate drain` and `undrain`",
+        )
+    })
+}
+
+/// Runs a program. If that fails, the node keeps the turn.
+fn perform(work: &mut Work, stage: &Stage, words: &[String]) -> Result<(), Fail> {
+    let Some((program, arguments)) = words.split_first() else { return Ok(()) };
+    work.enter(stage)?;
+    // The arguments may contain secrets.
+    work.console.line(&format!("Running {program}"));
+    let why = match process::Command::new(program).args(arguments).status() {
+        Ok(status) if status.success() => return Ok(()),
+        Ok(status) => format!("{program} has failed ({status})"),
+        Err(error) => format!("cannot run {program} ({})", base::text::strerror(&error)),
+    };
+    let recorded = work.enter(&Stage::Failed { why: why.clone() });
+    Err(failed(match recorded {
+        Ok(()) => format!(
+            "{why}. This node stays in standby and keeps the turn, so no other node starts. Repeat \
+             the command, or run `quorate undrain`"
+        ),
+        Err(fail) => format!("{why}, and {}", fail.message),
+    }))
+}
