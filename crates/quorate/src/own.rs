@@ -7,7 +7,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Getting started", &["demo", "install", "uninstall", "cluster", "import", "doctor"]),
     ("What is wrong, and what happened", &["status", "incident", "timeline", "alert"]),
     ("Analysis and change history", &["explain", "whatif", "survive", "changes", "undo"]),
-    ("Planned work", &["apply", "export", "maintain", "drain", "undrain"]),
+    ("Planned work", &["apply", "export", "maintain", "drain", "undrain", "move"]),
     ("Web page, API and monitoring", &["web", "token"]),
     ("Locks, shared data and events", &["lock", "kv", "events"]),
     ("Development", &["lab", "acceptance", "sim", "bench", "docs", "schemas"]),

@@ -107,6 +107,7 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "maintain", dir: "", run: |args| run(work::maintain::main, args) },
         Applet { name: "drain", dir: "", run: |args| run(work::drain::drain, args) },
         Applet { name: "undrain", dir: "", run: |args| run(work::drain::undrain, args) },
+        Applet { name: "move", dir: "", run: |args| run(work::relocate::main, args) },
         sbin("fence_legacy", fence_agents::legacy),
         sbin("fence_watchdog", fence_agents::watchdog),
         sbin("iso8601", iso8601::main),
@@ -137,6 +138,7 @@ pub fn commands() -> Vec<cli::Command> {
         work::maintain::command(),
         work::drain::drain_command(),
         work::drain::undrain_command(),
+        work::relocate::command(),
         docs::command(),
         schemas::command(),
     ]

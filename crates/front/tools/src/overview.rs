@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use admin::daemons::{Daemons, stored_cib};
 use admin::history::timeline;
+use admin::leftovers::{self, Leftover};
 use admin::source::{CibLocation, OpenMode};
+use cib::store::{DIRECTORY, Store};
 use cli::{Command, Parsed, flag, operand};
 use events::{Filter, Journal};
 use serde_json::json;
@@ -34,7 +36,7 @@ const RECHECK_INTERVALS: u32 = 60;
 pub fn command() -> Command {
     cli::command("status", "show whether everything runs, what is wrong, and what to do")
         .args([
-            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources"]),
+            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources", "moves"]),
             flag("watch", 'w', "keep showing the current status; end with Ctrl-C"),
             cli::json().help("print JSON, as the API's /status or /PART does"),
         ])
@@ -61,13 +63,23 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
     for round in 0_u32.. {
         if read(location, &mut daemons, &mut readings)? || round.is_multiple_of(RECHECK_INTERVALS) {
             let (model, problems) = evaluate(location, &mut readings);
+            let journal =
+                || location.is_local().then(|| Store::new(DIRECTORY.path(), None).journal())?;
+            let moves = readings
+                .cib
+                .as_deref()
+                .map(|cib| leftovers::list(cib, journal))
+                .unwrap_or_default();
             let text = match (parsed.has("json"), part) {
                 (true, None) => format!("{}\n", json!(model.status)),
                 (true, Some("problems")) => items(json!(model.problems)),
                 (true, Some("nodes")) => items(json!(model.nodes)),
+                (true, Some("moves")) => items(moves.iter().map(move_json).collect()),
                 (true, Some(_)) => items(json!(model.resources)),
-                (false, _) => screen::Screen { model: &model, problems: &problems, has_colour }
-                    .text(part, readings.incidents.last()),
+                (false, _) => {
+                    screen::Screen { model: &model, problems: &problems, moves: &moves, has_colour }
+                        .text(part, readings.incidents.last())
+                }
             };
             if !parsed.has("watch") {
                 output::print_best_effort(&text);
@@ -84,6 +96,11 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
         daemons.pause(WATCH_INTERVAL);
     }
     Ok(OK)
+}
+
+fn move_json(it: &Leftover) -> serde_json::Value {
+    let Leftover { id, resource, node, is_ban, since, until } = it;
+    json!({ "id": id, "resource": resource, "node": node, "ban": is_ban, "since": since, "until": until })
 }
 
 fn items(items: serde_json::Value) -> String {

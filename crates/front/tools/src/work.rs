@@ -4,6 +4,7 @@ pub mod apply;
 pub mod drain;
 pub mod export;
 pub mod maintain;
+pub mod relocate;
 mod turn;
 
 use std::io::IsTerminal;

@@ -176,6 +176,13 @@ impl Journal {
         self.changes.iter().rev()
     }
 
+    /// The latest change that created or edited the element with this id.
+    pub fn last_change_of(&self, id: &str) -> Option<&Change> {
+        let step = format!("[@id='{id}']");
+        self.changes()
+            .find(|change| patch::changes(&change.reverse_patch).any(|it| it.path.contains(&step)))
+    }
+
     /// Whether the journal ends with this document's latest change. May also be false after a
     /// change that the journal does not record.
     pub fn ends_with_change_of(&self, cib: &Element) -> bool {

@@ -16,6 +16,7 @@ mod heap;
 pub mod history;
 mod in_place;
 pub mod insight;
+pub mod leftovers;
 pub mod log;
 pub mod moves;
 pub mod nodes;

@@ -33,6 +33,7 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
             add("crm resource ban", &[Some(resource), node.as_ref(), until.map(lifetime).as_ref()]);
         }
+        Op::Relocate { resource, to } => add("quorate move", &[Some(resource), to.as_ref()]),
         Op::Clear { resource, node } => add("crm resource clear", &[Some(resource), node.as_ref()]),
         Op::Cleanup { resource: None, node: Some(node) } => {
             add("crm_resource --cleanup -N", &[Some(node)]);

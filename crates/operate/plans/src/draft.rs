@@ -15,6 +15,7 @@ use status::turn::Stage;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
+use crate::relocation::Relocation;
 use status::secrets::{HIDDEN, Secrets};
 
 /// The client name for edits of the copy.
@@ -33,6 +34,8 @@ pub(crate) struct Draft<'a> {
     pub force: Force,
     pub effects: Vec<Effect>,
     pub warnings: Vec<String>,
+    /// What the operations are meant to achieve, if they do not say that themselves.
+    pub goals: Vec<Op>,
 }
 
 fn refused(why: impl ToString) -> Error {
@@ -66,7 +69,9 @@ impl Draft<'_> {
             Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
                 (Some(resource), node.as_ref(), *until)
             }
-            Op::Clear { resource, node } => (Some(resource), node.as_ref(), None),
+            Op::Clear { resource, node } | Op::Relocate { resource, to: node } => {
+                (Some(resource), node.as_ref(), None)
+            }
             Op::Cleanup { resource, node } | Op::Set { resource, node, .. } => {
                 (resource.as_ref(), node.as_ref(), None)
             }
@@ -93,7 +98,8 @@ impl Draft<'_> {
         }
         let nodes = nodes::all(&self.cib);
         if let Some(name) = node.filter(|name| !nodes.iter().any(|known| known.name == **name)) {
-            let member = if matches!(op, Op::Move { .. }) { "to" } else { "node" };
+            let member =
+                if matches!(op, Op::Move { .. } | Op::Relocate { .. }) { "to" } else { "node" };
             let known = nodes.iter().map(|node| node.name.as_str());
             return Err(Error::unknown("node", name, known).at(format!("{at}/{member}")));
         }
@@ -143,6 +149,17 @@ impl Draft<'_> {
             Op::Online { .. } | Op::Ready { .. } => {
                 self.end_transient_mode(op)?;
                 self.edit_node(op)
+            }
+            Op::Relocate { resource, to } => {
+                let seen = self.seen()?;
+                let is_promotable = seen.model.resource(resource).is_some_and(|it| it.promotable);
+                let role = is_promotable.then_some(ResourceRole::Promoted);
+                let goal =
+                    Op::Move { resource: resource.clone(), to: to.clone(), role, until: None };
+                self.edit_resource(&goal)?;
+                self.warnings.extend(Relocation::begin(&seen, &mut self.cib, resource)?);
+                self.goals.push(goal);
+                Ok(())
             }
             Op::Drain { node } => self.drain(node),
             Op::Undrain { node } => {

@@ -15,6 +15,7 @@ use status::turn::Turn;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
+use crate::relocation::Relocation;
 use crate::trial::Trial;
 use crate::{Effect, Local, Seen, effects, turns};
 
@@ -140,6 +141,7 @@ fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
 fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
     let steps = [
         Trial::of(&seen.cib).map(|job| job.next(seen)),
+        Relocation::of(&seen.cib).map(|job| job.next(seen)),
         Turn::of(&seen.cib).map(|job| turns::next(&job, seen, own)),
     ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))

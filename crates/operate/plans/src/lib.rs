@@ -22,6 +22,7 @@ mod number;
 mod objects;
 mod op;
 mod propose;
+pub mod relocation;
 mod run;
 mod seen;
 mod simulate;

@@ -47,6 +47,12 @@ pub enum Op {
         role: Option<ResourceRole>,
         until: Option<Time>,
     },
+    /// Like `move`, but the cluster removes the constraint when the resource has arrived. It is refused
+    /// if the resource would then move back. A promotable clone moves its promoted role.
+    Relocate {
+        resource: String,
+        to: Option<String>,
+    },
     /// Without `node`, bans the resource from its current node.
     Ban {
         resource: String,

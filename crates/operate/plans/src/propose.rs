@@ -94,16 +94,16 @@ pub fn propose(
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Proposal> {
     let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
-    let (effects, warnings) = Default::default();
+    let (effects, warnings, goals) = Default::default();
     let mut draft =
-        Draft { host, secrets: &secrets, real, cib: read.clone(), force, effects, warnings };
+        Draft { host, secrets: &secrets, real, cib: read.clone(), force, effects, warnings, goals };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
             return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
+    let Draft { cib: mut wanted, effects, mut warnings, goals, .. } = draft;
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
     let changes = describe_change(&read, &wanted, &secrets, Detail::Whole);
@@ -121,7 +121,7 @@ pub fn propose(
     }
     let input = build::input(&read, Time::now().s());
     let Prediction { objects, forecast, report, unmet, warnings: more } =
-        Prediction::new((&read, &wanted), &ops, &effects, input, &secrets);
+        Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
     let all =
         [unmet.clone(), warnings, more].concat().into_iter().map(|text| secrets.redact(&text));
     let mut seen = std::collections::HashSet::new();

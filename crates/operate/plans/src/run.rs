@@ -92,7 +92,7 @@ impl Op {
 
     /// Whether the operation stores a job, which an undo would not end.
     pub(crate) fn is_job(&self) -> bool {
-        matches!(self, Op::Drain { .. } | Op::Undrain { .. })
+        matches!(self, Op::Drain { .. } | Op::Undrain { .. } | Op::Relocate { .. })
     }
 
     /// The node and the mode that the operation begins or ends.

@@ -14,6 +14,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     apply(runner)?;
     maintain(runner)?;
+    moves(runner);
     lost_node(runner)
 }
 
@@ -115,6 +116,35 @@ fn maintain(runner: &mut Runner) -> io::Result<()> {
         ])
         .check();
     Ok(())
+}
+
+fn moves(runner: &mut Runner) {
+    let from = runner.host_of(1, "web").unwrap_or(1);
+    let (from, to) = (lab::name(from), lab::name(from % 3 + 1));
+    let is_clean = format!("{HAS_NO_JOB} && ! cibadmin -Q | grep cli-");
+    runner
+        .step("move leaves no constraint", 1, &format!("quorate move web {to} && {is_clean}"))
+        .has(&[&format!("web runs on {to}.")])
+        .check();
+    let line = format!("crm resource ban web {from} && quorate move --check web {from}");
+    runner.step("  --check shows the plan", 1, &line).has(&["- rsc_location cli-ban-web"]).check();
+    runner
+        .step("  the status lists a ban with its age", 2, "quorate status")
+        .has(&[&format!("web is banned from {from} (cli-ban-web-on-{from}, set * ago)")])
+        .any_status()
+        .within(30)
+        .check();
+    let line = format!(
+        "crm resource clear web && crm configure location home web 50: {to} && quorate move web {from}"
+    );
+    runner
+        .step("  a resource that would move back stays", 1, &line)
+        .has(&[&format!("web would move back to {to}")])
+        .fails()
+        .check();
+    runner
+        .step("  and nothing is left", 1, &format!("crm configure delete home && {is_clean}"))
+        .check();
 }
 
 fn lost_node(runner: &mut Runner) -> io::Result<()> {

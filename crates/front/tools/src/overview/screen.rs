@@ -1,6 +1,7 @@
 //! The text of `quorate status`.
 
-use base::text::escape_line;
+use admin::leftovers::Leftover;
+use base::text::{escape_line, shell_word};
 use status::incident::{Incident, span};
 use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, Time};
 use status::problems::{self, Problem};
@@ -19,6 +20,7 @@ const GREEN: &str = "32";
 pub(super) struct Screen<'a> {
     pub model: &'a Model,
     pub problems: &'a [Problem],
+    pub moves: &'a [Leftover],
     pub has_colour: bool,
 }
 
@@ -27,11 +29,13 @@ impl Screen<'_> {
         let parts = match part {
             Some("problems") => vec![problems::text(self.problems)],
             Some("nodes") => vec![table(self.model.nodes.iter().map(node_row))],
+            Some("moves") => vec![self.moves(usize::MAX)],
             Some(_) => vec![self.resources(usize::MAX)],
             None => vec![
                 self.head(),
                 self.worst_problems(),
                 self.resources(RESOURCES_MAX),
+                self.moves(RESOURCES_MAX),
                 incident.and_then(last_incident).unwrap_or_default(),
             ],
         };
@@ -78,6 +82,26 @@ impl Screen<'_> {
             text += &format!("and {} more: quorate status problems\n", rest.len());
         }
         text
+    }
+
+    /// The constraints that moves and bans have left.
+    fn moves(&self, limit: usize) -> String {
+        let line = |it: &Leftover| {
+            let age = it
+                .since
+                .map(|since| format!("set {} ago", span((Time::now().ms() - since.ms()).max(0))));
+            let (age, id) = (age.unwrap_or_else(|| "age unknown".into()), shell_word(&it.resource));
+            let line = format!(
+                "{} {} ({}, {age}): crm resource clear {id}",
+                it.resource,
+                it.effect(),
+                it.id
+            );
+            format!("{}\n", escape_line(&line))
+        };
+        let more = self.moves.len().checked_sub(limit).filter(|more| *more > 0);
+        let more = more.map(|more| format!("and {more} more: quorate status moves\n"));
+        self.moves.iter().take(limit).map(line).chain(more).collect()
     }
 
     /// The services. Beyond `limit`, those that run are left out first.

@@ -53,6 +53,7 @@ verbs! {
     Unmanage = "unmanage",
     Move = "move",
     MovePromoted = "move_promoted",
+    Relocate = "relocate",
     Clear = "clear",
     Cleanup = "cleanup",
     Standby = "standby",
@@ -126,6 +127,10 @@ impl Action {
             (Verb::MovePromoted, Some(node)) => format!("Promote {subject} on {node}"),
             (Verb::Move, None) => format!("Move {subject} to another node"),
             (Verb::MovePromoted, None) => format!("Promote {subject} on another node"),
+            (Verb::Relocate, Some(node)) => {
+                format!("Move {subject} to {node} without a constraint")
+            }
+            (Verb::Relocate, None) => format!("Move {subject} away without a constraint"),
             (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
             (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
             (Verb::Standby, _) => format!("Put {subject} in standby"),
@@ -153,6 +158,7 @@ impl Action {
             Verb::MovePromoted => {
                 Op::Move { resource, to: extra, role: Some(ResourceRole::Promoted), until: None }
             }
+            Verb::Relocate => Op::Relocate { resource, to: extra },
             Verb::Clear => Op::Clear { resource, node: None },
             Verb::Cleanup => Op::Cleanup { resource: Some(resource), node: None },
             Verb::Standby => Op::Standby { node, reason: None },

@@ -3,6 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use admin::leftovers;
+use cib::store::Store;
 use events::{At, Event, EventData, Filter};
 use tokio::sync::watch;
 
@@ -128,13 +130,15 @@ impl Loader<'_> {
         let survival = self.state.snapshot().readings.survival.clone();
         let survives_any_node =
             survival.is_some_and(|it| it.survived.len() > 1 && it.not_survived.is_empty());
-        let constraints = self.visible.cib.as_deref();
-        let constraints = constraints.and_then(|cib| cib.at(&["configuration", "constraints"]));
+        let (cib, store) =
+            (self.visible.cib.clone(), Store::new(&self.state.backend().store, None));
+        let list = move || cib.map(|cib| leftovers::list(&cib, || store.journal()));
+        let moves = blocking(move || Ok(list().unwrap_or_default())).await?;
         let extras = now::Extras {
             changes: &changes,
             events: &events,
             survives_any_node,
-            constraints,
+            moves: &moves,
             port: self.port,
         };
         Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })

@@ -1,6 +1,7 @@
 //! The overview, in the tab "Now": the headline, the table of resources by node (the board), the
 //! section "Safety" (quorum, fencing, links, failures) and the latest events.
 
+use admin::leftovers::Leftover;
 use events::Event;
 use maud::{Markup, html};
 use status::problems::Kind;
@@ -19,8 +20,8 @@ pub struct Extras<'a> {
     pub events: &'a [Event],
     /// Whether the failure of each node was simulated, and all resources recovered.
     pub survives_any_node: bool,
-    /// The section `constraints` of the CIB.
-    pub constraints: Option<&'a xml::Element>,
+    /// The constraints that moves and bans have left.
+    pub moves: &'a [Leftover],
     pub port: u16,
 }
 
@@ -37,7 +38,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
             (fragments.add("headline", top))
             (fragments.add("problems", headline::short_list(context, others)))
             div.now.wide[model.nodes.len() > 4] {
-                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) }
+                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) (fragments.add("moves", moves(context, extras.moves))) }
                 div.aside {
                     section { h2 { "Safety" } (fragments.add("safety", safety(context))) }
                     section { h2 { "Latest events" } (fragments.add("latest", latest(context, extras.events))) }
@@ -52,7 +53,7 @@ fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);
     let members = nodes.filter(|node| node.kind == NodeKind::Member).count();
-    let moved = super::resource::moved(extras.constraints);
+    let moved = std::collections::BTreeSet::from_iter(extras.moves.iter().map(|it| &it.resource));
     html! {
         section.headline {
             h1 { (sentence(&model.status.headline)) }
@@ -95,6 +96,24 @@ fn board(context: Context<'_>) -> Markup {
                         "crm configure primitive web-server systemd:nginx op monitor interval=20s"
                     }
                     div.buttons { (context.edit_button("/edit", "Change the configuration")) }
+                }
+            }
+        }
+    }
+}
+
+fn moves(context: Context<'_>, moves: &[Leftover]) -> Markup {
+    html! {
+        @if !moves.is_empty() {
+            h2.then { "Moves and bans" }
+            @for it in moves {
+                p {
+                    (resource_link(&it.resource)) " " (it.effect()) " "
+                    small.soft {
+                        "(" (it.id) ", "
+                        @if let Some(since) = it.since { "set " (context.elapsed(since)) " ago" } @else { "age unknown" }
+                        ")"
+                    }
                 }
             }
         }

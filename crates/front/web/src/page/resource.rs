@@ -144,11 +144,13 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             it.node == **node && (it.role == ResourceRole::Promoted || !resource.promotable)
         })
     };
-    let destination = html! {
-        select name="extra" aria-label="Destination" {
-            option value="" { "to the best other node" }
-            @for node in resource.may_run.iter().filter(|node| !is_there(node)) {
-                option value=(node) { "to " (node) }
+    let destination = |label: &str| {
+        html! {
+            select name="extra" aria-label=(label) {
+                option value="" { "to the best other node" }
+                @for node in resource.may_run.iter().filter(|node| !is_there(node)) {
+                    option value=(node) { "to " (node) }
+                }
             }
         }
     };
@@ -162,7 +164,8 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             @else { (button(Verb::Stop, "Stop")) }
             @if is_active { (button(Verb::Restart, "Restart")) }
             @if let Some((verb, label)) = movement.filter(|_| is_active) {
-                (context.button_with(&Action::new(verb, id), label, Weight::Normal, &destination))
+                (context.button_with(&Action::new(verb, id), label, Weight::Normal, &destination("Destination")))
+                (context.button_with(&Action::new(Verb::Relocate, id), "Switch over", Weight::Normal, &destination("Node to switch to")))
             }
             @for moved in moved {
                 @let label = if moved == id { "Clear moves and bans".into() } else { format!("Clear moves and bans of {moved}") };

@@ -1,0 +1,75 @@
+//! `quorate move`: moves a resource, and leaves no constraint.
+
+use admin::review::Force;
+use admin::source::CibLocation;
+use cli::{Command, flag, operand};
+use plans::relocation::Relocation;
+use plans::{Local, Op};
+use status::jobs::Job;
+use status::model::{Location, ResourceRole};
+
+use super::{Console, failed, read_cib};
+
+/// How long to follow the cluster after the constraint is removed.
+const AFTERWARDS_S: u32 = 600;
+
+pub fn command() -> Command {
+    cli::command("move", "move a resource to another node, and leave no constraint")
+        .before_help(
+            "Waits until the resource has arrived. Changes nothing if it cannot run there, or would\n\
+             move back. A promotable clone moves its promoted role.",
+        )
+        .args([
+            operand("RESOURCE", "the resource").required(true),
+            operand("NODE", "its new node (default: the best other one)"),
+            flag("check", ' ', "show the plan, but change nothing"),
+        ])
+}
+
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    super::run(command(), args, |parsed| {
+        let (mut console, host) = (Console::new(parsed), Local(location.clone()));
+        let resource = parsed.rest.first().cloned().unwrap_or_default();
+        let op = Op::Relocate { resource: resource.clone(), to: parsed.rest.get(1).cloned() };
+        let proposal = plans::propose(&host, &read_cib(location)?, vec![op], Force::No, &|| false)?;
+        let plan = &proposal.plan;
+        let stopped =
+            plan.not_running.iter().map(|it| format!("{} would stop: {}", it.resource, it.why));
+        let reasons: Vec<String> = plan.unmet.iter().cloned().chain(stopped).collect();
+        if !reasons.is_empty() {
+            return Err(failed(format!("nothing was changed. {}", reasons.join("\n"))));
+        }
+        console.plan(plan);
+        if parsed.has("check") {
+            return Ok(0);
+        }
+        let mut watch = super::watch(location)?;
+        plans::commit::write(&host, watch.seen.cib.clone().into(), &proposal)?;
+        watch = super::watch(location)?;
+        while let Some(job) = Relocation::of(&watch.seen.cib) {
+            watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
+            watch.next()?;
+        }
+        watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
+        let mut problems = Vec::new();
+        for outcome in &plan.in_the_end {
+            let Some(service) = watch.seen.model.resource(&outcome.resource) else { continue };
+            let is_reached = |to: &Location| {
+                let is_promoted = |role| role == ResourceRole::Promoted;
+                (service.instances.iter())
+                    .any(|it| it.node == to.node && is_promoted(it.role) == is_promoted(to.role))
+            };
+            let promoted = outcome.to.iter().find(|it| it.role == ResourceRole::Promoted);
+            let Some(place) = promoted.or(outcome.to.first()) else { continue };
+            let verb = if promoted.is_some() { "is promoted" } else { "runs" };
+            match outcome.to.iter().find(|to| !is_reached(to)) {
+                None => console.line(&format!("{} {verb} on {}.", service.id, place.node)),
+                Some(to) => {
+                    let why = watch.seen.explain(service).why;
+                    problems.push(format!("{} has not arrived on {}. {why}", service.id, to.node));
+                }
+            }
+        }
+        if problems.is_empty() { Ok(0) } else { Err(failed(problems.join("\n"))) }
+    })
+}

@@ -1,0 +1,49 @@
+//! Lists the constraints that moves and bans have left, with their age.
+
+use cib::journal::Journal;
+use status::model::Time;
+use xml::Element;
+
+use crate::moves;
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Leftover {
+    pub id: String,
+    pub resource: String,
+    pub node: Option<String>,
+    pub is_ban: bool,
+    /// When this node recorded the constraint. `None` if its change journal does not have that.
+    pub since: Option<Time>,
+    /// When it expires, as the constraint states it.
+    pub until: Option<String>,
+}
+
+impl Leftover {
+    /// What the constraint does, to follow the resource's id.
+    pub fn effect(&self) -> String {
+        let verb = if self.is_ban { "is banned from" } else { "is pinned to" };
+        let until = self.until.as_ref().map(|end| format!(" until {end}")).unwrap_or_default();
+        format!("{verb} {}{until}", self.node.as_deref().unwrap_or("some nodes"))
+    }
+}
+
+/// `journal` is called only if there is such a constraint.
+pub fn list(cib: &Element, journal: impl FnOnce() -> Option<Journal>) -> Vec<Leftover> {
+    let journal = std::cell::LazyCell::new(journal);
+    let all = cib.at(&["configuration", "constraints"]).into_iter().flat_map(Element::children);
+    let leftover = |constraint: &Element| {
+        let id = constraint.id()?;
+        let find =
+            |name: &str| constraint.descendants().find_map(|it| it.get(name)).map(str::to_owned);
+        let change = journal.as_ref().and_then(|it| it.last_change_of(id));
+        Some(Leftover {
+            id: id.to_owned(),
+            resource: find("rsc")?,
+            node: find("node").or_else(|| find("value")),
+            is_ban: find("score").is_some_and(|it| it.starts_with('-')),
+            since: change.and_then(|it| status::clock::from_ctime(&it.written)).map(Time::from_s),
+            until: find("end"),
+        })
+    };
+    all.filter(|it| moves::is_temporary(it)).filter_map(leftover).collect()
+}

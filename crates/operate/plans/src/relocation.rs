@@ -1,0 +1,156 @@
+//! A move that leaves no constraint: the job that removes it when the resource has arrived.
+
+use admin::moves::is_temporary;
+use serde::{Deserialize, Serialize};
+use status::jobs::Job;
+use status::model::Time;
+use xml::Element;
+
+use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::{QUIET, Step, after};
+use crate::{Seen, staying};
+
+const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
+/// The constraints are removed after this time, even if the cluster is not idle.
+const TIMEOUT_S: u32 = 3600;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Relocation {
+    /// The constraints of all moves in progress, as XML. One that was edited since stays.
+    constraints: Vec<String>,
+    deadline: Time,
+}
+
+impl Job for Relocation {
+    const NAME: &str = "move";
+
+    fn summary(&self) -> String {
+        "A move is in progress; its constraint ends with it.".into()
+    }
+}
+
+fn constraints(cib: &Element) -> impl Iterator<Item = &Element> {
+    cib.at(&CONSTRAINTS).into_iter().flat_map(Element::children).filter(|it| is_temporary(it))
+}
+
+fn text(constraint: &Element) -> String {
+    let mut sorted = constraint.clone();
+    sorted.sort_attrs();
+    sorted.to_text()
+}
+
+impl Relocation {
+    /// Makes the constraints temporary that `moved` has and `seen` lacks. Returns a note.
+    ///
+    /// # Errors
+    /// The resource would not stay on its new node without them.
+    pub(crate) fn begin(
+        seen: &Seen,
+        moved: &mut Element,
+        resource: &str,
+    ) -> Result<Option<String>> {
+        let mut all = Relocation::of(moved).map(|it| it.constraints).unwrap_or_default();
+        let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
+        all.extend(constraints(moved).filter(is_new).map(text));
+        let job = Relocation { constraints: all, deadline: after(seen.now, TIMEOUT_S) };
+        let mut later = Element::clone(&staying::reaction(moved).end.cib);
+        job.end(&mut later);
+        let needs_default = staying::hold(&mut later);
+        let is_part = |id: &str| {
+            let parents = std::iter::successors(seen.model.resource(id), |it| {
+                seen.model.resource(it.parent.as_ref()?)
+            });
+            parents.into_iter().any(|it| it.id == resource)
+        };
+        if let Some((_, node)) = staying::moves(&later).into_iter().find(|(id, _)| is_part(id)) {
+            let detail = format!(
+                "{resource} would move back to {node} when the move ends, because its scores there \
+                 outweigh its resource-stickiness. Nothing was changed."
+            );
+            return Err(Error::new(ErrorKind::Refused, detail).with_help(
+                "Raise its resource-stickiness, or change its preference. `crm resource move` keeps \
+                 it there with a constraint.",
+            ));
+        }
+        if needs_default {
+            staying::add_default(moved);
+        }
+        job.store(moved);
+        Ok(needs_default.then(|| staying::NOTE.to_owned()))
+    }
+
+    fn end(&self, cib: &mut Element) {
+        Relocation::remove(cib);
+        if let Some(all) = cib.at_mut(&CONSTRAINTS) {
+            all.retain_children(|it| !is_temporary(it) || !self.constraints.contains(&text(it)));
+        }
+    }
+
+    pub fn next(&self, seen: &Seen) -> Step {
+        match seen.is_idle_for(QUIET) || seen.model.status.live && seen.now >= self.deadline {
+            true => Step::edit(seen, |cib| self.end(cib)),
+            false => Step::Wait(seen.activity()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use admin::review::Force;
+    use admin::source::CibLocation;
+
+    use super::*;
+    use crate::fixture::{running, seen, settled};
+    use crate::{Local, Op, propose};
+
+    /// The CIB when the move is over.
+    fn moved(cluster: &str, resource: &str, to: Option<&str>) -> Result<Element> {
+        let cib = running(cluster);
+        let host = Local(CibLocation { file: Some(String::new()), ..CibLocation::local() });
+        let op = Op::Relocate { resource: resource.into(), to: to.map(str::to_owned) };
+        let proposal = propose(&host, &cib, vec![op], Force::No, &|| false)?;
+        let committed = cib::merge::merge(&proposal.read, &proposal.wanted, &cib).unwrap();
+        let job = Relocation::of(&committed).unwrap();
+        assert!(matches!(job.next(&seen(&committed)), Step::Wait(_)));
+        let idle = Seen { idle_for: Some(QUIET), ..seen(&settled(&committed, &[])) };
+        let Step::Change(_, end) = job.next(&idle) else { panic!("the move does not end") };
+        Ok(settled(&end, &[]))
+    }
+
+    #[test]
+    fn a_move_removes_only_its_own_constraint() {
+        let cluster =
+            "primitive a ocf:t:A\nprimitive b ocf:t:B\nlocation cli-ban-b-on-n3 b -inf: n3";
+        for (to, expected) in [(Some("n2"), "n2"), (None, "n")] {
+            let end = moved(cluster, "a", to).unwrap();
+            let node = seen(&end).model.resource("a").unwrap().instances[0].node.clone();
+            assert!(node.starts_with(expected) && node != "n1", "{node}");
+            assert_eq!(
+                Vec::from_iter(constraints(&end).filter_map(Element::id)),
+                ["cli-ban-b-on-n3"]
+            );
+            assert!(!status::jobs::has_any(&end));
+        }
+    }
+
+    #[test]
+    fn a_promotable_clone_moves_its_promoted_role() {
+        let cluster = "primitive db ocf:t:Db\nclone ha db meta promotable=true\n\
+                       node n1 attributes master-db=10\nnode n2 attributes master-db=5";
+        let error = moved(cluster, "ha", Some("n2")).unwrap_err();
+        assert!(error.detail.starts_with("ha would move back to n1"), "{error}");
+        let end =
+            moved(&format!("{cluster}\nrsc_defaults resource-stickiness=100"), "ha", Some("n2"));
+        let model = seen(&end.unwrap()).model;
+        assert_eq!(
+            model.resource("db").unwrap().instances[1].role,
+            status::model::ResourceRole::Promoted
+        );
+    }
+
+    #[test]
+    fn a_resource_that_would_move_back_does_not_move() {
+        let error = moved("primitive a ocf:t:A\nlocation l a 50: n1", "a", Some("n2")).unwrap_err();
+        assert!(error.detail.starts_with("a would move back to n1"), "{error}");
+    }
+}
