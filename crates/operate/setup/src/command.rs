@@ -9,6 +9,7 @@ use doctor::token;
 use crate::code::{self, JoinCode};
 use crate::message::Role;
 use crate::remove::Progress;
+use crate::rotate::{self, Ring};
 use crate::{
     create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
@@ -62,6 +63,11 @@ pub(crate) fn command() -> Command {
         ]),
         cli::command("rename", "rename the cluster")
             .arg(operand("NAME", "the new name").required(true)),
+        cli::command(
+            "rotate-key",
+            "replace the cluster key on all nodes, and encrypt a clear ring",
+        )
+        .arg(yes()),
         cli::command(
             "add-fence",
             "test a fence device and add it, or suggest devices for this host",
@@ -195,10 +201,17 @@ fn perform(args: &Args) -> Result<(), String> {
             Ok(())
         }
         "leave" => leave(args),
-        "remove" => remove::remove_nodes(&args.words, args.force, &|progress| match progress {
-            Progress::Removed(name) => println!("{name} is no node of this cluster any more"),
-            Progress::Warning(text) => eprintln!("quorate cluster: warning: {text}"),
-        }),
+        "remove" => {
+            remove::remove_nodes(&args.words, args.force, &|progress| match progress {
+                Progress::Removed(name) => println!("{name} is no node of this cluster any more"),
+                Progress::Warning(text) => eprintln!("quorate cluster: warning: {text}"),
+            })?;
+            eprintln!(
+                "A removed host may still have the cluster key. To replace it: quorate cluster rotate-key"
+            );
+            Ok(())
+        }
+        "rotate-key" => rotate_key(args),
         "rename" => {
             rename::rename(first)?;
             println!("the cluster is called {first} from its next start on");
@@ -208,6 +221,30 @@ fn perform(args: &Args) -> Result<(), String> {
         "member" => member::run(),
         _ => join_listener::run(),
     }
+}
+
+fn rotate_key(args: &Args) -> Result<(), String> {
+    let ring = rotate::rotate(|ring| {
+        println!(
+            "A new cluster key has these effects:\n  \
+             All API tokens become invalid. Remove them and add new ones with `quorate token`.\n  \
+             The page gets a new certificate authority. Import it again from `quorate web ca`.\n  \
+             Your own certificates and the Pacemaker Remote key do not change."
+        );
+        if ring == Ring::BecomesEncrypted {
+            println!("  The ring is not encrypted now, and will use aes256.");
+        }
+        if args.yes { Ok(()) } else { confirm("Replace the key on all nodes") }
+    })?;
+    println!(
+        "{}",
+        match ring {
+            Ring::StaysClear =>
+                "All nodes have the new key. The ring is not encrypted, because only the transport knet can encrypt.",
+            _ => "All nodes have the new key, and the ring is encrypted with it.",
+        }
+    );
+    Ok(())
 }
 
 fn usage_error(reason: &str) -> i32 {

@@ -67,6 +67,22 @@ pub enum CommitMessage {
     RequestMeasurements,
     /// The reply to `RequestMeasurements`: the values of [`corosync_client::measurements`], by cmap key.
     Measurements(BTreeMap<String, u64>),
+    /// Asks all nodes for a fresh public key.
+    RequestShare,
+    /// The reply to `RequestShare`.
+    Share(Vec<u8>),
+    /// The cluster key that the sender's next `Propose` also stages, once for each share.
+    NewKey(Vec<SealedKey>),
+    /// The sender has made the engines load the new key.
+    KeyLoaded,
+}
+
+/// A key that is encrypted for the public key `to`, with the public key `from`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SealedKey {
+    pub from: Vec<u8>,
+    pub to: Vec<u8>,
+    pub key: Vec<u8>,
 }
 
 /// An input of a [`Participant`].

@@ -36,6 +36,8 @@ pub(crate) struct Group {
     ring: Vec<NodeId>,
     /// The processes in the group.
     peers: Vec<Peer>,
+    /// While the cluster key is replaced, the nodes' files differ. The old key then signs.
+    pub(crate) old_key: Option<Vec<u8>>,
 }
 
 /// Returns the HMAC key and the data to sign.
@@ -43,22 +45,22 @@ pub(crate) struct Group {
 /// Unprivileged users may be able to join the group, but only root can read corosync's key
 /// (`authkey`). The sender's identity is signed too, so that other processes cannot replay a
 /// message.
-fn mac_input(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
-    let key = hmac::Key::new(hmac::HMAC_SHA256, &machine::ring_key());
+fn mac_input(key: &[u8], from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, key);
     let from = [from.node.0.to_be_bytes(), from.pid.to_be_bytes()].concat();
     (key, [&from, bytes].concat())
 }
 
 /// Prefixes the payload with its HMAC.
-fn sign(from: Peer, bytes: &[u8]) -> Vec<u8> {
-    let (key, text) = mac_input(from, bytes);
+fn sign(key: &[u8], from: Peer, bytes: &[u8]) -> Vec<u8> {
+    let (key, text) = mac_input(key, from, bytes);
     [hmac::sign(&key, &text).as_ref(), bytes].concat()
 }
 
 /// Returns the payload if its HMAC is valid.
-fn verify(from: Peer, message: &[u8]) -> Option<&[u8]> {
+fn verify<'a>(key: &[u8], from: Peer, message: &'a [u8]) -> Option<&'a [u8]> {
     let (tag, bytes) = message.split_at_checked(MAC_LENGTH)?;
-    let (key, text) = mac_input(from, bytes);
+    let (key, text) = mac_input(key, from, bytes);
     hmac::verify(&key, &text, tag).ok().map(|()| bytes)
 }
 
@@ -73,7 +75,7 @@ impl Group {
         let own = Peer { node: cpg.local_get().map_err(corosync_error)?, pid: std::process::id() };
         retry(100, Duration::from_millis(50), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))
             .map_err(corosync_error)?;
-        let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new() };
+        let mut group = Group { cpg, own, ring: Vec::new(), peers: Vec::new(), old_key: None };
         let until = Instant::now() + JOIN_TIMEOUT;
         while group.ring.is_empty() || !group.peers.contains(&own) {
             group.next(Some(until))?.ok_or(
@@ -87,7 +89,7 @@ impl Group {
     /// Sends to all members, including this process.
     pub(crate) fn send(&mut self, message: &CommitMessage) -> Result<(), String> {
         let bytes = serde_json::to_vec(message).map_err(|error| error.to_string())?;
-        let message = sign(self.own, &bytes);
+        let message = sign(&self.key(), self.own, &bytes);
         retry(200, Duration::from_millis(20), || self.cpg.mcast(&[&message]))
             .map_err(corosync_error)
     }
@@ -115,7 +117,7 @@ impl Group {
             Event::Deliver { node, pid, message, .. } => {
                 let from = Peer { node, pid };
                 // Ignore unknown messages, which a newer release may send.
-                let message = serde_json::from_slice(verify(from, &message)?).ok()?;
+                let message = serde_json::from_slice(verify(&self.key(), from, &message)?).ok()?;
                 Some(GroupEvent::Message(from, message))
             }
             Event::TotemConfchg { members, .. } => {
@@ -131,6 +133,14 @@ impl Group {
                 Some(GroupEvent::PeersLeft(left.iter().map(peer).collect()))
             }
         }
+    }
+
+    fn key(&self) -> Vec<u8> {
+        self.old_key.clone().unwrap_or_else(machine::ring_key)
+    }
+
+    pub(crate) fn has_peer(&self, peer: Peer) -> bool {
+        self.peers.contains(&peer)
     }
 
     /// Whether the node is in the ring.
@@ -179,7 +189,10 @@ impl Group {
         result
     }
 
-    fn check_all_reachable(&self, nodes: &BTreeMap<NodeId, String>) -> Result<(), String> {
+    pub(crate) fn check_all_reachable(
+        &self,
+        nodes: &BTreeMap<NodeId, String>,
+    ) -> Result<(), String> {
         let names = |missing: &dyn Fn(NodeId) -> bool| {
             let missing = nodes.iter().filter(|(id, _)| missing(**id));
             missing.map(|(_, name)| name.as_str()).collect::<Vec<_>>().join(", ")
@@ -244,12 +257,12 @@ mod tests {
     #[test]
     fn forged_and_replayed_messages_are_rejected() {
         let from = Peer { node: NodeId(1), pid: 7 };
-        let message = sign(from, b"leave");
-        assert_eq!(verify(from, &message), Some(&b"leave"[..]));
-        assert_eq!(verify(Peer { pid: 8, ..from }, &message), None);
-        assert_eq!(verify(from, b"leave"), None);
+        let message = sign(b"k", from, b"leave");
+        assert_eq!(verify(b"k", from, &message), Some(&b"leave"[..]));
+        assert_eq!(verify(b"k", Peer { pid: 8, ..from }, &message), None);
+        assert_eq!(verify(b"k", from, b"leave"), None);
         let mut other = message.clone();
         other[MAC_LENGTH] ^= 1;
-        assert_eq!(verify(from, &other), None);
+        assert_eq!(verify(b"k", from, &other), None);
     }
 }

@@ -58,7 +58,7 @@ pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, Lay
     Ok(layout::links(&all, &is_host_only, first.as_deref(), v6))
 }
 
-fn key_path(conf: &[u8]) -> String {
+pub(crate) fn key_path(conf: &[u8]) -> String {
     let named = Conf::parse(conf).ok().and_then(|conf| conf.get("totem.keyfile").ok()?.pop());
     named.unwrap_or_else(|| key::PATH.to_owned())
 }

@@ -10,9 +10,10 @@ use base::NodeId;
 use corosync_conf::file;
 use qb::mainloop::now;
 
-use crate::conf_commit::{CommitMessage, Input, Output, Participant};
+use crate::conf_commit::{CommitMessage, Input, Output, Participant, Peer};
 use crate::files::{FileTransaction, NewFile};
 use crate::group::{Group, GroupEvent};
+use crate::key_exchange::Share;
 use crate::machine;
 use crate::message::Files;
 
@@ -23,8 +24,22 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 struct StagedConf(Option<FileTransaction>);
 
+/// This node's part in `quorate cluster rotate-key`.
+struct Rotation {
+    coordinator: Peer,
+    share: Option<Share>,
+    /// Set by `NewKey`. The inner value is `None` if this node cannot decrypt the key.
+    key: Option<Option<Vec<u8>>>,
+    is_loaded: bool,
+}
+
 impl StagedConf {
-    fn stage(&mut self, old: &[u8], new: Vec<u8>) -> Result<(), String> {
+    fn stage(
+        &mut self,
+        old: &[u8],
+        new: Vec<u8>,
+        key: Option<&Option<Vec<u8>>>,
+    ) -> Result<(), String> {
         self.0 = None;
         if file::read()? != old {
             return Err(format!(
@@ -33,10 +48,14 @@ impl StagedConf {
                 file::PATH
             ));
         }
-        let files = Files { conf: new, ..machine::files()? };
+        let mut files = Files { conf: new, ..machine::files()? };
+        let mut new_files = vec![NewFile::new(file::PATH.path(), &files.conf, 0o644)];
+        if let Some(key) = key {
+            files.ring_key = key.clone().ok_or("cannot decrypt the new key; repeat the command")?;
+            new_files.push(NewFile::new(machine::key_path(&files.conf), &files.ring_key, 0o400));
+        }
         machine::check(&files)?;
-        let new_file = NewFile::new(file::PATH.path(), &files.conf, 0o644);
-        self.0 = Some(FileTransaction::stage(&[new_file])?);
+        self.0 = Some(FileTransaction::stage(&new_files)?);
         Ok(())
     }
 
@@ -55,13 +74,17 @@ fn perform(
     group: &mut Group,
     participant: &mut Participant,
     staged: &mut StagedConf,
+    rotation: Option<&Rotation>,
     input: Input,
 ) -> Result<(), String> {
+    let is_sender =
+        |it: &&Rotation| matches!(&input, Input::Message(from, _) if *from == it.coordinator);
+    let key = rotation.filter(is_sender).and_then(|it| it.key.as_ref());
     participant.handle_input(now(), input);
     while let Some(output) = participant.poll_output() {
         match output {
             Output::Stage { old, new } => {
-                let result = staged.stage(&old, new);
+                let result = staged.stage(&old, new, key);
                 participant.handle_input(now(), Input::Staged(result));
             }
             Output::Apply => participant.handle_input(now(), Input::Applied(staged.apply())),
@@ -115,6 +138,7 @@ pub(crate) fn run() -> Result<(), String> {
     let own = group.own.node;
     let mut participant = Participant::new(own);
     let mut staged = StagedConf::default();
+    let mut rotation: Option<Rotation> = None;
     let (failed, failures) = channel();
     loop {
         let group_event = group.next(Some(Instant::now() + POLL_INTERVAL))?;
@@ -134,14 +158,41 @@ pub(crate) fn run() -> Result<(), String> {
             Some(GroupEvent::Message(_, CommitMessage::RequestMeasurements)) => {
                 group.send(&CommitMessage::Measurements(doctor::measurements_keys()))?;
             }
+            // A second command gets no share until the first has ended, and so fails.
+            Some(GroupEvent::Message(coordinator, CommitMessage::RequestShare))
+                if rotation.is_none() =>
+            {
+                let share = Share::new();
+                share
+                    .iter()
+                    .try_for_each(|it| group.send(&CommitMessage::Share(it.public.clone())))?;
+                group.old_key = Some(machine::ring_key());
+                rotation = Some(Rotation { coordinator, share, key: None, is_loaded: false });
+            }
+            Some(GroupEvent::Message(from, CommitMessage::NewKey(sealed))) => {
+                let own = rotation.as_mut().filter(|it| it.coordinator == from);
+                own.into_iter()
+                    .for_each(|it| it.key = Some(it.share.take().and_then(|it| it.open(&sealed))));
+            }
+            Some(GroupEvent::Message(from, CommitMessage::KeyLoaded)) => {
+                rotation.iter_mut().for_each(|it| it.is_loaded |= it.coordinator == from);
+            }
             Some(GroupEvent::Message(from, message)) => {
                 let input = Input::Message(from, message);
-                perform(&mut group, &mut participant, &mut staged, input)?;
+                perform(&mut group, &mut participant, &mut staged, rotation.as_ref(), input)?;
             }
             Some(GroupEvent::PeersLeft(peers)) => {
                 for peer in peers {
                     let input = Input::PeerLeft(peer);
-                    perform(&mut group, &mut participant, &mut staged, input)?;
+                    perform(&mut group, &mut participant, &mut staged, None, input)?;
+                    if let Some(ended) = rotation.take_if(|it| it.coordinator == peer) {
+                        // If the files had a key that the engines do not use, a node could not
+                        // rejoin after a restart.
+                        let is_replaced = group.old_key.take() != Some(machine::ring_key());
+                        if is_replaced && !ended.is_loaded {
+                            crate::group::reload().unwrap_or_else(|why| eprintln!("{why}"));
+                        }
+                    }
                 }
             }
             Some(GroupEvent::RingChanged) | None => {}

@@ -46,6 +46,7 @@ mod remote;
 mod remote_admin;
 mod report;
 mod resources;
+mod rotation;
 mod safeguards;
 mod score;
 mod services;
@@ -72,6 +73,7 @@ const SCENARIOS: &[Scenario] = &[
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
+    ("rotate-key", "a running ring gets its first key, then another", rotation::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
     ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
@@ -134,6 +136,7 @@ const NOT_ON_PLAIN_HOSTS: &str = "run it without --plain, on a machine that allo
 const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
+    ("rotate-key", "a second network"),
     ("nozzle", "network devices"),
     ("pload", "Debian's engine at its fixed paths"),
     ("mixed", "network links that can be cut, and Debian's engine"),

@@ -1,0 +1,136 @@
+//! `quorate cluster rotate-key`: replaces the cluster key on all nodes of a running cluster.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use base::NodeId;
+use corosync_conf::text::Conf;
+use corosync_conf::{file, key};
+use ring::rand::{SecureRandom, SystemRandom};
+
+use crate::conf_commit::{CommitMessage, Peer};
+use crate::group::{self, Group, GroupEvent};
+use crate::{key_exchange, machine, nodes};
+
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The engines need three messages to switch keys; the old key is valid until then.
+const SWITCH_TIME: Duration = Duration::from_secs(1);
+
+/// What the new key means for the ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ring {
+    StaysEncrypted,
+    BecomesEncrypted,
+    /// Only knet can encrypt.
+    StaysClear,
+}
+
+/// The `corosync.conf` that goes with a new key.
+fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), String> {
+    let mut conf = Conf::parse(old).map_err(|error| error.to_string())?;
+    let value = |name: &str| conf.get(&format!("totem.{name}")).ok()?.pop();
+    if value("key").is_some() {
+        return Err("corosync.conf contains the key itself (`totem.key`); move it into the file \
+                    /etc/corosync/authkey on all nodes first"
+            .into());
+    }
+    if value("transport").is_some_and(|it| it != "knet") {
+        return Ok((old.to_vec(), Ring::StaysClear));
+    }
+    let is_on = value("secauth").is_some_and(|it| it == "on");
+    if value("crypto_cipher").map_or(is_on, |it| it != "none") {
+        return Ok((old.to_vec(), Ring::StaysEncrypted));
+    }
+    let lacks_hash = value("crypto_hash").is_none_or(|it| it == "none");
+    conf.set("totem.crypto_cipher", "aes256").map_err(|error| error.to_string())?;
+    if lacks_hash {
+        conf.set("totem.crypto_hash", "sha256").map_err(|error| error.to_string())?;
+    }
+    Ok((conf.text(), Ring::BecomesEncrypted))
+}
+
+/// Sends `request`, and returns what `read` finds in the reply of each node. The error names the
+/// nodes that have not replied.
+fn ask<T>(
+    group: &mut Group,
+    nodes: &BTreeMap<NodeId, String>,
+    request: &CommitMessage,
+    read: impl Fn(CommitMessage) -> Option<T>,
+) -> Result<Result<Vec<(Peer, T)>, String>, String> {
+    group.send(request)?;
+    let (until, mut missing, mut replies) =
+        (Instant::now() + REPLY_TIMEOUT, nodes.clone(), Vec::new());
+    while !missing.is_empty() {
+        match group.next(Some(until))? {
+            Some(GroupEvent::Message(from, message)) => {
+                let reply = read(message).filter(|_| missing.remove(&from.node).is_some());
+                replies.extend(reply.map(|reply| (from, reply)));
+            }
+            Some(_) => {}
+            None => return Ok(Err(Vec::from_iter(missing.into_values()).join(", "))),
+        }
+    }
+    Ok(Ok(replies))
+}
+
+/// `confirm` can still cancel the change.
+pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result<Ring, String> {
+    let old = file::read()?;
+    let ((new, ring), nodes) = (encrypted(&old)?, nodes::from_conf(&old)?);
+    confirm(ring)?;
+    let mut key = vec![0; key::SIZE];
+    let no_key = || "cannot generate a key: the kernel returned no random data".to_owned();
+    SystemRandom::new().fill(&mut key).map_err(|_| no_key())?;
+    let mut group = Group::join()?;
+    group.check_all_reachable(&nodes)?;
+    group.old_key = Some(machine::ring_key());
+    let share = |reply| if let CommitMessage::Share(share) = reply { Some(share) } else { None };
+    let shares =
+        ask(&mut group, &nodes, &CommitMessage::RequestShare, share)?.map_err(|names| {
+            format!(
+                "no reply from {names}; nothing was changed. Check that quorate-member runs this \
+             release there, that the node has the same key, and that no other rotation is running"
+            )
+        })?;
+    let sealed: Option<_> = shares.iter().map(|(_, it)| key_exchange::seal(&key, it)).collect();
+    group.send(&CommitMessage::NewKey(sealed.ok_or_else(no_key)?))?;
+    // A restarted participant has lost the new key, and would stage only corosync.conf.
+    group.change(&old, &new, &[], &mut |group| {
+        let has_all = shares.iter().all(|(peer, _)| group.has_peer(*peer));
+        has_all
+            .then_some(())
+            .ok_or("quorate-member has restarted on a node; repeat the command".into())
+    })?;
+    group::reload()?;
+    group.send(&CommitMessage::KeyLoaded)?;
+    std::thread::sleep(SWITCH_TIME);
+    let is_alive = |reply| matches!(reply, CommitMessage::Measurements(_)).then_some(());
+    ask(&mut group, &nodes, &CommitMessage::RequestMeasurements, is_alive)?.map_err(|names| {
+        format!("all nodes have the new key, but {names} no longer replies; see `journalctl -u corosync` there")
+    })?;
+    Ok(ring)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_clear_knet_ring_gets_new_settings() {
+        let conf = |line: &str| format!("totem {{\n    version: 2\n    {line}\n}}\n").into_bytes();
+        for (line, ring) in [
+            ("crypto_cipher: aes128", Ring::StaysEncrypted),
+            ("secauth: on", Ring::StaysEncrypted),
+            ("transport: udpu", Ring::StaysClear),
+        ] {
+            assert_eq!(encrypted(&conf(line)), Ok((conf(line), ring)));
+        }
+        for (line, hash) in [("secauth: off", "sha256"), ("crypto_hash: sha512", "sha512")] {
+            let (new, ring) = encrypted(&conf(line)).unwrap();
+            let new = String::from_utf8(new).unwrap();
+            assert!(new.contains("crypto_cipher: aes256") && new.contains(hash), "{new}");
+            assert_eq!(ring, Ring::BecomesEncrypted);
+        }
+        assert!(encrypted(&conf("key: abc")).is_err());
+    }
+}
