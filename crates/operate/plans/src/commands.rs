@@ -33,6 +33,7 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
             add("crm resource ban", &[Some(resource), node.as_ref(), until.map(lifetime).as_ref()]);
         }
+        Op::Relocate { resource, to } => add("quorate move", &[Some(resource), to.as_ref()]),
         Op::Clear { resource, node } => add("crm resource clear", &[Some(resource), node.as_ref()]),
         Op::Cleanup { resource: None, node: Some(node) } => {
             add("crm_resource --cleanup -N", &[Some(node)]);
@@ -42,6 +43,8 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         }
         Op::Standby { node, .. } => add("crm node standby", &[Some(node)]),
         Op::Online { node } => add("crm node online", &[Some(node)]),
+        Op::Drain { node } => add("quorate drain", &[Some(node)]),
+        Op::Undrain { node } => add("quorate undrain", &[Some(node)]),
         Op::Maintenance { node, .. } => add("crm node maintenance", &[Some(node)]),
         Op::Ready { node } => add("crm node ready", &[Some(node)]),
         Op::Fence { node, action: Some(FenceAction::Off), .. } => {
@@ -76,6 +79,8 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         }
         Op::Configure { replace: true, .. } => add("crm configure load replace FILE", &[]),
         Op::Configure { .. } => add("crm configure load update FILE", &[]),
+        Op::Apply { prune: true, .. } => add("quorate apply --prune FILE", &[]),
+        Op::Apply { .. } => add("quorate apply FILE", &[]),
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),
     }
     words.join(" ")

@@ -1,18 +1,21 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Options, Section, configure};
+use crate::{Effect, FenceAction, Host, Op, Options, Section, Seen, configure, declared, turns};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
 use admin::params::{self, Kind, Parameter};
+use admin::review::Force;
 use admin::source::Source;
 use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
 use status::model::{ResourceRole, Time};
+use status::turn::Stage;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
+use crate::relocation::Relocation;
 use status::secrets::{HIDDEN, Secrets};
 
 /// The client name for edits of the copy.
@@ -28,8 +31,11 @@ pub(crate) struct Draft<'a> {
     pub real: &'a Element,
     /// What the caller may read, with the operations so far.
     pub cib: Element,
+    pub force: Force,
     pub effects: Vec<Effect>,
     pub warnings: Vec<String>,
+    /// What the operations are meant to achieve, if they do not say that themselves.
+    pub goals: Vec<Op>,
 }
 
 fn refused(why: impl ToString) -> Error {
@@ -63,17 +69,21 @@ impl Draft<'_> {
             Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
                 (Some(resource), node.as_ref(), *until)
             }
-            Op::Clear { resource, node } => (Some(resource), node.as_ref(), None),
+            Op::Clear { resource, node } | Op::Relocate { resource, to: node } => {
+                (Some(resource), node.as_ref(), None)
+            }
             Op::Cleanup { resource, node } | Op::Set { resource, node, .. } => {
                 (resource.as_ref(), node.as_ref(), None)
             }
             Op::Standby { node, .. }
             | Op::Online { node }
+            | Op::Drain { node }
+            | Op::Undrain { node }
             | Op::Maintenance { node, .. }
             | Op::Ready { node }
             | Op::Fence { node, .. }
             | Op::ConfirmOff { node, .. } => (None, Some(node), None),
-            Op::Configure { .. } | Op::Undo { .. } => (None, None, None),
+            Op::Configure { .. } | Op::Apply { .. } | Op::Undo { .. } => (None, None, None),
         };
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
         let ids = || {
@@ -88,7 +98,8 @@ impl Draft<'_> {
         }
         let nodes = nodes::all(&self.cib);
         if let Some(name) = node.filter(|name| !nodes.iter().any(|known| known.name == **name)) {
-            let member = if matches!(op, Op::Move { .. }) { "to" } else { "node" };
+            let member =
+                if matches!(op, Op::Move { .. } | Op::Relocate { .. }) { "to" } else { "node" };
             let known = nodes.iter().map(|node| node.name.as_str());
             return Err(Error::unknown("node", name, known).at(format!("{at}/{member}")));
         }
@@ -139,6 +150,31 @@ impl Draft<'_> {
                 self.end_transient_mode(op)?;
                 self.edit_node(op)
             }
+            Op::Relocate { resource, to } => {
+                let seen = self.seen()?;
+                let is_promotable = seen.model.resource(resource).is_some_and(|it| it.promotable);
+                let role = is_promotable.then_some(ResourceRole::Promoted);
+                let goal =
+                    Op::Move { resource: resource.clone(), to: to.clone(), role, until: None };
+                self.edit_resource(&goal)?;
+                self.warnings.extend(Relocation::begin(&seen, &mut self.cib, resource)?);
+                self.goals.push(goal);
+                Ok(())
+            }
+            Op::Drain { node } => self.drain(node),
+            Op::Undrain { node } => {
+                let seen = self.seen()?;
+                if !turns::is_online(&seen, node) {
+                    return Err(refused(format!(
+                        "{node} is not online. Start the cluster there first."
+                    )));
+                }
+                self.end_transient_mode(&Op::Online { node: node.clone() })?;
+                let (cib, notes) = turns::end_standby(&seen, node, Stage::Returning)?;
+                self.cib = cib;
+                self.warnings.extend(notes);
+                Ok(())
+            }
             Op::Fence { node, action, .. } => {
                 self.host.require_fencing(self.real, node)?;
                 self.warnings.push(fencing_warning(node));
@@ -174,6 +210,16 @@ impl Draft<'_> {
                 self.accept_result(loaded.map_err(|errors| configure::refused(member, errors))?);
                 Ok(())
             }
+            Op::Apply { text, .. } if text.trim().is_empty() => {
+                Err(Error::invalid("/text", "The file is empty. `quorate export` prints one."))
+            }
+            Op::Apply { text, prune, secrets } => {
+                require_storable("/text", text)?;
+                secrets.values().try_for_each(|value| require_storable("/secrets", value))?;
+                let file = declared::File { content: text, prune: *prune, secrets };
+                self.accept_result(declared::apply(self.host, &self.cib, &file, self.secrets)?);
+                Ok(())
+            }
             Op::Undo { change } => {
                 self.accept_result(configure::undo(self.host, &self.cib, *change, self.secrets)?);
                 Ok(())
@@ -181,7 +227,36 @@ impl Draft<'_> {
         }
     }
 
-    fn accept_result(&mut self, (cib, warnings): (Element, Vec<String>)) {
+    /// The state for an operation that stores a job, which ACLs do not provide for.
+    fn seen(&self) -> Result<Seen> {
+        if self.host.restricted(self.real).is_some() {
+            let detail = "This operation is not available under access-control roles.";
+            return Err(
+                Error::new(ErrorKind::Denied, detail).with_help("Use standby or move instead.")
+            );
+        }
+        Ok(Seen::new(self.cib.clone(), self.host.votes(), self.secrets))
+    }
+
+    fn drain(&mut self, node: &str) -> Result<()> {
+        let seen = self.seen()?;
+        self.cib = turns::take(&seen, node, Stage::Drained, turns::DEFAULT_TIMEOUT_S)?;
+        let id = seen.model.node(node).and_then(|it| it.id).filter(|_| self.host.votes().is_some());
+        let votes = id.and_then(admin::problems::votes_of).unwrap_or(1);
+        match turns::obstacle(&seen, node, votes) {
+            Some(why) if self.force == Force::No => {
+                let mut error = refused(format!("Cannot drain {node}. {why}"))
+                    .with_help("Solve that first. An administrator can also force the drain.");
+                error.more.needs_force = true;
+                return Err(error);
+            }
+            why => self.warnings.extend(why),
+        }
+        Ok(())
+    }
+
+    fn accept_result(&mut self, (mut cib, warnings): (Element, Vec<String>)) {
+        status::jobs::keep(&self.cib, &mut cib);
         self.cib = cib;
         self.warnings.extend(warnings);
     }

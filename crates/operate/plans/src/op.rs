@@ -21,7 +21,7 @@ words! {
     Section { Parameter = "parameter", Meta = "meta", }
 }
 
-/// One thing to do. `set`, `configure` and `undo` need the role `administer`, all others `operate`.
+/// One thing to do. `set`, `configure`, `apply` and `undo` need the role `administer`, all others `operate`.
 #[derive(Clone, Debug, PartialEq, Deserialize, ToSchema)]
 #[serde(tag = "op", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Op {
@@ -47,6 +47,12 @@ pub enum Op {
         role: Option<ResourceRole>,
         until: Option<Time>,
     },
+    /// Like `move`, but the cluster removes the constraint when the resource has arrived. It is refused
+    /// if the resource would then move back. A promotable clone moves its promoted role.
+    Relocate {
+        resource: String,
+        to: Option<String>,
+    },
     /// Without `node`, bans the resource from its current node.
     Ban {
         resource: String,
@@ -68,6 +74,14 @@ pub enum Op {
         reason: Option<String>,
     },
     Online {
+        node: String,
+    },
+    /// Takes the turn for planned work and puts the node in standby, if the cluster can do without it.
+    Drain {
+        node: String,
+    },
+    /// Ends the node's standby. Its turn ends when its replicas are healthy.
+    Undrain {
         node: String,
     },
     Maintenance {
@@ -111,6 +125,16 @@ pub enum Op {
         #[serde(default)]
         objects: Vec<String>,
     },
+    /// Makes the configuration equal to `text`, in the `crm` language or XML, as `quorate apply` does.
+    Apply {
+        text: String,
+        /// Also removes what `text` lacks.
+        #[serde(default)]
+        prune: bool,
+        /// The value of each `${secret:NAME}`. One that is missing keeps its current value.
+        #[serde(default)]
+        secrets: BTreeMap<String, String>,
+    },
     Undo {
         change: ChangeNumber,
     },
@@ -153,7 +177,7 @@ pub struct Outcome {
 }
 
 /// A resource that should run but does not.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NotRunning {
     pub resource: String,
     pub why: String,

@@ -10,6 +10,7 @@ use xml::Element;
 
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
+use crate::trial::Limits;
 use status::secrets::{Secrets, without_status};
 
 const LIFETIME_MS: i64 = 600_000;
@@ -24,6 +25,14 @@ pub struct Proposal {
     pub effects: Vec<Effect>,
     /// Where the resources are expected to end.
     pub placement: Placement,
+    /// Set it to put the change on [trial](crate::trial) when it is committed.
+    pub trial: Option<Limits>,
+}
+
+impl Proposal {
+    pub fn changes_configuration(&self) -> bool {
+        !cib::diff::same(&self.read, &self.wanted)
+    }
 }
 
 /// Merges the caller's change, from `read` to `wanted`, into the unfiltered CIB `real`. Checks the
@@ -85,15 +94,16 @@ pub fn propose(
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Proposal> {
     let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
-    let (effects, warnings) = Default::default();
-    let mut draft = Draft { host, secrets: &secrets, real, cib: read.clone(), effects, warnings };
+    let (effects, warnings, goals) = Default::default();
+    let mut draft =
+        Draft { host, secrets: &secrets, real, cib: read.clone(), force, effects, warnings, goals };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
             return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
+    let Draft { cib: mut wanted, effects, mut warnings, goals, .. } = draft;
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
     let changes = describe_change(&read, &wanted, &secrets, Detail::Whole);
@@ -111,7 +121,7 @@ pub fn propose(
     }
     let input = build::input(&read, Time::now().s());
     let Prediction { objects, forecast, report, unmet, warnings: more } =
-        Prediction::new((&read, &wanted), &ops, &effects, input, &secrets);
+        Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
     let all =
         [unmet.clone(), warnings, more].concat().into_iter().map(|text| secrets.redact(&text));
     let mut seen = std::collections::HashSet::new();
@@ -121,7 +131,7 @@ pub fn propose(
         by: host.author(),
         on_version: build::version(real),
         ends_at: Time::from_ms(Time::now().ms() + LIFETIME_MS),
-        undoable: !changes.is_empty(),
+        undoable: !changes.is_empty() && !ops.iter().any(Op::is_job),
         changes,
         objects,
         steps: forecast.steps,
@@ -133,5 +143,14 @@ pub fn propose(
         commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
     };
     let (read, wanted) = (without_status(&read), without_status(&wanted));
-    Ok(Proposal { plan, ops, force, read, wanted, effects, placement: report.placement })
+    Ok(Proposal {
+        plan,
+        ops,
+        force,
+        read,
+        wanted,
+        effects,
+        placement: report.placement,
+        trial: None,
+    })
 }

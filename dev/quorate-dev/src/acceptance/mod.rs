@@ -40,12 +40,14 @@ mod mixed;
 mod monitoring;
 mod nozzle;
 mod pages;
+mod planned;
 mod pload;
 mod progress;
 mod remote;
 mod remote_admin;
 mod report;
 mod resources;
+mod rotation;
 mod safeguards;
 mod score;
 mod services;
@@ -72,6 +74,7 @@ const SCENARIOS: &[Scenario] = &[
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
+    ("rotate-key", "a running ring gets its first key, then another", rotation::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
     ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
@@ -100,6 +103,7 @@ const SCENARIOS: &[Scenario] = &[
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
+    ("planned", "planned work, also when its command or node is lost", planned::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
@@ -136,6 +140,7 @@ const NOT_ON_PLAIN_HOSTS: &str = "run it without --plain, on a machine that allo
 const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
+    ("rotate-key", "a second network"),
     ("nozzle", "network devices"),
     ("pload", "Debian's engine at its fixed paths"),
     ("mixed", "network links that can be cut, and Debian's engine"),

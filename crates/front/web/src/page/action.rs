@@ -53,10 +53,13 @@ verbs! {
     Unmanage = "unmanage",
     Move = "move",
     MovePromoted = "move_promoted",
+    Relocate = "relocate",
     Clear = "clear",
     Cleanup = "cleanup",
     Standby = "standby",
     Online = "online",
+    Drain = "drain",
+    Undrain = "undrain",
     Maintenance = "maintenance",
     Ready = "ready",
     Fence = "fence",
@@ -124,10 +127,16 @@ impl Action {
             (Verb::MovePromoted, Some(node)) => format!("Promote {subject} on {node}"),
             (Verb::Move, None) => format!("Move {subject} to another node"),
             (Verb::MovePromoted, None) => format!("Promote {subject} on another node"),
+            (Verb::Relocate, Some(node)) => {
+                format!("Move {subject} to {node} without a constraint")
+            }
+            (Verb::Relocate, None) => format!("Move {subject} away without a constraint"),
             (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
             (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
             (Verb::Standby, _) => format!("Put {subject} in standby"),
             (Verb::Online, _) => format!("End the standby of {subject}"),
+            (Verb::Drain, _) => format!("Drain {subject}"),
+            (Verb::Undrain, _) => format!("Bring {subject} back"),
             (Verb::Maintenance, _) => format!("Put {subject} in maintenance mode"),
             (Verb::Ready, _) => format!("End the maintenance of {subject}"),
             (Verb::Fence, _) => format!("Fence {subject}"),
@@ -149,10 +158,13 @@ impl Action {
             Verb::MovePromoted => {
                 Op::Move { resource, to: extra, role: Some(ResourceRole::Promoted), until: None }
             }
+            Verb::Relocate => Op::Relocate { resource, to: extra },
             Verb::Clear => Op::Clear { resource, node: None },
             Verb::Cleanup => Op::Cleanup { resource: Some(resource), node: None },
             Verb::Standby => Op::Standby { node, reason: None },
             Verb::Online => Op::Online { node },
+            Verb::Drain => Op::Drain { node },
+            Verb::Undrain => Op::Undrain { node },
             Verb::Maintenance => Op::Maintenance { node, reason: None },
             Verb::Ready => Op::Ready { node },
             // `sure` is filled in here, because the page asks the user to type the node's name

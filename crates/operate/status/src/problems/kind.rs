@@ -86,6 +86,10 @@ kinds! {
     LinkSlow = "link_slow",
     /// A link drops large packets without an error.
     PathMtu = "path_mtu",
+    /// The node that has the turn has failed its work, or has not returned in time.
+    PlannedWorkStuck = "planned_work_stuck",
+    /// A node has the turn for planned work.
+    PlannedWork = "planned_work",
     NodeOffline = "node_offline",
     /// Like `NodeOffline`, in a cluster without Pacemaker.
     NodeAbsent = "node_absent",
@@ -120,8 +124,11 @@ impl Kind {
 
     /// Whether an administrator set this state on purpose.
     pub fn is_intentional(self) -> bool {
-        use Kind::{Maintenance, NodeMaintenance, NodeStandby, ResourceUnmanaged};
-        matches!(self, Maintenance | NodeMaintenance | NodeStandby | ResourceUnmanaged)
+        use Kind::{Maintenance, NodeMaintenance, NodeStandby, PlannedWork, ResourceUnmanaged};
+        matches!(
+            self,
+            Maintenance | NodeMaintenance | NodeStandby | PlannedWork | ResourceUnmanaged
+        )
     }
 }
 

@@ -1,0 +1,171 @@
+//! Tests the commands for planned work, also when the command or its node is lost.
+
+use std::io;
+
+use super::Runner;
+
+const FILE: &str = "primitive web ocf:pacemaker:Dummy params passwd=\"${secret:WEB_PASSWD}\" \
+                    op monitor interval=10s\n\
+                    property stonith-enabled=false\n";
+const APPLY: &str = "quorate apply --settle 1s --yes";
+const HAS_NO_JOB: &str = "! cibadmin -Q | grep quorate-job";
+
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
+    apply(runner)?;
+    maintain(runner)?;
+    moves(runner);
+    lost_node(runner)
+}
+
+fn apply(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.share("good.crm", FILE)?;
+    // The agent cannot create this file, so its start fails on every node.
+    runner.lab.share("bad.crm", &FILE.replace("params", "params state=/nonexistent/web"))?;
+    runner
+        .step(
+            "apply starts a service",
+            1,
+            &format!("WEB_PASSWD=hunter22 {APPLY} /run/lab/good.crm"),
+        )
+        .has(&["+ primitive web", "start web on", "The change is applied."])
+        .lacks(&["hunter22"])
+        .check();
+    runner
+        .step("  a second run changes nothing", 2, &format!("{APPLY} --json /run/lab/good.crm"))
+        .has(&["\"result\":\"unchanged\",\"changed\":false"])
+        .check();
+    let line = "quorate export | quorate apply --check --prune -";
+    runner.step("  nor does the export", 3, line).has(&["Nothing to change."]).check();
+    let line = "quorate apply --check /run/lab/bad.crm; echo status $?";
+    runner.step("  --check reports a difference", 1, line).has(&["status 2"]).check();
+    let line = "quorate apply /run/lab/bad.crm </dev/null";
+    runner.step("  a script needs --yes", 1, line).has(&["Add --yes"]).fails().check();
+    runner
+        .step("the configuration is saved", 1, "cibadmin -Q -o configuration >/run/lab/old")
+        .check();
+    runner
+        .step("a file that breaks the service is reverted", 1, &format!("{APPLY} /run/lab/bad.crm"))
+        .has(&["web: Its start failed on", "The change was reverted, and the services run again."])
+        .fails()
+        .check();
+    is_as_before(runner, 1);
+    Ok(())
+}
+
+fn is_as_before(runner: &mut Runner, host: usize) {
+    let line = format!("{HAS_NO_JOB} && cibadmin -Q -o configuration | diff /run/lab/old -");
+    runner.step("  the configuration is the old one", host, &line).within(90).check();
+    runner
+        .step("  the service runs, without failures", host, "crm_mon -1f")
+        .has(&["web*Started"])
+        .lacks(&["Failed", "fail-count"])
+        .within(30)
+        .check();
+}
+
+fn maintain(runner: &mut Runner) -> io::Result<()> {
+    // The folder is a lock: `mkdir` fails if two nodes work at the same time.
+    let work = "#!/bin/sh -e\nmkdir /run/lab/working\n\
+                if crm_resource -W -r web | grep \"$(crm_node -n)\"; then exit 1; fi\n\
+                crm_node -n >>/run/lab/worked\nsleep 1\nrmdir /run/lab/working\n";
+    runner.lab.share("work", work)?;
+    for n in 1..=3 {
+        let line = format!(
+            "(quorate maintain -- sh -e /run/lab/work; echo status $?) >/run/lab/maintain{n} 2>&1 &"
+        );
+        runner.lab.sh(n, &line)?;
+    }
+    let line = "cat /run/lab/maintain?; echo $(cat /run/lab/maintain? | grep -c 'status 0') ended, $(sort -u /run/lab/worked | wc -l) worked";
+    runner
+        .step("three nodes that start together work one at a time, without the service", 1, line)
+        .has(&["3 ended, 3 worked", "Waiting for the turn, which pacemaker0* has"])
+        .within(180)
+        .check();
+    runner
+        .step("a command fails", 1, "quorate maintain -- false")
+        .has(&["false has failed", "keeps the turn"])
+        .fails()
+        .check();
+    runner
+        .step("  the next node does not start", 2, "quorate maintain -- echo has begun")
+        .has(&["pacemaker02 does not start, because the work on pacemaker01"])
+        .lacks(&["has begun"])
+        .fails()
+        .check();
+    runner
+        .step("  that is a problem", 3, "quorate status problems")
+        .has(&["act*The planned work on pacemaker01 has failed", "quorate undrain pacemaker01"])
+        .fails()
+        .check();
+    runner
+        .step("  undrain ends it", 3, &format!("quorate undrain pacemaker01 && {HAS_NO_JOB}"))
+        .has(&["is back"])
+        .check();
+    let line = "quorate drain pacemaker02 && quorate status; quorate maintain --release && quorate undrain pacemaker02";
+    runner
+        .step(
+            "a node is drained by hand, and its turn released",
+            1,
+            &format!("{line} && {HAS_NO_JOB}"),
+        )
+        .has(&[
+            "pacemaker02 has the turn: it is drained",
+            "The turn of pacemaker02 is released",
+            "is back",
+        ])
+        .check();
+    Ok(())
+}
+
+fn moves(runner: &mut Runner) {
+    let from = runner.host_of(1, "web").unwrap_or(1);
+    let (from, to) = (lab::name(from), lab::name(from % 3 + 1));
+    let is_clean = format!("{HAS_NO_JOB} && ! cibadmin -Q | grep cli-");
+    runner
+        .step("move leaves no constraint", 1, &format!("quorate move web {to} && {is_clean}"))
+        .has(&[&format!("web runs on {to}.")])
+        .check();
+    let line = format!("crm resource ban web {from} && quorate move --check web {from}");
+    runner.step("  --check shows the plan", 1, &line).has(&["- rsc_location cli-ban-web"]).check();
+    runner
+        .step("  the status lists a ban with its age", 2, "quorate status")
+        .has(&[&format!("web is banned from {from} (cli-ban-web-on-{from}, set * ago)")])
+        .any_status()
+        .within(30)
+        .check();
+    let line = format!(
+        "crm resource clear web && crm configure location home web 50: {to} && quorate move web {from}"
+    );
+    runner
+        .step("  a resource that would move back stays", 1, &line)
+        .has(&[&format!("web would move back to {to}")])
+        .fails()
+        .check();
+    runner
+        .step("  and nothing is left", 1, &format!("crm configure delete home && {is_clean}"))
+        .check();
+}
+
+fn lost_node(runner: &mut Runner) -> io::Result<()> {
+    let dc = runner.dc(1).unwrap_or(1);
+    let other = dc % 3 + 1;
+    runner
+        .step("the configuration is saved", dc, "cibadmin -Q -o configuration >/run/lab/old")
+        .check();
+    let line = format!(
+        "WEB_PASSWD=another {APPLY} /run/lab/bad.crm >/run/lab/out 2>&1 & \
+         timeout 60 sh -c 'until grep -qs Committed /run/lab/out; do sleep 0.02; done' && kill -KILL $!"
+    );
+    runner.step("apply is killed after its commit, and its node loses power", dc, &line).check();
+    runner.lab.power_off(dc)?;
+    let line = "quorate changes";
+    runner
+        .step("  another node reverts the change, and records why", other, line)
+        .has(&["The change was reverted. web did not run. Its start failed"])
+        .lacks(&["hunter22", "another"])
+        .within(90)
+        .check();
+    is_as_before(runner, other);
+    Ok(())
+}
