@@ -79,7 +79,8 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 (false, _) => screen::Screen {
                     model: &model,
                     problems: &problems,
-                    readings: &readings, moves: &moves,
+                    readings: &readings,
+                    moves: &moves,
                     has_colour,
                 }
                 .text(part, readings.incidents.last()),

@@ -135,6 +135,31 @@ impl Group {
         }
     }
 
+    /// Sends `request`, and returns what `read` finds in the reply of each node. The error names the
+    /// nodes that have not replied.
+    pub(crate) fn ask<T>(
+        &mut self,
+        nodes: &BTreeMap<NodeId, String>,
+        request: &CommitMessage,
+        timeout: Duration,
+        read: impl Fn(CommitMessage) -> Option<T>,
+    ) -> Result<Result<Vec<(Peer, T)>, String>, String> {
+        self.send(request)?;
+        let (until, mut missing, mut replies) =
+            (Instant::now() + timeout, nodes.clone(), Vec::new());
+        while !missing.is_empty() {
+            match self.next(Some(until))? {
+                Some(GroupEvent::Message(from, message)) => {
+                    let reply = read(message).filter(|_| missing.remove(&from.node).is_some());
+                    replies.extend(reply.map(|reply| (from, reply)));
+                }
+                Some(_) => {}
+                None => return Ok(Err(Vec::from_iter(missing.into_values()).join(", "))),
+            }
+        }
+        Ok(Ok(replies))
+    }
+
     fn key(&self) -> Vec<u8> {
         self.old_key.clone().unwrap_or_else(machine::ring_key)
     }

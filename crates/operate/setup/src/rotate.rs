@@ -1,15 +1,13 @@
 //! `quorate cluster rotate-key`: replaces the cluster key on all nodes of a running cluster.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use base::NodeId;
 use corosync_conf::text::Conf;
 use corosync_conf::{file, key};
 use ring::rand::{SecureRandom, SystemRandom};
 
-use crate::conf_commit::{CommitMessage, Peer};
-use crate::group::{self, Group, GroupEvent};
+use crate::conf_commit::CommitMessage;
+use crate::group::{self, Group};
 use crate::{key_exchange, machine, nodes};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -49,30 +47,6 @@ fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), String> {
     Ok((conf.text(), Ring::BecomesEncrypted))
 }
 
-/// Sends `request`, and returns what `read` finds in the reply of each node. The error names the
-/// nodes that have not replied.
-fn ask<T>(
-    group: &mut Group,
-    nodes: &BTreeMap<NodeId, String>,
-    request: &CommitMessage,
-    read: impl Fn(CommitMessage) -> Option<T>,
-) -> Result<Result<Vec<(Peer, T)>, String>, String> {
-    group.send(request)?;
-    let (until, mut missing, mut replies) =
-        (Instant::now() + REPLY_TIMEOUT, nodes.clone(), Vec::new());
-    while !missing.is_empty() {
-        match group.next(Some(until))? {
-            Some(GroupEvent::Message(from, message)) => {
-                let reply = read(message).filter(|_| missing.remove(&from.node).is_some());
-                replies.extend(reply.map(|reply| (from, reply)));
-            }
-            Some(_) => {}
-            None => return Ok(Err(Vec::from_iter(missing.into_values()).join(", "))),
-        }
-    }
-    Ok(Ok(replies))
-}
-
 /// `confirm` can still cancel the change.
 pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result<Ring, String> {
     let old = file::read()?;
@@ -85,13 +59,14 @@ pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result
     group.check_all_reachable(&nodes)?;
     group.old_key = Some(machine::ring_key());
     let share = |reply| if let CommitMessage::Share(share) = reply { Some(share) } else { None };
-    let shares =
-        ask(&mut group, &nodes, &CommitMessage::RequestShare, share)?.map_err(|names| {
+    let shares = group.ask(&nodes, &CommitMessage::RequestShare, REPLY_TIMEOUT, share)?.map_err(
+        |names| {
             format!(
                 "no reply from {names}; nothing was changed. Check that quorate-member runs this \
              release there, that the node has the same key, and that no other rotation is running"
             )
-        })?;
+        },
+    )?;
     let sealed: Option<_> = shares.iter().map(|(_, it)| key_exchange::seal(&key, it)).collect();
     group.send(&CommitMessage::NewKey(sealed.ok_or_else(no_key)?))?;
     // A restarted participant has lost the new key, and would stage only corosync.conf.
@@ -105,7 +80,7 @@ pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result
     group.send(&CommitMessage::KeyLoaded)?;
     std::thread::sleep(SWITCH_TIME);
     let is_alive = |reply| matches!(reply, CommitMessage::Measurements(_)).then_some(());
-    ask(&mut group, &nodes, &CommitMessage::RequestMeasurements, is_alive)?.map_err(|names| {
+    group.ask(&nodes, &CommitMessage::RequestMeasurements, REPLY_TIMEOUT, is_alive)?.map_err(|names| {
         format!("all nodes have the new key, but {names} no longer replies; see `journalctl -u corosync` there")
     })?;
     Ok(ring)
