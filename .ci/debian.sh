@@ -23,6 +23,7 @@ install_packages() {
     install_all prometheus prometheus-alertmanager tinyproxy-bin || skip 'no Prometheus, Alertmanager and proxy'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
     install_all lintian rpmlint || skip 'no lintian and rpmlint for the packages'
+    unpack_qdevice || skip 'no Debian corosync-qdevice and corosync-qnetd for a mixed witness'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0
 }
@@ -70,6 +71,14 @@ unpack_remoted() {
     [ -x target/remoted/usr/sbin/pacemaker-remoted ] && return
     local folder=$PWD/target/remoted
     mkdir -p "$folder" && (cd "$folder" && apt-get download -qq pacemaker-remote && dpkg-deb -x pacemaker-remote_*.deb .)
+}
+
+# Only unpacks them, because the packages would start a witness on this host.
+unpack_qdevice() {
+    [ -x target/qdevice/usr/bin/corosync-qnetd ] && return
+    local folder=$PWD/target/qdevice package
+    mkdir -p "$folder" && (cd "$folder" && apt-get download -qq corosync-qdevice corosync-qnetd) || return
+    for package in "$folder"/*.deb; do dpkg-deb -x "$package" "$folder" || return; done
 }
 
 # Chromium, and the npm packages that test and lint the page.

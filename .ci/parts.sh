@@ -118,6 +118,7 @@ acceptance() { # ARGUMENT…
         QUORATE_CLIENTS_DEBIAN=0
         QUORATE_SCHEMATHESIS="$PWD/target/schemathesis/bin/schemathesis"
         QUORATE_REMOTED="$PWD/target/remoted/usr/sbin/pacemaker-remoted"
+        QUORATE_QDEVICE="$PWD/target/qdevice"
     )
     [ -n "${FULL:-}" ] &&
         settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300 QUORATE_SCHEMATHESIS_SECONDS=600)

@@ -4,7 +4,10 @@
 use cli::Command;
 
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Getting started", &["demo", "install", "uninstall", "cluster", "import", "doctor"]),
+    (
+        "Getting started",
+        &["demo", "install", "uninstall", "cluster", "witness", "import", "doctor"],
+    ),
     ("What is wrong, and what happened", &["status", "incident", "timeline", "alert"]),
     ("Analysis and change history", &["explain", "whatif", "survive", "changes", "undo"]),
     ("Planned work", &["apply", "export", "maintain", "drain", "undrain", "move"]),

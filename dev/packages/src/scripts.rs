@@ -101,7 +101,7 @@ pub fn after_install(package: &Package) -> Option<String> {
 
 /// Stops and disables the optional services when the executable is removed. Only administrators
 /// enable them; no package does.
-pub const DISABLE_OPTIONAL: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service || :; fi";
+pub const DISABLE_OPTIONAL: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";
 
 /// `prerm`.
 pub fn before_removal(package: &Package) -> Option<String> {

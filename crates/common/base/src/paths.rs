@@ -114,6 +114,10 @@ host_paths! {
     COROSYNC_STATE = "/var/lib/corosync";
     /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
+    /// On a node: the certificates of the cluster and of its witness.
+    WITNESS_CREDENTIALS = "/etc/corosync/witness.json";
+    /// On the witness's host.
+    WITNESS_STATE = "/var/lib/quorate-witness";
 
     /// Settings of Pacemaker's daemons (Debian).
     PACEMAKER_DEFAULT = "/etc/default/pacemaker";

@@ -116,6 +116,12 @@ impl Conf {
             .collect())
     }
 
+    /// The keys and values of the sections with this path.
+    pub fn pairs(&self, path: &[&str]) -> Vec<(String, String)> {
+        let found = self.root.below(path).into_iter().flat_map(|section| &section.pairs);
+        found.map(|it| (it.key.clone(), String::from_utf8_lossy(&it.value).into_owned())).collect()
+    }
+
     pub fn nodes(&self) -> Vec<Node> {
         let nodes = self.root.below(&["nodelist", "node"]);
         let node = |n: &&Section| Node {

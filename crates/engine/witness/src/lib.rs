@@ -14,3 +14,6 @@ mod timeouts;
 pub mod wire;
 
 pub use timeouts::Timeouts;
+
+/// The cmap key with the reason why this node cannot use the witness. It is empty while it can.
+pub const TROUBLE_KEY: &str = "quorate.witness_trouble";

@@ -42,6 +42,7 @@ pub enum Output {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Status {
     pub cluster: String,
+    pub certificate: Option<String>,
     pub node: u32,
     pub members: Vec<u32>,
     pub has_vote: Option<bool>,
@@ -110,6 +111,7 @@ impl Server {
     pub fn status(&self) -> Vec<Status> {
         let status = |it: &Session| Status {
             cluster: it.cluster.0.clone(),
+            certificate: it.cluster.1.clone(),
             node: it.report.node,
             members: it.report.members.iter().copied().collect(),
             has_vote: it.vote,

@@ -124,7 +124,17 @@ fn device_status(location: &CibLocation, kind: &str) -> Result<bool, String> {
         return Err("QDevice/QNetd not configured!".into());
     };
     let cluster = Nodes::new(location);
-    let (node, line) = if kind == "qdevice" {
+    let is_ours = setup::witness::is_ours();
+    if is_ours && kind == "qdevice" {
+        let witness = admin::daemons::observe_engine().witness.unwrap_or_default();
+        let vote = if witness.is_counted { "yes" } else { "no" };
+        console::out(&format!("Witness: {host}\nThis node has its vote: {vote}\n"));
+        witness.trouble.iter().for_each(|why| console::out_escaped(&format!("Reason: {why}\n")));
+        return Ok(true);
+    }
+    let (node, line) = if is_ours && value("quorum.device.net.tls")?.as_deref() != Some("off") {
+        (host, "quorate witness status".to_owned())
+    } else if kind == "qdevice" {
         (cluster.here.clone(), "corosync-qdevice-tool -sv".to_owned())
     } else {
         let name = value("totem.cluster_name")?.unwrap_or_default();

@@ -31,12 +31,8 @@ const fn ignored(long: &'static str, short: char) -> Opt {
     hidden_alias(long, short, "ignored", Arg::None)
 }
 
-const QDEVICE_ADVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
-                              quorum.device section of corosync.conf (man corosync-qdevice)";
 const FILE_SYSTEM_ADVICE: &str =
     "configure cluster file systems as resources (dlm, then the file system)";
-
-const REMOVE_QDEVICE_ADVICE: &str = "remove the quorum.device section with `crm corosync edit`";
 
 // In these tables, a short name of ' ' means that the option has none. The empty string is the
 // help group: `crm help` lists only the options without one.
@@ -77,14 +73,32 @@ pub(crate) const INIT: &[Opt] = &[
     unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
     unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
     unsupported("mount-point", 'm', FILE_SYSTEM_ADVICE),
-    unsupported("qnetd-hostname", ' ', QDEVICE_ADVICE),
-    unsupported("qnetd-port", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-port", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-algo", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-tie-breaker", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-tls", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-heuristics", ' ', QDEVICE_ADVICE),
-    unsupported("qdevice-heuristics-mode", ' ', QDEVICE_ADVICE),
+    value(
+        "qnetd-hostname",
+        ' ',
+        "[USER@]HOST",
+        "",
+        "set up a witness on this host, over ssh, and use it",
+    ),
+    value("qnetd-port", ' ', "PORT", "", "the witness's TCP port (default 5403)"),
+    hidden_alias("qdevice-port", ' ', "qnetd-port", Arg::Required("")),
+    value("qdevice-algo", ' ', "ALGORITHM", "", "ffsplit (default) or lms"),
+    value("qdevice-tie-breaker", ' ', "NODE", "", "lowest (default), highest or a node id"),
+    value(
+        "qdevice-tls",
+        ' ',
+        "TLS",
+        "",
+        "on (default), required, or off for a running corosync-qnetd",
+    ),
+    value(
+        "qdevice-heuristics",
+        ' ',
+        "COMMANDS",
+        "",
+        "prefer the half where these succeed, as 'A;B'",
+    ),
+    value("qdevice-heuristics-mode", ' ', "MODE", "", "sync (default), on or off"),
     ignored("unicast", 'u'),
     ignored("skip-csync2-sync", 'x'),
     ignored("no-overwrite-sshkey", ' '),
@@ -113,7 +127,7 @@ pub(crate) const REMOVE: &[Opt] = &[
         "allow removing this node, or an unfenced lost node (power it off first)",
     ),
     HOST,
-    unsupported("qdevice", ' ', REMOVE_QDEVICE_ADVICE),
+    flag("qdevice", ' ', "", "remove the witness instead of a node"),
 ];
 
 pub(crate) const GEO_INIT: &[Opt] = &[

@@ -87,10 +87,11 @@ fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String>
     }
 }
 
+/// Whether corosync-qdevice is needed. Our own client runs in `quorate-member`.
 fn has_quorum_device() -> bool {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let model = conf.and_then(|conf| conf.get("quorum.device.model").ok());
-    model.is_some_and(|model| !model.is_empty())
+    model.is_some_and(|model| !model.is_empty()) && !setup::witness::is_ours()
 }
 
 fn start(cluster: &Nodes, nodes: &[String]) -> bool {

@@ -87,6 +87,12 @@ impl State {
         State { now: saved.unwrap_or_else(clock::now), cib: Arc::new(cib), live }
     }
 
+    /// What the engine reports, if the CIB is that of this node's cluster.
+    pub fn observed(&self, location: &CibLocation) -> status::problems::Observed {
+        let is_local = self.live && location.is_local();
+        is_local.then(admin::daemons::observe_engine).unwrap_or_default()
+    }
+
     pub fn input(&self) -> Input {
         Input {
             now: self.now,

@@ -55,13 +55,15 @@ impl Exempt {
 }
 
 /// How quorum is determined after a failure.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Quorum {
     /// By counting votes.
     #[default]
     Count,
     /// It is never lost.
     Always,
+    /// It survives the loss of this many nodes.
+    Spare(u32),
 }
 
 /// The stable state against which failures are simulated.
@@ -219,6 +221,9 @@ impl Baseline {
     fn has_quorum_without(&self, failed: &[NodeIx]) -> bool {
         if self.quorum == Quorum::Always || !self.quorate {
             return self.quorate;
+        }
+        if let Quorum::Spare(spare) = self.quorum {
+            return failed.len() <= spare as usize;
         }
         let left = self.nodes.iter().filter(|node| !failed.contains(node)).count();
         if self.members == 2 { left > 0 } else { left * 2 > self.members }

@@ -19,6 +19,16 @@ pub(crate) use corosync::{Corosync, Report};
 use status::model::Time;
 use status::readings::{Readings, Source};
 
+/// What this node's engine reports; nothing if it does not run.
+pub fn observe_engine() -> status::problems::Observed {
+    let report = Corosync::connect().and_then(|mut engine| engine.report(|_| None));
+    let report = report.ok();
+    let node = report.as_ref().and_then(|it| it.node.clone());
+    let mut observed = status::problems::Observed { node, ..Default::default() };
+    Report::store(report.as_ref(), &mut observed);
+    observed
+}
+
 const CLIENT: &str = "quorate-status";
 /// The daemons from which nothing is read: their process names and IPC service names. An open
 /// connection shows that they run.

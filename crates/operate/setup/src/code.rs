@@ -24,7 +24,7 @@ const LENGTH: usize = BYTES * 8 / 5;
 const GROUP_LENGTH: usize = 5;
 
 /// A truncated hash of a certificate.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Fingerprint([u8; FINGERPRINT_BYTES]);
 
 impl Fingerprint {
@@ -36,6 +36,12 @@ impl Fingerprint {
     }
 }
 
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
 /// Proves that a host may join. It is only ever printed as part of a join code.
 #[derive(Clone, Copy, serde::Serialize, serde::Deserialize)]
 pub struct Secret([u8; SECRET_BYTES]);
@@ -43,6 +49,10 @@ pub struct Secret([u8; SECRET_BYTES]);
 impl Secret {
     pub fn new(random: [u8; SECRET_BYTES]) -> Secret {
         Secret(random)
+    }
+
+    pub(crate) fn number(self) -> u64 {
+        u64::from_be_bytes(self.0)
     }
 
     /// Compares in constant time.

@@ -10,6 +10,7 @@ use crate::code::{self, JoinCode};
 use crate::message::Role;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
+use crate::witness;
 use crate::{
     create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
 };
@@ -83,6 +84,16 @@ pub(crate) fn command() -> Command {
             ),
             value("name", ' ', "ID", "the resource id of the device"),
         ]),
+        cli::command("add-witness", "get a deciding vote from a witness").args([
+            operand("ADDRESS", "the host on which `quorate witness setup` has run").required(true),
+            operands("CODE", "the code that it has printed (default: ask for it)"),
+            value("port", 'p', "PORT", "its TCP port (default 5403)"),
+            flag("no-tls", ' ', "use neither TLS nor a code, as for corosync-qnetd"),
+            value("algorithm", ' ', "ffsplit|lms", "with lms, the last node continues alone (default: ffsplit)"),
+            value("tie-breaker", ' ', "lowest|highest|ID", "the node whose half wins if nothing else decides"),
+            value("heuristic", ' ', "COMMAND", "prefer the half where this succeeds, not the one that runs the services; repeatable"),
+        ]),
+        cli::command("remove-witness", "stop using the witness"),
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("door", "").hide(true),
@@ -117,6 +128,9 @@ struct Args {
     remote: bool,
     from: Option<String>,
     token: Option<String>,
+    no_tls: bool,
+    /// The options of `add-witness`.
+    witness: witness::Request,
 }
 
 /// Strips the value from a flag such as `--yes=ANYTHING`, which released versions accept.
@@ -141,6 +155,14 @@ fn read_args(parsed: &Parsed) -> Args {
         remote: parsed.has("remote"),
         from: parsed.value("from").map(str::to_owned),
         token: parsed.value("token").map(str::to_owned),
+        no_tls: parsed.has("no-tls"),
+        witness: witness::Request {
+            port: parsed.value("port").map(str::to_owned),
+            algorithm: parsed.value("algorithm").map(str::to_owned),
+            tie_breaker: parsed.value("tie-breaker").map(str::to_owned),
+            heuristics: parsed.values("heuristic").map(str::to_owned).collect(),
+            ..witness::Request::default()
+        },
     }
 }
 
@@ -218,6 +240,17 @@ fn perform(args: &Args) -> Result<(), String> {
             Ok(())
         }
         "add-fence" => add_fence(args),
+        "add-witness" => {
+            let code = match (args.no_tls, args.words.get(1..).unwrap_or_default()) {
+                (true, []) => None,
+                (true, _) => return Err("a code needs TLS; omit --no-tls".into()),
+                (false, []) => Some(ask_code()),
+                (false, words) => Some(words.concat()),
+            };
+            let request = witness::Request { host: first.to_owned(), code, ..args.witness.clone() };
+            witness::add(&request).map(|done| println!("{done}"))
+        }
+        "remove-witness" => witness::remove().map(|done| println!("{done}")),
         "member" => member::run(),
         _ => join_listener::run(),
     }

@@ -73,6 +73,8 @@ pub enum CommitMessage {
     Share(Vec<u8>),
     /// The cluster key that the sender's next `Propose` also stages, once for each share.
     NewKey(Vec<SealedKey>),
+    /// As `NewKey`, with the credentials for the witness.
+    NewWitness(Vec<SealedKey>),
     /// The sender has made the engines load the new key.
     KeyLoaded,
 }

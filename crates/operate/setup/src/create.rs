@@ -154,6 +154,7 @@ fn files(draft: &Draft) -> Result<Files, String> {
         None => random(remote_key::SIZE)?,
     };
     let files = Files {
+        witness: None,
         conf: draft.conf.as_bytes().to_vec(),
         ring_key: random(key::SIZE)?,
         remote_key: Some(remote_key),

@@ -11,12 +11,14 @@ use corosync_client::{CsError, retry};
 use qb::mainloop::now;
 use ring::hmac;
 
+use crate::conf_commit::SealedKey;
 use crate::conf_commit::{
     CommitMessage, Coordinator, CoordinatorInput, CoordinatorOutput, GROUP, Peer,
 };
-use crate::machine;
+use crate::{key_exchange, machine};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
+const SHARE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The size of an HMAC-SHA256 tag, in bytes.
 const MAC_LENGTH: usize = 32;
@@ -212,6 +214,44 @@ impl Group {
             self.send(&CommitMessage::Abort)?;
         }
         result
+    }
+
+    /// Returns a fresh public key of each node, for [`Group::change_with_secret`].
+    pub(crate) fn request_shares(
+        &mut self,
+        nodes: &BTreeMap<NodeId, String>,
+    ) -> Result<Vec<(Peer, Vec<u8>)>, String> {
+        self.check_all_reachable(nodes)?;
+        let share =
+            |reply| if let CommitMessage::Share(share) = reply { Some(share) } else { None };
+        self.ask(nodes, &CommitMessage::RequestShare, SHARE_TIMEOUT, share)?.map_err(|names| {
+            format!(
+                "no reply from {names}; nothing was changed. Check that quorate-member runs this \
+                 release there, that the node has the same key, and that no other `quorate \
+                 cluster` command is running"
+            )
+        })
+    }
+
+    /// As [`Group::change`]. The nodes also write `secret`, which `message` carries encrypted.
+    pub(crate) fn change_with_secret(
+        &mut self,
+        old: &[u8],
+        new: &[u8],
+        shares: &[(Peer, Vec<u8>)],
+        secret: &[u8],
+        message: fn(Vec<SealedKey>) -> CommitMessage,
+    ) -> Result<(), String> {
+        let sealed: Option<_> =
+            shares.iter().map(|(_, it)| key_exchange::seal(secret, it)).collect();
+        self.send(&message(sealed.ok_or("cannot encrypt the new key; repeat the command")?))?;
+        // A restarted participant has lost the secret, and would stage only corosync.conf.
+        self.change(old, new, &[], &mut |group| {
+            let has_all = shares.iter().all(|(peer, _)| group.has_peer(*peer));
+            has_all
+                .then_some(())
+                .ok_or("quorate-member has restarted on a node; repeat the command".into())
+        })
     }
 
     pub(crate) fn check_all_reachable(

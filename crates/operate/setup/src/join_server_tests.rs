@@ -26,7 +26,13 @@ fn join_request(name: &str, secret: [u8; 8]) -> Request {
 }
 
 fn files() -> Files {
-    Files { conf: b"with it".to_vec(), ring_key: vec![1], remote_key: None, sbd: None }
+    Files {
+        conf: b"with it".to_vec(),
+        ring_key: vec![1],
+        remote_key: None,
+        sbd: None,
+        witness: None,
+    }
 }
 
 fn send(server: &mut JoinServer, conn: ConnectionId, request: Request, now: Time) -> Vec<Output> {

@@ -10,7 +10,8 @@
 //!   [`group`] drives its coordinator, and [`member`] drives the participant on each node.
 //!
 //! [`fence`] suggests and tests fence devices. [`layout`] edits `corosync.conf`. [`machine`] sets
-//! up the local host as a node, and [`remote`] as a remote node.
+//! up the local host as a node, and [`remote`] as a remote node. [`witness`] runs the witness and
+//! its client.
 
 pub mod booth;
 mod cib_backup;
@@ -44,6 +45,7 @@ mod tls;
 mod token;
 mod unfinished;
 mod units;
+pub mod witness;
 
 use base::Applet;
 pub use doctor::finding;
@@ -54,10 +56,11 @@ pub fn applets() -> Vec<Applet> {
     vec![
         Applet { name: "doctor", dir: "", run: token::run_doctor },
         Applet { name: "cluster", dir: "", run: command::run },
+        Applet { name: "witness", dir: "", run: witness::command::run },
     ]
 }
 
 /// The descriptions of the commands that only Quorate has.
 pub fn commands() -> Vec<cli::Command> {
-    vec![command::command(), doctor::command()]
+    vec![command::command(), witness::command::command(), doctor::command()]
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use admin::source::CibLocation;
 use base::os_error::with_remedy;
-use base::paths::REMOTE_KEY;
+use base::paths::{REMOTE_KEY, WITNESS_CREDENTIALS};
 use corosync_conf::host::{Host as _, LocalAddress};
 use corosync_conf::machine::Machine;
 use corosync_conf::parse::Accounts as _;
@@ -25,7 +25,7 @@ use crate::interfaces;
 use crate::layout::{self, LayoutError};
 use crate::message::Files;
 use crate::unfinished::{self, Marker, State};
-use crate::{sbd, units};
+use crate::{sbd, units, witness};
 
 /// The client name that the cluster records for our requests.
 pub(crate) const TOOL: &str = "quorate";
@@ -40,6 +40,15 @@ pub(crate) fn name() -> String {
 
 pub(crate) fn addresses() -> Vec<LocalAddress> {
     Machine.addresses()
+}
+
+/// Whether `host` is this host, or a node in `conf`.
+pub(crate) fn is_own_or_node(host: &str, conf: &[u8]) -> bool {
+    let nodes = Conf::parse(conf).map(|conf| conf.nodes()).unwrap_or_default();
+    let listed =
+        nodes.iter().flat_map(|node| &node.addresses).flat_map(|(_, it)| Machine.resolve(it));
+    let known: Vec<IpAddr> = addresses().iter().map(|it| it.ip).chain(listed).collect();
+    Machine.resolve(host).iter().any(|ip| ip.is_loopback() || known.contains(ip))
 }
 
 /// Resolves the named addresses or interfaces. If none are named, selects one link per network.
@@ -138,7 +147,7 @@ fn read(path: &str) -> Result<Vec<u8>, String> {
 /// A remote node only needs the Pacemaker Remote key.
 pub(crate) fn files_for_remote() -> Result<Files, String> {
     let remote_key = Some(read(&REMOTE_KEY)?);
-    Ok(Files { conf: Vec::new(), ring_key: Vec::new(), remote_key, sbd: None })
+    Ok(Files { conf: Vec::new(), ring_key: Vec::new(), remote_key, sbd: None, witness: None })
 }
 
 /// Reads the files that a new node needs.
@@ -150,7 +159,8 @@ pub(crate) fn files() -> Result<Files, String> {
     let path = key_path(&conf);
     // An unencrypted ring has no key.
     let ring_key = if Path::new(&path).exists() { read(&path)? } else { Vec::new() };
-    Ok(Files { conf, ring_key, remote_key, sbd })
+    let witness = witness::is_ours().then(|| read(&WITNESS_CREDENTIALS)).transpose()?;
+    Ok(Files { conf, ring_key, remote_key, sbd, witness })
 }
 
 fn back_up_cib() -> Result<CibBackup, String> {
@@ -167,10 +177,21 @@ fn stage(files: &Files) -> Result<FileTransaction, String> {
         new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
     }
     new_files.extend(files.sbd.as_ref().map(|text| NewFile::new(sbd::settings(), text, 0o644)));
+    new_files.extend(files.witness.as_deref().map(witness_file));
     if let Some(key) = &files.remote_key {
         new_files.extend(remote_key_files(REMOTE_KEY.path(), key));
     }
     FileTransaction::stage(&new_files)
+}
+
+pub(crate) fn witness_file(credentials: &[u8]) -> NewFile {
+    NewFile::new(WITNESS_CREDENTIALS.path(), credentials, 0o400)
+}
+
+/// Removes the credentials for a witness that `corosync.conf` no longer names.
+pub(crate) fn remove_unused_witness_file() -> Result<(), String> {
+    let is_unused = witness::is_ours() && !witness::is_configured(&file::read()?);
+    if is_unused { remove_file(&WITNESS_CREDENTIALS) } else { Ok(()) }
 }
 
 pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, String> {
@@ -328,6 +349,7 @@ pub(crate) fn leave(
     let key = key_path(&file::read().unwrap_or_default());
     remove_file(&file::PATH)?;
     remove_file(&key)?;
+    remove_file(&WITNESS_CREDENTIALS)?;
     remove_remote_key()?;
     let block: &[&str] = if stops_caller { &["--no-block"] } else { &[] };
     units::systemctl(&[block, &["stop", "corosync.service"]].concat())

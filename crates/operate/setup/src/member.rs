@@ -1,6 +1,7 @@
 //! `quorate cluster member`, which `quorate-member.service` runs on every node. Does the I/O for
 //! [`crate::conf_commit::Participant`] and carries out requests to leave, to remove a node or to
-//! send the corosync statistics from which a token timeout is chosen ("measurements").
+//! send the corosync statistics from which a token timeout is chosen ("measurements"). It also
+//! runs the witness's client.
 
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -10,12 +11,13 @@ use base::NodeId;
 use corosync_conf::file;
 use qb::mainloop::now;
 
-use crate::conf_commit::{CommitMessage, Input, Output, Participant, Peer};
+use crate::conf_commit::{CommitMessage, Input, Output, Participant, Peer, SealedKey};
 use crate::files::{FileTransaction, NewFile};
 use crate::group::{Group, GroupEvent};
 use crate::key_exchange::Share;
 use crate::machine;
 use crate::message::Files;
+use crate::witness::voter::Voter;
 
 /// How often to check for failed background removals.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -24,22 +26,30 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 struct StagedConf(Option<FileTransaction>);
 
-/// This node's part in `quorate cluster rotate-key`.
+/// A file that travels encrypted. The value is `None` if this node cannot decrypt it.
+enum Secret {
+    Key(Option<Vec<u8>>),
+    Witness(Option<Vec<u8>>),
+}
+
+/// This node's part in a change that comes with a secret.
 struct Rotation {
     coordinator: Peer,
     share: Option<Share>,
-    /// Set by `NewKey`. The inner value is `None` if this node cannot decrypt the key.
-    key: Option<Option<Vec<u8>>>,
+    secret: Option<Secret>,
     is_loaded: bool,
 }
 
+impl Rotation {
+    fn receive(&mut self, from: Peer, sealed: &[SealedKey], kind: fn(Option<Vec<u8>>) -> Secret) {
+        if from == self.coordinator {
+            self.secret = Some(kind(self.share.take().and_then(|it| it.open(sealed))));
+        }
+    }
+}
+
 impl StagedConf {
-    fn stage(
-        &mut self,
-        old: &[u8],
-        new: Vec<u8>,
-        key: Option<&Option<Vec<u8>>>,
-    ) -> Result<(), String> {
+    fn stage(&mut self, old: &[u8], new: Vec<u8>, secret: Option<&Secret>) -> Result<(), String> {
         self.0 = None;
         if file::read()? != old {
             return Err(format!(
@@ -50,9 +60,14 @@ impl StagedConf {
         }
         let mut files = Files { conf: new, ..machine::files()? };
         let mut new_files = vec![NewFile::new(file::PATH.path(), &files.conf, 0o644)];
-        if let Some(key) = key {
-            files.ring_key = key.clone().ok_or("cannot decrypt the new key; repeat the command")?;
-            new_files.push(NewFile::new(machine::key_path(&files.conf), &files.ring_key, 0o400));
+        match secret {
+            Some(Secret::Key(Some(key))) => {
+                files.ring_key.clone_from(key);
+                new_files.push(NewFile::new(machine::key_path(&files.conf), key, 0o400));
+            }
+            Some(Secret::Witness(Some(text))) => new_files.push(machine::witness_file(text)),
+            Some(_) => return Err("cannot decrypt the new key; repeat the command".into()),
+            None => {}
         }
         machine::check(&files)?;
         self.0 = Some(FileTransaction::stage(&new_files)?);
@@ -79,12 +94,12 @@ fn perform(
 ) -> Result<(), String> {
     let is_sender =
         |it: &&Rotation| matches!(&input, Input::Message(from, _) if *from == it.coordinator);
-    let key = rotation.filter(is_sender).and_then(|it| it.key.as_ref());
+    let secret = rotation.filter(is_sender).and_then(|it| it.secret.as_ref());
     participant.handle_input(now(), input);
     while let Some(output) = participant.poll_output() {
         match output {
             Output::Stage { old, new } => {
-                let result = staged.stage(&old, new, key);
+                let result = staged.stage(&old, new, secret);
                 participant.handle_input(now(), Input::Staged(result));
             }
             Output::Apply => participant.handle_input(now(), Input::Applied(staged.apply())),
@@ -92,6 +107,7 @@ fn perform(
             Output::Commit => {
                 if let Some(change) = staged.0.take() {
                     change.commit();
+                    machine::remove_unused_witness_file().unwrap_or_else(|why| eprintln!("{why}"));
                 }
             }
             Output::Send(message) => group.send(&message)?,
@@ -140,7 +156,9 @@ pub(crate) fn run() -> Result<(), String> {
     let mut staged = StagedConf::default();
     let mut rotation: Option<Rotation> = None;
     let (failed, failures) = channel();
+    let mut voter = Voter::default();
     loop {
+        voter.update();
         let group_event = group.next(Some(Instant::now() + POLL_INTERVAL))?;
         report_failures(&mut group, &failures)?;
         match group_event {
@@ -167,12 +185,13 @@ pub(crate) fn run() -> Result<(), String> {
                     .iter()
                     .try_for_each(|it| group.send(&CommitMessage::Share(it.public.clone())))?;
                 group.old_key = Some(machine::ring_key());
-                rotation = Some(Rotation { coordinator, share, key: None, is_loaded: false });
+                rotation = Some(Rotation { coordinator, share, secret: None, is_loaded: false });
             }
             Some(GroupEvent::Message(from, CommitMessage::NewKey(sealed))) => {
-                let own = rotation.as_mut().filter(|it| it.coordinator == from);
-                own.into_iter()
-                    .for_each(|it| it.key = Some(it.share.take().and_then(|it| it.open(&sealed))));
+                rotation.iter_mut().for_each(|it| it.receive(from, &sealed, Secret::Key));
+            }
+            Some(GroupEvent::Message(from, CommitMessage::NewWitness(sealed))) => {
+                rotation.iter_mut().for_each(|it| it.receive(from, &sealed, Secret::Witness));
             }
             Some(GroupEvent::Message(from, CommitMessage::KeyLoaded)) => {
                 rotation.iter_mut().for_each(|it| it.is_loaded |= it.coordinator == from);

@@ -82,6 +82,9 @@ pub struct Files {
     /// The sbd settings, if the cluster uses sbd.
     #[serde(default)]
     pub sbd: Option<Vec<u8>>,
+    /// The credentials for the witness, if the cluster has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub witness: Option<Vec<u8>>,
 }
 
 impl std::fmt::Debug for Files {

@@ -43,7 +43,13 @@ fn join_requests() {
 
 #[test]
 fn join_replies() {
-    let files = Files { conf: vec![1], ring_key: vec![2], remote_key: Some(vec![3]), sbd: None };
+    let files = Files {
+        conf: vec![1],
+        ring_key: vec![2],
+        remote_key: Some(vec![3]),
+        sbd: None,
+        witness: None,
+    };
     let recorded = r#"{"take":{"conf":[1],"ring_key":[2],"remote_key":[3],"sbd":null}}"#;
     assert_json(&Reply::Offer(files), recorded);
     assert_json(&Reply::Start, r#""start""#);

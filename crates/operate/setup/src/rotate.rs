@@ -8,7 +8,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::conf_commit::CommitMessage;
 use crate::group::{self, Group};
-use crate::{key_exchange, machine, nodes};
+use crate::{machine, nodes};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The engines need three messages to switch keys; the old key is valid until then.
@@ -56,26 +56,9 @@ pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result
     let no_key = || "cannot generate a key: the kernel returned no random data".to_owned();
     SystemRandom::new().fill(&mut key).map_err(|_| no_key())?;
     let mut group = Group::join()?;
-    group.check_all_reachable(&nodes)?;
     group.old_key = Some(machine::ring_key());
-    let share = |reply| if let CommitMessage::Share(share) = reply { Some(share) } else { None };
-    let shares = group.ask(&nodes, &CommitMessage::RequestShare, REPLY_TIMEOUT, share)?.map_err(
-        |names| {
-            format!(
-                "no reply from {names}; nothing was changed. Check that quorate-member runs this \
-             release there, that the node has the same key, and that no other rotation is running"
-            )
-        },
-    )?;
-    let sealed: Option<_> = shares.iter().map(|(_, it)| key_exchange::seal(&key, it)).collect();
-    group.send(&CommitMessage::NewKey(sealed.ok_or_else(no_key)?))?;
-    // A restarted participant has lost the new key, and would stage only corosync.conf.
-    group.change(&old, &new, &[], &mut |group| {
-        let has_all = shares.iter().all(|(peer, _)| group.has_peer(*peer));
-        has_all
-            .then_some(())
-            .ok_or("quorate-member has restarted on a node; repeat the command".into())
-    })?;
+    let shares = group.request_shares(&nodes)?;
+    group.change_with_secret(&old, &new, &shares, &key, CommitMessage::NewKey)?;
     group::reload()?;
     group.send(&CommitMessage::KeyLoaded)?;
     std::thread::sleep(SWITCH_TIME);

@@ -1,14 +1,17 @@
-//! TLS 1.3 for the join protocol. The server generates a self-signed certificate and the client
-//! pins the fingerprint from the join code, so no certificate authority is needed.
+//! TLS 1.3 for the join protocol and the witness. The server generates a self-signed certificate
+//! and the client pins the fingerprint from the code, so no certificate authority is needed.
 
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme,
+    CertificateError, ClientConfig, ClientConnection, ConfigBuilder, DigitallySignedStruct,
+    DistinguishedName, Error, ServerConfig, SignatureScheme, client::WantsClientCert,
+    server::NoClientAuth,
 };
 
 use crate::code::Fingerprint;
@@ -21,39 +24,83 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
+/// A self-signed certificate and its key, both as DER.
+#[derive(Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Identity {
+    certificate: Vec<u8>,
+    key: Vec<u8>,
+}
+
+impl Identity {
+    pub fn generate() -> Result<Identity, String> {
+        let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).map_err(|error| {
+            format!("cannot generate a TLS certificate: {error}. This is a bug; please report it")
+        })?;
+        let certificate = generated.cert.der().to_vec();
+        Ok(Identity { certificate, key: generated.signing_key.serialize_der() })
+    }
+
+    pub fn fingerprint(&self) -> Fingerprint {
+        Fingerprint::of(&self.certificate)
+    }
+
+    fn chain(&self) -> Vec<CertificateDer<'static>> {
+        vec![self.certificate.clone().into()]
+    }
+
+    fn key(&self) -> rustls::pki_types::PrivateKeyDer<'static> {
+        PrivatePkcs8KeyDer::from(self.key.clone()).into()
+    }
+}
+
 /// Creates a server configuration with a new certificate.
 pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
-    let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).map_err(|error| {
-        format!(
-            "cannot generate a TLS certificate for the join server: {error}. This is a bug; \
-             please report it"
-        )
-    })?;
-    let certificate = generated.cert.der().clone();
-    let fingerprint = Fingerprint::of(&certificate);
-    let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
+    let identity = Identity::generate()?;
+    Ok((server_with(&identity, Arc::new(NoClientAuth))?, identity.fingerprint()))
+}
+
+/// Each client must prove that it owns a certificate. The caller decides what that one may do.
+pub fn server_for_any_client(identity: &Identity) -> Result<Arc<ServerConfig>, String> {
+    server_with(identity, Arc::new(AnyCertificate(provider())))
+}
+
+fn server_with(
+    identity: &Identity,
+    clients: Arc<dyn ClientCertVerifier>,
+) -> Result<Arc<ServerConfig>, String> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .and_then(|builder| {
-            builder.with_no_client_auth().with_single_cert(vec![certificate], key.into())
+            builder
+                .with_client_cert_verifier(clients)
+                .with_single_cert(identity.chain(), identity.key())
         })
         .map_err(|error| error.to_string())?;
     // Clients never resume sessions.
     config.send_tls13_tickets = 0;
-    Ok((Arc::new(config), fingerprint))
+    Ok(Arc::new(config))
 }
 
 /// Creates a client configuration that accepts only the certificate with this fingerprint.
 pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
-    let provider = provider();
-    let pinned = Pinned { fingerprint, provider: Arc::clone(&provider) };
-    let config = ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(&[&TLS13])
-        .map_err(|error| error.to_string())?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(pinned))
-        .with_no_client_auth();
-    Ok(Arc::new(config))
+    Ok(Arc::new(pinning(fingerprint).map_err(|error| error.to_string())?.with_no_client_auth()))
+}
+
+/// As [`client`], for a client that shows a certificate.
+pub fn connect_as(own: &Identity, server: Fingerprint) -> std::io::Result<ClientConnection> {
+    pinning(server)
+        .and_then(|builder| builder.with_client_auth_cert(own.chain(), own.key()))
+        .and_then(|config| ClientConnection::new(Arc::new(config), name()))
+        .map_err(std::io::Error::other)
+}
+
+fn pinning(
+    fingerprint: Fingerprint,
+) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
+    let builder =
+        ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13])?;
+    let pinned = Pinned { fingerprint, provider: provider() };
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(pinned)))
 }
 
 pub fn name() -> ServerName<'static> {
@@ -107,11 +154,52 @@ impl ServerCertVerifier for Pinned {
     }
 }
 
+#[derive(Debug)]
+struct AnyCertificate(Arc<CryptoProvider>);
+
+impl ClientCertVerifier for AnyCertificate {
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &[]
+    }
+
+    fn verify_client_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        Ok(ClientCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Err(Error::General("TLS 1.2 is not supported".into()))
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let algorithms = &self.0.signature_verification_algorithms;
+        verify_tls13_signature(message, certificate, signed, algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.signature_verification_algorithms.supported_schemes()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::message::{self, Request};
-    use rustls::{ClientConnection, ServerConnection, StreamOwned};
+    use rustls::{ServerConnection, StreamOwned};
     use std::os::unix::net::UnixStream;
 
     /// Returns whether the client could send a request, and what the server received.

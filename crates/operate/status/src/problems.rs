@@ -24,7 +24,7 @@ mod tests;
 
 pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Subject};
-pub use observed::{Link, LostNode, NotSurvived, Observed, Votes};
+pub use observed::{Link, LostNode, NotSurvived, Observed, Votes, Witness};
 pub use services::{Service, is_serving, services};
 
 /// Something that is wrong. All texts are plain text; sentences end with a full stop.
@@ -94,10 +94,12 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found
 }
 
-/// If offline nodes leave no vote to spare, then no further failure is survived. That is one problem.
+/// If offline nodes or a lost witness leave no vote to spare, then no further failure is survived.
+/// That is one problem.
 fn fold_consequences(problems: &mut Vec<Problem>) {
     let find = |kind| problems.iter().position(|it| it.kind == kind);
-    let (Some(cause), Some(risk)) = (find(Kind::NodeOffline), find(Kind::QuorumAtRisk)) else {
+    let cause = find(Kind::NodeOffline).or_else(|| find(Kind::WitnessLost));
+    let (Some(cause), Some(risk)) = (cause, find(Kind::QuorumAtRisk)) else {
         return;
     };
     let follows = |it: &Problem| matches!(it.kind, Kind::QuorumAtRisk | Kind::NodeLossNotSurvived);

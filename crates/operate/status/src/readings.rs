@@ -126,9 +126,12 @@ impl Readings {
         (model, problems)
     }
 
-    /// How to simulate quorum. The simulation counts nodes, and ignores a quorum device and nodes
+    /// How to simulate quorum. The simulation counts nodes, and ignores nodes
     /// with other than one vote. So the real votes decide whether quorum survives any one loss.
     pub fn quorum_after_a_loss(&self) -> Quorum {
+        if let Some(spare) = self.observed.spare_nodes(false) {
+            return Quorum::Spare(spare.unwrap_or(0));
+        }
         let members = self.engine.iter().flat_map(|engine| &engine.members);
         match self.observed.votes.zip(members.map(|member| member.votes).max()) {
             Some((votes, most)) if votes.total.saturating_sub(most) >= votes.needed => {

@@ -57,6 +57,7 @@ mod text;
 mod timeline;
 mod versions;
 mod web;
+mod witness;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -75,6 +76,7 @@ const SCENARIOS: &[Scenario] = &[
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
     ("rotate-key", "a running ring gets its first key, then another", rotation::run),
+    ("witness", "two nodes with a witness, ours and Debian's", witness::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
     ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
@@ -141,6 +143,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
     ("rotate-key", "a second network"),
+    ("witness", FAILING_NETWORK),
     ("nozzle", "network devices"),
     ("pload", "Debian's engine at its fixed paths"),
     ("mixed", "network links that can be cut, and Debian's engine"),

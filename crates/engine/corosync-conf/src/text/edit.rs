@@ -90,6 +90,27 @@ impl Conf {
         self.splice(at, vec![line])
     }
 
+    /// As [`Conf::set`], but adds the missing sections below the outermost one.
+    pub fn set_with_sections(&mut self, path: &str, value: &str) -> Result<(), EditError> {
+        let (names, _) = split(path)?;
+        for depth in 1..names.len() {
+            if self.root.below(&names[..=depth]).is_empty()
+                && let Some(outer) = self.root.below(&names[..depth]).last()
+            {
+                let (before, at) = (self.inner_indent(outer), outer.close);
+                let line = |text: &str| [&before[..], text.as_bytes()].concat();
+                self.splice(at..at, vec![line(&format!("{} {{\n", names[depth])), line("}\n")])?;
+            }
+        }
+        self.set(path, value)
+    }
+
+    /// Removes all sections with this path.
+    pub fn remove_section(&mut self, path: &[&str]) -> Result<(), EditError> {
+        let all = Vec::from_iter(self.root.below(path).iter().map(|it| it.open..it.close + 1));
+        all.into_iter().rev().try_for_each(|lines| self.splice(lines, Vec::new()))
+    }
+
     /// Removes all values at a path.
     ///
     /// # Errors
@@ -181,30 +202,40 @@ impl Conf {
     }
 
     /// Sets `two_node` if there are exactly two nodes and no quorum device, and clears it
-    /// otherwise. Updates `expected_votes` if it equalled the old number of nodes.
-    fn update_quorum_settings(&mut self, old_count: usize) -> Result<(), EditError> {
-        let new_count = self.nodes().len();
-        let first = |conf: &Conf, path| conf.get(path).map(|values| values.first().cloned());
-        if first(self, "quorum.provider")?.as_deref() == Some("corosync_votequorum") {
-            let wanted = new_count == 2 && self.root.below(&["quorum", "device"]).is_empty();
-            let has = first(self, "quorum.two_node")?.is_some_and(|value| value != "0");
+    /// otherwise.
+    pub fn update_two_node(&mut self) -> Result<(), EditError> {
+        if self.get("quorum.provider")?.first().is_some_and(|it| it == "corosync_votequorum") {
+            let wanted =
+                self.nodes().len() == 2 && self.root.below(&["quorum", "device"]).is_empty();
+            let has = self.get("quorum.two_node")?.first().is_some_and(|value| value != "0");
             if wanted != has {
                 self.set("quorum.two_node", if wanted { "1" } else { "0" })?;
             }
         }
-        if first(self, "quorum.expected_votes")? == Some(old_count.to_string()) {
-            self.set("quorum.expected_votes", &new_count.to_string())?;
+        Ok(())
+    }
+
+    /// Updates `two_node`, and `expected_votes` if it equalled the old number of nodes.
+    fn update_quorum_settings(&mut self, old_count: usize) -> Result<(), EditError> {
+        self.update_two_node()?;
+        if self.get("quorum.expected_votes")?.first() == Some(&old_count.to_string()) {
+            self.set("quorum.expected_votes", &self.nodes().len().to_string())?;
         }
         Ok(())
     }
 
-    /// A new `key: value` line, indented like the last key of the section.
+    /// That of the section's last key, or one level more than the section has.
+    fn inner_indent(&self, section: &Section) -> Vec<u8> {
+        if let Some(pair) = section.pairs.last() {
+            return indent(&self.lines[pair.line]);
+        }
+        let outer = indent(&self.lines[section.open]);
+        let level: &[u8] = if outer.ends_with(b"    ") { b"    " } else { b"\t" };
+        [&outer[..], level].concat()
+    }
+
     fn new_pair_line(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
-        let before = match section.pairs.last() {
-            Some(pair) => indent(&self.lines[pair.line]),
-            None => [&indent(&self.lines[section.open])[..], b"\t"].concat(),
-        };
-        [&before[..], format!("{key}: {value}\n").as_bytes()].concat()
+        [&self.inner_indent(section)[..], format!("{key}: {value}\n").as_bytes()].concat()
     }
 
     /// Replaces a range of lines and parses the result. On error, nothing changes.

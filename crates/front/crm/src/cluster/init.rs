@@ -25,6 +25,7 @@ enum Stage {
     Corosync,
     Cluster,
     Admin,
+    Qdevice,
 }
 
 fn stage(word: &str) -> Result<Stage, String> {
@@ -33,10 +34,11 @@ fn stage(word: &str) -> Result<Stage, String> {
         "corosync" => Stage::Corosync,
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
-        "sbd" | "qdevice" | "ocfs2" | "gfs2" | "vgfs" => {
+        "qdevice" => Stage::Qdevice,
+        "sbd" | "ocfs2" | "gfs2" | "vgfs" => {
             return Err(format!(
                 "the stage {word} is not supported. For sbd, omit the stage and use -s DISK or -S. \
-                 For a quorum device, see `man corosync-qdevice`. Configure cluster file systems \
+                 Configure cluster file systems \
                  as resources"
             ));
         }
@@ -72,6 +74,9 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         Some(Stage::Cluster) => require_stopped("cluster")
             .and_then(|()| create::start())
             .and_then(|()| set_defaults(location, args)),
+        Some(Stage::Qdevice) => {
+            args.witness.as_ref().ok_or("the qdevice stage requires --qnetd-hostname")?.add()
+        }
         Some(Stage::Admin) if !create::is_running() => {
             Err("Cluster is inactive - can't run admin stage".into())
         }
@@ -139,6 +144,7 @@ fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
     for node in &args.nodes {
         join_over_ssh(node)?;
     }
+    args.witness.iter().try_for_each(|witness| witness.add())?;
     let own = create::own_address();
     console::info(&format!("Done; to add another host, run `crm cluster join -c {own}` on it"));
     Ok(())
@@ -257,7 +263,7 @@ mod tests {
     fn unknown_and_unsupported_stages_are_rejected() {
         assert_eq!(stage("csync2"), Ok(Stage::NotNeeded));
         assert_eq!(stage("cluster"), Ok(Stage::Cluster));
-        assert!(stage("qdevice").unwrap_err().contains("is not supported"));
+        assert_eq!(stage("qdevice"), Ok(Stage::Qdevice));
         assert_eq!(stage("--nodes").unwrap_err(), "Invalid stage (--nodes)");
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn command(host: &str, line: &str) -> Command {
     admin::ssh::Ssh::new(std::io::stdin().is_terminal()).run(host, line)
 }
 
-fn ssh(host: &str, line: &str) -> Output {
+pub(super) fn ssh(host: &str, line: &str) -> Output {
     programs::decode("ssh", programs::capture(command(host, line), None))
 }
 
@@ -87,6 +87,12 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
 
 /// `remove`. The outer `Err` is a usage error.
 pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
+    if args.removes_witness {
+        return match args.words.is_empty() && args.host.is_none() {
+            true => Ok(super::witness::remove(args.yes)),
+            false => Err("--qdevice cannot be combined with a node".into()),
+        };
+    }
     let here = crate::local_node();
     if args.words.is_empty() {
         return Err("expected the name of a node".into());

@@ -66,6 +66,9 @@ pub(super) struct Args {
     pub(super) tickets: Option<String>,
     pub(super) fault: Option<Fault>,
     pub(super) kill_loop: bool,
+    pub(super) witness: Option<super::witness::Wanted>,
+    /// `remove --qdevice`.
+    pub(super) removes_witness: bool,
     /// Positional arguments: stages or node names.
     pub(super) words: Vec<String>,
 }
@@ -151,6 +154,8 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         tickets: last("tickets"),
         fault: selected_fault(&parsed.items)?,
         kill_loop: parsed.has("kill-loop"),
+        witness: super::witness::Wanted::read(&parsed)?,
+        removes_witness: parsed.has("qdevice"),
         words: parsed.rest,
     };
     if args.sbd_diskless && !args.sbd_devices.is_empty() {

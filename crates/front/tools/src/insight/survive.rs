@@ -22,11 +22,7 @@ pub fn command() -> Command {
         cli::command("survive", "check which node failures the cluster can survive")
             .args([
                 value("failures", 'k', "K", "the most nodes that fail at once: 1 (default) or 2"),
-                flag(
-                    "keep-quorum",
-                    ' ',
-                    "assume that quorum is never lost, as with a quorum device",
-                ),
+                flag("keep-quorum", ' ', "assume that quorum is never lost"),
                 value("threads", ' ', "N", "the number of threads (default: one per processor)"),
                 flag("verbose", 'V', "list every resource that moves or stops"),
                 flag("quiet", 'Q', "show no progress"),
@@ -65,7 +61,11 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .or_else(|| std::thread::available_parallelism().ok().map(NonZero::get))
         .unwrap_or(1);
     let state = State::read(location, "survive", parsed)?;
-    let quorum = if parsed.has("keep-quorum") { Quorum::Always } else { Quorum::Count };
+    let quorum = match state.observed(location).spare_nodes(false) {
+        _ if parsed.has("keep-quorum") => Quorum::Always,
+        Some(spare) => Quorum::Spare(spare.unwrap_or(0)),
+        None => Quorum::Count,
+    };
     let baseline = Baseline::new(&state.cib, state.input(), quorum);
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);

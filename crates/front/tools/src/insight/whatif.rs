@@ -37,6 +37,7 @@ pub fn command() -> Command {
                     "use the configuration in this file with the current status",
                 ),
                 value("quorum", 'q', "yes|no", "the partition gains or loses quorum"),
+                flag("witness-fail", ' ', "the witness fails"),
                 value("ticket-grant", 'g', "TICKET", "the ticket is granted"),
                 value("ticket-revoke", ' ', "TICKET", "the ticket is revoked"),
                 flag("all", 'a', "list where all resources end, not only those that change"),
@@ -105,15 +106,22 @@ fn event_failure(error: EventError) -> Fail {
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let events = parse_events(parsed)?;
+    let mut events = parse_events(parsed)?;
     let op_fail = parsed
         .values("op-fail")
         .map(OpSpec::parse)
         .collect::<Result<Vec<_>, _>>()
         .map_err(Fail::usage)?;
     let mut state = State::read(location, "whatif", parsed)?;
+    let does_witness_fail = parsed.has("witness-fail");
+    let has_witness = state.observed(location).count_votes(&mut events, does_witness_fail);
+    if does_witness_fail && !has_witness {
+        return Err(Fail::usage("--witness-fail needs a node of a running cluster with a witness"));
+    }
     let before = scheduler::status(&state.cib, state.input());
-    let descriptions = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
+    let mut descriptions =
+        apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
+    descriptions.extend(does_witness_fail.then(|| "the witness fails".into()));
     let report = Report::new(descriptions, &before, &state.cib, state.input(), &op_fail);
     if parsed.has("json") {
         out.line(&base::json::pretty(&report.json()));

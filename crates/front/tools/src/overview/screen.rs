@@ -71,7 +71,10 @@ impl Screen<'_> {
         if let (Some(votes), Some(expected), Some(needed)) =
             (quorum.votes, quorum.expected, quorum.needed)
         {
-            facts.push(format!("Votes: {votes} of {expected}, {needed} needed."));
+            facts.push(format!(
+                "Votes: {votes} of {expected}, {needed} needed{}.",
+                quorum.witness_text()
+            ));
         }
         facts.push(match (status.fencing.enabled, status.fencing.devices) {
             (Some(false), _) => "Fencing: disabled.".into(),

@@ -53,6 +53,10 @@ pub fn write_corosync(out: &mut Exposition, engine: &Engine, observed: &Observed
             family.add(&[("local", "false"), ("node", "Qdevice"), ("node_id", "0")], of_device);
         }
     }
+    if let Some(witness) = &observed.witness {
+        out.gauge("quorate_witness_votes", "Whether this node has the vote of the quorum device.")
+            .flag(&[("host", &witness.host)], witness.is_counted);
+    }
     links(out, engine, observed);
     if let Some(ms) = engine.token_timeout_ms {
         let help = "The token timeout in use.";

@@ -149,7 +149,10 @@ fn quorum(context: Context<'_>) -> Option<(Icon, Markup)> {
         true if is_at_risk => Icon::Warn,
         true => Icon::Fine,
     };
-    Some((icon, html! { (votes) " of " (expected) " votes, " (needed) " needed" }))
+    Some((
+        icon,
+        html! { (votes) " of " (expected) " votes, " (needed) " needed" (quorum.witness_text()) },
+    ))
 }
 
 fn fencing(context: Context<'_>) -> Option<(Icon, Markup)> {

@@ -121,8 +121,9 @@ pub struct WhatIf {
 }
 
 /// Simulates events.
-pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result<WhatIf> {
+pub async fn whatif(state: &AppState, caller: &Caller, mut events: Events) -> Result<WhatIf> {
     let visible = state.visible(caller).await?;
+    state.snapshot().readings.observed.count_votes(&mut events, false);
     let work = move |_: &AppState, _: &_| {
         let (original, input) = current_input(&visible)?;
         let mut cib = original.clone();
@@ -143,9 +144,11 @@ pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result
 /// What `quorate survive --json` prints. `Readings::survival` has the result for one failure.
 pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Value> {
     let visible = state.visible(caller).await?;
+    let spare = state.snapshot().readings.observed.spare_nodes(false);
+    let quorum = spare.map_or(Quorum::Count, |spare| Quorum::Spare(spare.unwrap_or(0)));
     let work = move |_: &AppState, cancelled: &Cancelled| {
         let (cib, input) = current_input(&visible)?;
-        let baseline = Baseline::new(&cib, input, Quorum::Count);
+        let baseline = Baseline::new(&cib, input, quorum);
         let simulator = baseline.simulator();
         let mut verdicts = Vec::new();
         for set in baseline.sets(failures) {

@@ -56,7 +56,7 @@ impl Simulator {
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
         let quorum = snapshot.readings.quorum_after_a_loss();
-        matches!(quorum, Quorum::Always).hash(&mut hasher);
+        quorum.hash(&mut hasher);
         let mut work = self.work();
         if std::mem::replace(&mut work.key, hasher.finish()) != work.key {
             work.request = Some((cib.clone(), quorum));

@@ -6,9 +6,9 @@ use std::os::fd::BorrowedFd;
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::Cmap;
-use corosync_client::votequorum::{Event, FLAG_QUORATE, Info, Votequorum};
+use corosync_client::votequorum::{Event, FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
-use status::problems::{Link, Observed, Verdict, Votes};
+use status::problems::{Link, Observed, Verdict, Votes, Witness};
 
 use super::replace;
 use status::readings::{Engine, Member};
@@ -29,6 +29,7 @@ pub(crate) struct Corosync {
 
 pub(crate) struct Report {
     votes: Votes,
+    witness: Option<Witness>,
     links: Vec<Link>,
     sick: Vec<Verdict<String>>,
     silent_dc: Option<String>,
@@ -42,6 +43,7 @@ impl Report {
     /// Stores the report, or without one what is known then. Returns whether anything changed.
     pub fn store(report: Option<&Report>, observed: &mut Observed) -> bool {
         replace(&mut observed.votes, report.map(|it| it.votes))
+            | replace(&mut observed.witness, report.and_then(|it| it.witness.clone()))
             | replace(&mut observed.links, report.map(|it| it.links.clone()).unwrap_or_default())
             | replace(&mut observed.sick, report.map(|it| it.sick.clone()).unwrap_or_default())
             | replace(&mut observed.absent, report.map(|it| it.absent.clone()).unwrap_or_default())
@@ -117,7 +119,20 @@ impl Corosync {
         let mut text = |key| self.cmap.get_str(key).ok().flatten();
         let verdicts = Verdict::parse_all(&text(health::KEY).unwrap_or_default());
         let is_absent = |id: &u32| self.members.iter().all(|(member, _)| member != id);
+        let has_vote = |info: &Info| info.flags & FLAG_QDEVICE_CAST_VOTE != 0;
+        let witness = text("quorum.device.net.host").map(|host| {
+            let infos =
+                self.members.iter().filter_map(|(id, _)| self.quorum.info(NodeId(*id)).ok());
+            Witness {
+                host,
+                votes: own.qdevice_votes,
+                is_counted: has_vote(&own),
+                without_vote: infos.filter(|it| !has_vote(it)).map(|it| name(it.node.0)).collect(),
+                trouble: text(witness::TROUBLE_KEY).filter(|why| !why.is_empty()),
+            }
+        });
         let report = Report {
+            witness,
             votes: votes_of(&own),
             links,
             sick: verdicts.iter().map(|it| it.named(name)).collect(),

@@ -74,6 +74,26 @@ pub struct Quorum {
     pub votes: Option<u32>,
     pub expected: Option<u32>,
     pub needed: Option<u32>,
+    /// The quorum device, if the cluster has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witness: Option<Witness>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub struct Witness {
+    pub host: String,
+    /// Whether all members have its vote.
+    pub votes: bool,
+}
+
+impl Quorum {
+    /// Such as ` (witness w votes)`; empty without a witness.
+    pub fn witness_text(&self) -> String {
+        let text = |it: &Witness| {
+            format!(" (witness {} {})", it.host, if it.votes { "votes" } else { "is lost" })
+        };
+        self.witness.as_ref().map(text).unwrap_or_default()
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]

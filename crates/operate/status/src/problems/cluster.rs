@@ -39,9 +39,11 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     Some(Problem { unavailable: unavailable.collect(), ..finding.problem() })
 }
 
-fn quorum_at_risk(observed: &Observed) -> Option<Finding<'_>> {
+fn quorum_at_risk(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {
     let is_at_risk = |it: &Votes| it.quorate && it.total < it.expected && it.total <= it.needed;
-    observed.votes.filter(is_at_risk).map(Finding::QuorumAtRisk)
+    let witness = observed.witness.as_ref().filter(|it| !it.without_vote.is_empty());
+    let at_risk = observed.votes.filter(is_at_risk).map(Finding::QuorumAtRisk);
+    witness.map(Finding::WitnessLost).into_iter().chain(at_risk)
 }
 
 /// The problems of a node on which Pacemaker does not run.

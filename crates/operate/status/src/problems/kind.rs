@@ -93,6 +93,8 @@ kinds! {
     NodeOffline = "node_offline",
     /// Like `NodeOffline`, in a cluster without Pacemaker.
     NodeAbsent = "node_absent",
+    /// A member does not have the vote of the quorum device.
+    WitnessLost = "witness_lost",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
     FenceDeviceDown = "fence_device_down",

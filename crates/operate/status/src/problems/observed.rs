@@ -1,5 +1,7 @@
 //! The input for the problem list that the CIB does not contain, such as votes and link states.
 
+use scheduler::whatif::Events;
+
 use crate::FenceEvent;
 
 /// What the daemons of one node report. The default means that nothing is known, as for a CIB read
@@ -10,6 +12,8 @@ pub struct Observed {
     pub node: Option<String>,
     /// `None` if votequorum does not respond.
     pub votes: Option<Votes>,
+    /// The quorum device, if one is configured.
+    pub witness: Option<Witness>,
     /// The links from this node to each other node.
     pub links: Vec<Link>,
     /// The daemons of this node that do not respond, by process name, such as `pacemaker-fenced`.
@@ -29,6 +33,45 @@ pub struct Observed {
     pub absent: Vec<String>,
     /// Whether this node uses the engine without Pacemaker.
     pub is_engine_only: bool,
+}
+
+impl Observed {
+    /// With a witness, makes the partition lose quorum if the events cost more votes than it can
+    /// spare. Returns whether there is a witness.
+    pub fn count_votes(&self, events: &mut Events, does_witness_fail: bool) -> bool {
+        let Some(spare) = self.spare_nodes(does_witness_fail) else { return false };
+        // A remote node has no vote, and no link.
+        let has_vote = |node: &&String| {
+            self.node.as_ref() == Some(node) || self.links.iter().any(|link| link.peer == **node)
+        };
+        let lost = events.node_fail.iter().chain(&events.node_down).filter(has_vote);
+        let lost = lost.filter(|node| !self.absent.contains(node)).count();
+        if spare.is_none_or(|spare| lost > spare as usize) {
+            events.quorum.get_or_insert(false);
+        }
+        true
+    }
+
+    /// With a witness, how many more nodes may fail; `None` within means that quorum is lost.
+    pub fn spare_nodes(&self, does_witness_fail: bool) -> Option<Option<u32>> {
+        let (votes, witness) = self.votes.zip(self.witness.as_ref())?;
+        let is_lost = does_witness_fail || !witness.without_vote.is_empty();
+        let lost = if is_lost && witness.is_counted { witness.votes } else { 0 };
+        Some(votes.total.saturating_sub(lost).checked_sub(votes.needed))
+    }
+}
+
+/// A quorum device: our witness, or corosync-qnetd.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Witness {
+    pub host: String,
+    pub votes: u32,
+    /// Whether this node has its vote, so that [`Votes::total`] includes it.
+    pub is_counted: bool,
+    /// The members that do not have its vote.
+    pub without_vote: Vec<String>,
+    /// Why this node cannot use it, if that is known.
+    pub trouble: Option<String>,
 }
 
 /// A node that was lost and has not returned.

@@ -34,6 +34,7 @@ pub(super) enum Finding<'a> {
     NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
     QuorumIgnored,
     QuorumAtRisk(Votes),
+    WitnessLost(&'a super::Witness),
     NoDc,
     DaemonDown { daemon: &'a str, node: Option<&'a str> },
     NoFenceDevice { has_resources: bool },
@@ -116,6 +117,14 @@ impl Finding<'_> {
                     format!("One more failure ends quorum: {}.", votes_text(votes)))
                     .help("Bring back the missing nodes or the quorum device.")
                     .command("corosync-quorumtool", None)
+            }
+            Finding::WitnessLost(witness) => {
+                let why = witness.trouble.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+                row(Watch, Kind::WitnessLost, cluster(),
+                    format!("The witness {} gives no vote to {}{why}.", witness.host, witness.without_vote.join(", ")))
+                    .help("Check that the witness runs, and that each node reaches its TCP port. \
+                           The command runs on the witness's host.")
+                    .command("quorate witness status", None)
             }
             Finding::NoDc => {
                 row(Wait, Kind::NoDc, cluster(), "The cluster has no DC.")

@@ -1,0 +1,17 @@
+//! The I/O around the crate `witness`.
+//!
+//! On the witness's host, `command` is `quorate witness` and `daemon` is the service. On the nodes,
+//! [`add`] and [`remove`] change the cluster, and `voter` is the client, which runs in
+//! `quorate-member`.
+
+mod change;
+pub(crate) mod command;
+mod daemon;
+mod heuristics;
+mod settings;
+mod stream;
+pub(crate) mod voter;
+
+pub use change::{Request, add, remove};
+pub(crate) use settings::is_configured;
+pub use settings::is_ours;

@@ -1,0 +1,290 @@
+//! `quorate cluster add-witness` and `remove-witness`.
+//!
+//! The clients start from the new file. The engines load it only after every node has the vote, so
+//! the cluster never counts on a vote that it does not get.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::{Duration, Instant};
+
+use admin::source::CibLocation;
+use base::NodeId;
+use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
+use corosync_client::cmap::Cmap;
+use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QDEVICE_REGISTERED, Votequorum};
+use corosync_conf::file;
+use corosync_conf::text::{Conf, EditError};
+use witness::Timeouts;
+use witness::wire::{Algorithm, Fault, Kind, Message, Tls};
+
+use super::settings::{Credentials, Device, is_configured, is_ours, last};
+use super::stream::{self, Stream};
+use crate::code::JoinCode;
+use crate::conf_commit::CommitMessage;
+use crate::group::{self, Group};
+use crate::tls::{self, Identity};
+use crate::{machine, nodes, remove};
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The optional values are those of `corosync.conf`.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Request {
+    pub host: String,
+    /// Without it, TLS is off.
+    pub code: Option<String>,
+    pub port: Option<String>,
+    pub algorithm: Option<String>,
+    pub tie_breaker: Option<String>,
+    /// Commands that replace the built-in test.
+    pub heuristics: Vec<String>,
+    pub heuristics_mode: Option<String>,
+}
+
+impl Request {
+    /// Checks the values without a cluster.
+    pub fn check(&self) -> Result<(), String> {
+        with_witness(b"totem {\ncluster_name: any\n}\nquorum {\n}\n", self, 1000).map(drop)
+    }
+}
+
+/// Returns the new file, and its device.
+fn with_witness(old: &[u8], request: &Request, token_ms: u32) -> Result<(Vec<u8>, Device), String> {
+    let mut conf = Conf::parse(old).map_err(|error| error.to_string())?;
+    if is_configured(old) {
+        return Err("the cluster has a quorum device already; `quorate cluster remove-witness` \
+                    removes it"
+            .into());
+    }
+    for key in ["expected_votes", "last_man_standing", "auto_tie_breaker", "allow_downscale"] {
+        if last(&conf, &format!("quorum.{key}")).is_some_and(|value| value != "0") {
+            return Err(format!(
+                "quorum.{key} cannot be combined with a witness; remove it from corosync.conf on \
+                 all nodes, and restart them one at a time"
+            ));
+        }
+    }
+    if conf.get("nodelist.node.quorum_votes").is_ok_and(|all| all.iter().any(|it| it != "1")) {
+        return Err("a witness needs one vote for each node; remove quorum_votes".into());
+    }
+    edit(&mut conf, request, Timeouts::of_token(token_ms)).map_err(|error| error.to_string())?;
+    let device = Device::read(&conf)?.ok_or("corosync.conf has no section `quorum`")?;
+    let count = conf.nodes().len();
+    if device.client.algorithm == Algorithm::Ffsplit && count > 1 && count % 2 == 1 {
+        return Err(format!(
+            "{count} nodes have a majority without a witness, and with one they would depend on \
+             it. To let the last node continue alone, add --algorithm lms"
+        ));
+    }
+    Ok((conf.text(), device))
+}
+
+fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), EditError> {
+    let algorithm = request.algorithm.as_deref().unwrap_or("ffsplit");
+    let has_commands = !request.heuristics.is_empty();
+    let tls = if request.code.is_some() { "required" } else { "off" };
+    let values = [
+        ("model", Some("net")),
+        // With lms, the engine derives the votes from the number of nodes.
+        ("votes", (algorithm != "lms").then_some("1")),
+        ("timeout", Some(&timeouts.witness.to_string())),
+        ("sync_timeout", Some(&timeouts.witness_sync.to_string())),
+        ("net.host", Some(&request.host)),
+        ("net.port", request.port.as_deref()),
+        ("net.tls", Some(tls)),
+        ("net.algorithm", Some(algorithm)),
+        ("net.tie_breaker", request.tie_breaker.as_deref()),
+        ("heuristics.mode", request.heuristics_mode.as_deref().or(has_commands.then_some("sync"))),
+    ];
+    conf.remove_section(&["quorum", "device"])?;
+    for (key, value) in values {
+        value.map_or(Ok(()), |value| {
+            conf.set_with_sections(&format!("quorum.device.{key}"), value)
+        })?;
+    }
+    for (command, number) in request.heuristics.iter().zip(1..) {
+        conf.set(&format!("quorum.device.heuristics.exec_{number}"), command)?;
+    }
+    conf.update_two_node()
+}
+
+fn without_witness(old: &[u8]) -> Result<Vec<u8>, EditError> {
+    let mut conf = Conf::parse(old)?;
+    conf.remove_section(&["quorum", "device"])?;
+    conf.update_two_node()?;
+    Ok(conf.text())
+}
+
+/// Connects to the witness and, with a code, enrols a new certificate.
+fn enrol(device: &Device, code: Option<JoinCode>) -> io::Result<Credentials> {
+    let mut stream = Stream::connect(&device.host, device.port, TIMEOUT)?;
+    let until = Instant::now() + TIMEOUT;
+    let ask = |stream: &mut Stream, request: Message| {
+        stream.send(&request)?;
+        while Instant::now() < until {
+            stream::wait(&mut [stream.poll_fd()], Some(until - Instant::now()));
+            stream.transfer()?;
+            let Some(reply) = stream.next_message() else { continue };
+            let reply = reply.map_err(|_| io::Error::other("it is not a witness"))?;
+            return match reply.fault {
+                None | Some(Fault::None) => Ok(reply),
+                Some(fault) => Err(io::Error::other(fault.explanation())),
+            };
+        }
+        Err(io::Error::other("it does not answer"))
+    };
+    let cluster = Some(device.client.cluster.clone());
+    let reply = ask(&mut stream, Message { cluster, ..Message::new(Kind::Preinit, Some(1)) })?;
+    match (code, reply.tls.unwrap_or(Tls::Off)) {
+        (None, Tls::Required) => Err(io::Error::other("it requires TLS, and so a code")),
+        (None, _) => Ok(Credentials { tls: None }),
+        (Some(_), Tls::Off) => Err(io::Error::other("it does not offer TLS")),
+        (Some(code), _) => {
+            let own = Identity::generate().map_err(io::Error::other)?;
+            stream.send(&Message::new(Kind::StartTls, Some(2)))?;
+            stream.start_tls(tls::connect_as(&own, code.fingerprint)?)?;
+            let secret = Some(code.secret.number());
+            ask(&mut stream, Message { secret, ..Message::new(Kind::Enrol, Some(3)) })?;
+            Ok(Credentials { tls: Some((code.fingerprint, own)) })
+        }
+    }
+}
+
+/// Waits until `flag` has this value on all nodes. The error names the other nodes.
+fn await_flag(
+    nodes: &BTreeMap<NodeId, String>,
+    flag: u32,
+    is_set: bool,
+    limit: Duration,
+) -> Result<(), String> {
+    let until = Instant::now() + limit;
+    loop {
+        let mut engine = Votequorum::connect().ok();
+        let mut holds = |id: NodeId| {
+            let info = engine.as_mut().and_then(|engine| engine.info(id).ok());
+            info.is_some_and(|info| (info.flags & flag != 0) == is_set)
+        };
+        let others = nodes.iter().filter(|(id, _)| !holds(**id)).map(|(_, name)| name.as_str());
+        match Vec::from_iter(others) {
+            others if others.is_empty() => return Ok(()),
+            others if Instant::now() > until => return Err(others.join(", ")),
+            _ => std::thread::sleep(Duration::from_millis(100)),
+        }
+    }
+}
+
+/// Gives a running cluster a witness.
+pub fn add(request: &Request) -> Result<String, String> {
+    let code = request.code.as_deref().map(str::parse::<JoinCode>).transpose();
+    let code = code.map_err(|error| error.to_string())?;
+    let mut group = Group::join()?;
+    let token = Cmap::connect().and_then(|mut cmap| cmap.get_u32("runtime.config.totem.token"));
+    let token = token.ok().flatten().ok_or("corosync does not report its token timeout")?;
+    let old = file::read()?;
+    let ((new, device), nodes) = (with_witness(&old, request, token)?, nodes::from_conf(&old)?);
+    let (host, port) = (&device.host, device.port);
+    if machine::is_own_or_node(host, &old) {
+        return Err(format!(
+            "{host} is a node of this cluster; a witness must run on another host"
+        ));
+    }
+    let shares = group.request_shares(&nodes)?;
+    let credentials = enrol(&device, code).map_err(|error| {
+        format!(
+            "cannot use the witness at {host}, TCP port {port}: {error}. Nothing was changed; \
+             `quorate witness code` on that host prints the command with a new code"
+        )
+    })?;
+    let credentials = serde_json::to_vec(&credentials).map_err(|error| error.to_string())?;
+    group.change_with_secret(&old, &new, &shares, &credentials, CommitMessage::NewWitness)?;
+    let limit = TIMEOUT + device.test_timeout;
+    if let Err(names) = await_flag(&nodes, FLAG_QDEVICE_CAST_VOTE, true, limit) {
+        drop(group);
+        let undone = Group::join().and_then(|mut it| it.change(&new, &old, &[], &mut |_| Ok(())));
+        return Err(format!(
+            "{names} got no vote from the witness. `journalctl -u quorate-member` there says why; \
+             each node needs this release, and must reach TCP port {port} of {host}. {}",
+            undone.map_or_else(
+                |why| format!("Run `quorate cluster remove-witness` next: {why}"),
+                |()| "The change was taken back".into()
+            )
+        ));
+    }
+    group::reload()?;
+    Ok(format!("all nodes have the vote of the witness {host}"))
+}
+
+/// Removes the quorum device from a running cluster.
+pub fn remove() -> Result<String, String> {
+    let old = file::read()?;
+    if !is_configured(&old) {
+        return Err("the cluster has no witness".into());
+    }
+    let nodes = nodes::from_conf(&old)?;
+    let view = admin::query::cluster_state(&CibLocation::from_environment(), machine::TOOL);
+    let trusts_watchdog = |view: status::View| {
+        let options = view.cib.descendants().find(|it| it.name() == "crm_config");
+        options.is_some_and(|it| {
+            Values::without_rules(it).get(&FENCING_WATCHDOG_TIMEOUT) != Timeout(0)
+        })
+    };
+    if nodes.len() == 2 && view.is_ok_and(trusts_watchdog) {
+        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
+                    fence device, and run `crm configure property stonith-watchdog-timeout=0` first"
+            .into());
+    }
+    let new = without_witness(&old).map_err(|error| error.to_string())?;
+    let was_ours = is_ours();
+    remove::change_and_reload(&mut Group::join()?, &old, &new, &[], &mut |_| Ok(()))?;
+    let limit = if was_ours { TIMEOUT } else { Duration::ZERO };
+    Ok(match await_flag(&nodes, FLAG_QDEVICE_REGISTERED, false, limit) {
+        Ok(()) => "the cluster has no witness any more".into(),
+        Err(names) => format!(
+            "the witness's vote no longer counts, but a client still runs on {names}; run \
+             `systemctl disable --now corosync-qdevice` there"
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn conf(nodes: usize, quorum: &str) -> Vec<u8> {
+        let nodes = "    node {\n    }\n".repeat(nodes);
+        format!(
+            "totem {{\n    cluster_name: web\n}}\nnodelist {{\n{nodes}}}\n\
+             quorum {{\n    provider: corosync_votequorum\n{quorum}}}\n"
+        )
+        .into_bytes()
+    }
+
+    #[test]
+    fn a_witness_replaces_two_node_and_back() {
+        let request = Request { host: "w".into(), code: Some(String::new()), ..Request::default() };
+        let old = conf(2, "    two_node: 1\n");
+        let (new, _) = with_witness(&old, &request, 1000).unwrap();
+        let section = "    two_node: 0
+    device {
+        model: net
+        votes: 1
+        timeout: 3000
+        sync_timeout: 6000
+        net {
+            host: w
+            tls: required
+            algorithm: ffsplit
+        }
+    }
+";
+        assert_eq!(String::from_utf8_lossy(&new), String::from_utf8_lossy(&conf(2, section)));
+        assert_eq!(without_witness(&new), Ok(old));
+        for (conf, reason) in [
+            (new, "already"),
+            (conf(3, ""), "--algorithm lms"),
+            (conf(2, "auto_tie_breaker: 1\n"), "cannot be combined"),
+        ] {
+            assert!(with_witness(&conf, &request, 1000).unwrap_err().contains(reason), "{reason}");
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! The `quorate witness` command: options and output.
+
+use std::os::unix::net::UnixStream;
+
+use base::text::escape_for_terminal;
+use cli::{Command, Parsed, flag, operand, value};
+use witness::wire::{PORT, Tls};
+
+use super::daemon::{self, CONTROL_TIMEOUT, Cluster, Reply, Request};
+use crate::{machine, message, units};
+
+const UNIT: &str = "quorate-witness.service";
+
+pub(crate) fn command() -> Command {
+    let quiet = || flag("quiet", 'q', "print only the code");
+    let subcommands =
+        [
+            cli::command("setup", "start the witness on this host, and print a code for a cluster")
+                .arg(quiet()),
+            cli::command("code", "print a new code, valid for one cluster and for ten minutes")
+                .arg(quiet()),
+            cli::command("status", "list the clusters, and the nodes that have the vote")
+                .arg(flag("json", ' ', "print JSON")),
+            cli::command("forget", "give no more votes to a cluster")
+                .arg(operand("CLUSTER", "its name or id").required(true)),
+            cli::command("run", "run the witness in the foreground, as its unit does").args([
+                value("port", 'p', "PORT", "the TCP port (default 5403)"),
+                value(
+                    "tls",
+                    ' ',
+                    "required|on|off",
+                    "with on or off, any host gets votes without a code (default: required)",
+                ),
+            ]),
+        ];
+    cli::command("witness", "give clusters a deciding vote from a host outside them")
+        .subcommand_required(true)
+        .arg_required_else_help(true)
+        .subcommands(subcommands)
+        .after_help("Exit status: 0 success, 1 failure, 64 invalid command line.")
+}
+
+pub(crate) fn run(argv: &[String]) -> i32 {
+    cli::run(command(), argv, |parsed| {
+        let failure = match run_options(parsed) {
+            Ok(options) => perform(parsed, options).err().map(|why| (why, 1)),
+            Err(why) => Some((why, 64)),
+        };
+        failure.map_or(0, |(why, status)| {
+            eprintln!("quorate witness: {}", escape_for_terminal(&why));
+            status
+        })
+    })
+}
+
+fn run_options(parsed: &Parsed) -> Result<(u16, Tls), String> {
+    let tls = match parsed.value("tls") {
+        None | Some("required") => Tls::Required,
+        Some("on") => Tls::Offered,
+        Some("off") => Tls::Off,
+        Some(other) => return Err(format!("`{other}` is not required, on or off (--tls)")),
+    };
+    let port = |text: &str| text.parse().map_err(|_| format!("`{text}` is not a port (--port)"));
+    Ok((parsed.value("port").map_or(Ok(PORT), port)?, tls))
+}
+
+fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), String> {
+    let request = match Vec::from_iter(parsed.rest.iter().map(String::as_str))[..] {
+        ["run"] => return daemon::run(port, tls),
+        ["setup"] => {
+            units::systemctl(&["enable", "--now", "--quiet", UNIT])
+                .map_err(|why| format!("{why}; see `journalctl -u {UNIT}`"))?;
+            Request::Code
+        }
+        ["code"] => Request::Code,
+        ["forget", cluster] => Request::Forget(cluster.to_owned()),
+        _ => Request::Status,
+    };
+    match ask(&request)? {
+        Reply::Failed(why) => return Err(why),
+        Reply::Forgotten => println!("the cluster gets no more votes"),
+        Reply::Code { code, .. } if parsed.has("quiet") => println!("{}", code.unwrap_or_default()),
+        Reply::Code { code, port } => {
+            let links = machine::links(&[], false).unwrap_or_default();
+            let address = links.first().map_or_else(machine::name, |link| link.ip.to_string());
+            let option = if port == PORT { String::new() } else { format!(" --port {port}") };
+            println!(
+                "The witness listens on TCP port {port}. On one node of the cluster, within ten minutes:\n"
+            );
+            println!(
+                "    quorate cluster add-witness {address} {}{option}\n",
+                code.as_deref().unwrap_or("--no-tls")
+            );
+        }
+        Reply::Status(all) if parsed.has("json") => {
+            println!("{}", serde_json::json!({ "clusters": all }));
+        }
+        Reply::Status(all) if all.is_empty() => println!("No cluster uses this witness."),
+        Reply::Status(all) => all.iter().for_each(print_cluster),
+    }
+    Ok(())
+}
+
+fn ask(request: &Request) -> Result<Reply, String> {
+    let reply = UnixStream::connect(daemon::control_socket()).and_then(|mut socket| {
+        socket.set_read_timeout(Some(CONTROL_TIMEOUT * 10))?;
+        message::send(&mut socket, request)?;
+        message::receive(&mut socket, message::REPLY_MAX)
+    });
+    reply.map_err(|error| {
+        format!(
+            "cannot reach the witness on this host: {error}. Run this as root; `quorate witness \
+             setup` starts the witness"
+        )
+    })
+}
+
+fn print_cluster(cluster: &Cluster) {
+    let id = cluster.id.as_deref().unwrap_or("without TLS");
+    println!("{} ({id})", escape_for_terminal(&cluster.name));
+    if cluster.clients.is_empty() {
+        println!("  no node is connected");
+    }
+    for client in &cluster.clients {
+        let vote = match client.has_vote {
+            Some(true) => "has the vote",
+            Some(false) => "does not have the vote",
+            None => "waits for the decision",
+        };
+        let members = Vec::from_iter(client.members.iter().map(u32::to_string)).join(", ");
+        println!("  node {} {vote}; its partition: {members}", client.node);
+    }
+}

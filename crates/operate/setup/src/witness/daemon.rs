@@ -1,0 +1,314 @@
+//! `quorate witness run`: the sockets and files around [`witness::server::Server`].
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base::Time;
+use base::os_error::with_remedy;
+use base::paths::WITNESS_STATE;
+use qb::mainloop::now;
+use ring::rand::{SystemRandom, generate};
+use rustix::event::{PollFd, PollFlags};
+use serde::{Deserialize, Serialize};
+use witness::server::{Id, Input, Output, Server};
+use witness::wire::{Fault, Kind, Message, Tls};
+
+use super::stream::{self, Stream};
+use crate::code::{Fingerprint, JoinCode, Secret};
+use crate::files::{FileTransaction, NewFile};
+use crate::message;
+use crate::tls::{self, Identity};
+
+const CODE_LIFETIME: Duration = Duration::from_secs(600);
+/// Beyond this many connections without a session, the host with the most loses its oldest.
+const GREETINGS_MAX: usize = 128;
+/// How long the daemon and `quorate witness` wait for each other.
+pub(super) const CONTROL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What `quorate witness` asks the daemon.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Request {
+    Code,
+    Status,
+    /// The name or id of a cluster.
+    Forget(String),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Reply {
+    /// There is no code without TLS.
+    Code {
+        code: Option<String>,
+        port: u16,
+    },
+    Status(Vec<Cluster>),
+    Forgotten,
+    Failed(String),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Cluster {
+    pub name: String,
+    /// `None` for a cluster without TLS.
+    pub id: Option<String>,
+    pub clients: Vec<ClientStatus>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct ClientStatus {
+    pub node: u32,
+    pub members: Vec<u32>,
+    /// `None` while the witness decides.
+    pub has_vote: Option<bool>,
+}
+
+/// Everything that survives a restart.
+#[derive(Clone, Serialize, Deserialize)]
+struct State {
+    identity: Identity,
+    /// The names of the enrolled clusters, by the fingerprint of their certificate.
+    clusters: BTreeMap<String, String>,
+}
+
+impl State {
+    fn path() -> PathBuf {
+        WITNESS_STATE.path().join("state.json")
+    }
+
+    fn open() -> Result<State, String> {
+        match fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                State { identity: Identity::generate()?, clusters: BTreeMap::new() }.saved()
+            }
+            read => read.map_err(|error| {
+                format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
+            }),
+        }
+    }
+
+    fn saved(self) -> Result<State, String> {
+        let bytes = serde_json::to_vec(&self).map_err(|error| error.to_string())?;
+        FileTransaction::stage(&[NewFile::new(State::path(), &bytes, 0o600)])?.apply()?.commit();
+        Ok(self)
+    }
+}
+
+pub(super) fn control_socket() -> PathBuf {
+    WITNESS_STATE.path().join("socket")
+}
+
+struct Daemon {
+    server: Server,
+    state: State,
+    port: u16,
+    /// `None` without TLS.
+    tls: Option<Arc<rustls::ServerConfig>>,
+    connections: BTreeMap<Id, (IpAddr, Stream)>,
+    last_id: Id,
+    /// The unused codes, and when they expire.
+    codes: Vec<(Secret, Time)>,
+}
+
+pub(super) fn run(port: u16, tls: Tls) -> Result<(), String> {
+    let in_folder = |error| format!("cannot use {WITNESS_STATE}: {}", with_remedy(&error));
+    let mut folder = fs::DirBuilder::new();
+    folder.recursive(true).mode(0o700).create(WITNESS_STATE.path()).map_err(in_folder)?;
+    let lock = File::open(WITNESS_STATE.path()).map_err(in_folder)?;
+    lock.try_lock().map_err(|_| "a witness is already running on this host")?;
+    let state = State::open()?;
+    let listener = TcpListener::bind((Ipv6Addr::UNSPECIFIED, port))
+        .or_else(|_| TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)))
+        .and_then(|listener| listener.set_nonblocking(true).map(|()| listener))
+        .map_err(|error| format!("cannot listen on TCP port {port}: {}", with_remedy(&error)))?;
+    // An earlier run may have left it.
+    let _ = fs::remove_file(control_socket());
+    let control = UnixListener::bind(control_socket()).map_err(in_folder)?;
+    let mut daemon = Daemon {
+        server: Server::new(tls),
+        tls: (tls != Tls::Off).then(|| tls::server_for_any_client(&state.identity)).transpose()?,
+        state,
+        port,
+        connections: BTreeMap::new(),
+        last_id: 0,
+        codes: Vec::new(),
+    };
+    base::systemd::notify_ready();
+    loop {
+        let mut fds =
+            vec![PollFd::new(&listener, PollFlags::IN), PollFd::new(&control, PollFlags::IN)];
+        fds.extend(daemon.connections.values().map(|(_, stream)| stream.poll_fd()));
+        stream::wait(&mut fds, daemon.server.next_deadline().map(|at| at.since(now())));
+        let is_ready: Vec<bool> = fds.iter().map(|fd| !fd.revents().is_empty()).collect();
+        let ready =
+            daemon.connections.keys().zip(&is_ready[2..]).filter(|(_, is_ready)| **is_ready);
+        for id in Vec::from_iter(ready.map(|(id, _)| *id)) {
+            daemon.receive(id);
+        }
+        if is_ready[0] {
+            daemon.accept(&listener);
+        }
+        if is_ready[1]
+            && let Err(error) = control.accept().and_then(|(it, _)| daemon.control(it))
+        {
+            eprintln!("cannot answer `quorate witness`: {error}");
+        }
+        daemon.server.handle_timeout(now());
+        daemon.perform();
+    }
+}
+
+impl Daemon {
+    fn accept(&mut self, listener: &TcpListener) {
+        let Ok((stream, peer)) =
+            listener.accept().and_then(|(it, peer)| Ok((Stream::new(it)?, peer)))
+        else {
+            // Without a free descriptor, the listener stays readable.
+            return std::thread::sleep(Duration::from_millis(1));
+        };
+        self.last_id += 1;
+        self.connections.insert(self.last_id, (peer.ip().to_canonical(), stream));
+        self.server.handle_input(now(), Input::Connected(self.last_id));
+        let mut greetings: BTreeMap<IpAddr, Vec<Id>> = BTreeMap::new();
+        for (id, (ip, _)) in
+            self.connections.iter().filter(|(id, _)| !self.server.has_session(**id))
+        {
+            greetings.entry(*ip).or_default().push(*id);
+        }
+        let most = greetings.values().max_by_key(|ids| (ids.len(), std::cmp::Reverse(ids[0])));
+        if let Some(ids) = most.filter(|_| greetings.values().flatten().count() > GREETINGS_MAX) {
+            self.close(ids[0]);
+        }
+    }
+
+    fn close(&mut self, id: Id) {
+        self.connections.remove(&id);
+        self.server.handle_input(now(), Input::Closed(id));
+    }
+
+    fn receive(&mut self, id: Id) {
+        let mut is_open = self.connections.get_mut(&id).is_some_and(|it| it.1.transfer().is_ok());
+        while is_open
+            && let Some((_, stream)) = self.connections.get_mut(&id)
+            && let Some(message) = stream.next_message()
+        {
+            let peer = stream.peer();
+            is_open = message != Err(Fault::TooLong);
+            match message {
+                Ok(request) if request.kind == Kind::Enrol => {
+                    let fault = Some(self.enrol(id, peer, &request).err().unwrap_or(Fault::None));
+                    self.send(
+                        id,
+                        &Message { fault, ..Message::new(Kind::Enrolled, request.number) },
+                    );
+                }
+                message => {
+                    let peer = peer.map(|it| it.to_string());
+                    if let Some(peer) = peer.filter(|it| self.state.clusters.contains_key(it)) {
+                        self.server.handle_input(now(), Input::Authenticated(id, peer));
+                    }
+                    self.server.handle_input(now(), Input::Message(id, message));
+                    self.perform();
+                }
+            }
+        }
+        if !is_open {
+            self.close(id);
+        }
+    }
+
+    fn send(&mut self, id: Id, message: &Message) {
+        if self.connections.get_mut(&id).is_some_and(|(_, stream)| stream.send(message).is_err()) {
+            self.close(id);
+        }
+    }
+
+    fn perform(&mut self) {
+        while let Some(output) = self.server.poll_output() {
+            match output {
+                Output::Send(id, message) => self.send(id, &message),
+                Output::Close(id) => drop(self.connections.remove(&id)),
+                Output::StartTls(id) => {
+                    let tls =
+                        self.tls.clone().and_then(|it| rustls::ServerConnection::new(it).ok());
+                    let both = self.connections.get_mut(&id).zip(tls);
+                    if both.is_none_or(|((_, stream), tls)| stream.start_tls(tls).is_err()) {
+                        self.close(id);
+                    }
+                }
+            }
+        }
+    }
+
+    fn enrol(&mut self, id: Id, peer: Option<Fingerprint>, request: &Message) -> Result<(), Fault> {
+        let peer = peer.ok_or(Fault::TlsRequired)?;
+        let name = self.server.name_of(id).ok_or(Fault::PreinitRequired)?;
+        let secret = Secret::new(request.secret.ok_or(Fault::MissingOption)?.to_be_bytes());
+        self.codes.retain(|(_, until)| now() < *until);
+        let code = self.codes.iter().position(|(it, _)| it.matches(&secret));
+        self.codes.remove(code.ok_or(Fault::InvalidCode)?);
+        let mut state = self.state.clone();
+        state.clusters.insert(peer.to_string(), name.to_owned());
+        self.state = state.saved().map_err(|why| {
+            eprintln!("{why}");
+            Fault::Internal
+        })?;
+        eprintln!("the cluster {} is enrolled", base::text::escape_for_terminal(name));
+        Ok(())
+    }
+
+    /// Only root and the daemon's user can reach the socket.
+    fn control(&mut self, mut socket: UnixStream) -> io::Result<()> {
+        socket.set_read_timeout(Some(CONTROL_TIMEOUT))?;
+        socket.set_write_timeout(Some(CONTROL_TIMEOUT))?;
+        let reply = match message::receive(&mut socket, message::REQUEST_MAX)? {
+            Request::Code => self.new_code(),
+            Request::Status => Ok(Reply::Status(self.status())),
+            Request::Forget(word) => self.forget(&word),
+        };
+        message::send(&mut socket, &reply.unwrap_or_else(Reply::Failed))
+    }
+
+    fn new_code(&mut self) -> Result<Reply, String> {
+        let random = generate(&SystemRandom::new()).map_err(|_| "the kernel has no random data")?;
+        let (fingerprint, secret) =
+            (self.state.identity.fingerprint(), Secret::new(random.expose()));
+        self.codes.push((secret, now() + CODE_LIFETIME));
+        let code = self.tls.as_ref().map(|_| JoinCode { fingerprint, secret }.to_string());
+        Ok(Reply::Code { code, port: self.port })
+    }
+
+    fn status(&self) -> Vec<Cluster> {
+        let enrolled = self.state.clusters.iter();
+        let mut all: BTreeMap<_, Vec<_>> =
+            enrolled.map(|(id, name)| ((name.clone(), Some(id.clone())), Vec::new())).collect();
+        for it in self.server.status() {
+            let client = ClientStatus { node: it.node, members: it.members, has_vote: it.has_vote };
+            all.entry((it.cluster, it.certificate)).or_default().push(client);
+        }
+        all.into_iter().map(|((name, id), clients)| Cluster { name, id, clients }).collect()
+    }
+
+    fn forget(&mut self, word: &str) -> Result<Reply, String> {
+        let mut state = self.state.clone();
+        let removed = state.clusters.extract_if(.., |id, name| id == word || name == word);
+        let [(gone, _)] = <[_; 1]>::try_from(Vec::from_iter(removed)).map_err(|all| {
+            format!(
+                "{} enrolled clusters have the name or id `{word}`; `quorate witness status` lists \
+                 the ids",
+                all.len()
+            )
+        })?;
+        self.state = state.saved()?;
+        let is_gone = |stream: &Stream| stream.peer().is_some_and(|it| it.to_string() == gone);
+        let ids = self.connections.iter().filter(|(_, (_, it))| is_gone(it)).map(|(id, _)| *id);
+        Vec::from_iter(ids).into_iter().for_each(|id| self.close(id));
+        Ok(Reply::Forgotten)
+    }
+}

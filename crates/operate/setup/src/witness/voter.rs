@@ -1,0 +1,306 @@
+//! The witness's client on a node. It has its own thread in `quorate-member`, which never waits for
+//! the disk, a name server or Pacemaker.
+
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use base::paths::WITNESS_CREDENTIALS;
+use base::{NodeId, Time};
+use corosync_client::cmap::{Cmap, Value};
+use corosync_client::votequorum::{Event, Votequorum};
+use corosync_client::{CsError, RingId, TRACK_CHANGES, TRACK_CURRENT, retry};
+use corosync_conf::file;
+use corosync_conf::text::Conf;
+use qb::mainloop::now;
+use rustix::event::{PollFd, PollFlags};
+use witness::TROUBLE_KEY;
+use witness::client::{Client, Input, Output, Settings, Tests};
+use witness::wire::{Heuristics, Node, Ring, Tls};
+
+use super::heuristics;
+use super::settings::{Credentials, Device, Nodes, last};
+use super::stream::{self, Stream};
+use crate::tls;
+
+/// corosync-qdevice uses the same name, so one cluster can have both clients.
+const NAME: &str = "Qdevice";
+/// How often the thread looks for the results of other threads, and for new settings.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
+const IDLE_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(Clone, PartialEq, Eq)]
+struct Wanted {
+    device: Device,
+    credentials: Credentials,
+    nodes: Nodes,
+}
+
+/// Starts the thread when the node gets a witness, and passes the settings to it.
+#[derive(Default)]
+pub(crate) struct Voter {
+    thread: Option<(JoinHandle<()>, Sender<Option<Wanted>>)>,
+    known: Option<Result<Option<Wanted>, String>>,
+}
+
+impl Voter {
+    pub fn update(&mut self) {
+        if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
+            self.known = None;
+        }
+        let read = read_wanted();
+        if self.known.replace(read.clone()).as_ref() == Some(&read) {
+            return;
+        }
+        match (read, &self.thread) {
+            (Err(why), _) => eprintln!("cannot read the settings of the witness: {why}"),
+            // If the thread has just ended, the next call starts another.
+            (Ok(wanted), Some((_, sender))) => drop(sender.send(wanted)),
+            (Ok(Some(wanted)), None) => {
+                let (sender, updates) = channel();
+                let thread = std::thread::spawn(move || {
+                    if let Err(error) = run(wanted, &updates) {
+                        eprintln!("cannot pass the witness's vote to corosync: {error}");
+                    }
+                });
+                self.thread = Some((thread, sender));
+            }
+            (Ok(None), None) => {}
+        }
+    }
+}
+
+fn read_wanted() -> Result<Option<Wanted>, String> {
+    let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
+    };
+    let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
+    let text = file::read()?;
+    let conf = Conf::parse(&text).map_err(|error| error.to_string())?;
+    let names = crate::nodes::from_conf(&text)?.into_iter().map(|(id, name)| (id.0, name));
+    let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
+    let nodes = (names.collect(), version);
+    Ok(Device::read(&conf)?.map(|device| Wanted { device, credentials, nodes }))
+}
+
+fn run(first: Wanted, updates: &Receiver<Option<Wanted>>) -> Result<(), CsError> {
+    let mut wanted = Some(first);
+    while let Some(current) = wanted.clone() {
+        let mut session = Session::start(current)?;
+        loop {
+            session.step()?;
+            wanted = updates.try_iter().last().unwrap_or(wanted);
+            if session.is_replaced_by(wanted.as_ref())? {
+                break;
+            }
+        }
+        patiently(|| session.engine.qdevice_unregister(NAME))?;
+        session.publish(None);
+    }
+    Ok(())
+}
+
+fn patiently(call: impl FnMut() -> Result<(), CsError>) -> Result<(), CsError> {
+    retry(600, Duration::from_millis(100), call)
+}
+
+/// The result of another thread.
+fn spawn<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Receiver<T> {
+    let (sender, result) = channel();
+    // Nobody receives a result that comes too late.
+    std::thread::spawn(move || drop(sender.send(work())));
+    result
+}
+
+/// The client with one set of settings.
+struct Session {
+    wanted: Wanted,
+    client: Client,
+    engine: Votequorum,
+    cmap: Cmap,
+    members: usize,
+    stream: Option<Stream>,
+    connecting: Option<Receiver<std::io::Result<Stream>>>,
+    /// The running test, and when it counts as failed.
+    testing: Option<(Ring, Time, Receiver<bool>)>,
+    trouble: Option<String>,
+    is_published: bool,
+}
+
+impl Session {
+    fn start(wanted: Wanted) -> Result<Session, CsError> {
+        let mut engine = Votequorum::connect()?;
+        let node = engine.info(NodeId(0))?.node.0;
+        patiently(|| engine.qdevice_register(NAME))?;
+        engine.track_start(0, TRACK_CURRENT | TRACK_CHANGES)?;
+        let tls = if wanted.credentials.tls.is_some() { Tls::Required } else { Tls::Off };
+        let mut session = Session {
+            client: Client::new(Settings { node, tls, ..wanted.device.client.clone() }),
+            wanted,
+            engine,
+            cmap: Cmap::connect()?,
+            members: 0,
+            stream: None,
+            connecting: None,
+            testing: None,
+            trouble: None,
+            is_published: false,
+        };
+        session.report_nodes()?;
+        Ok(session)
+    }
+
+    fn report_nodes(&mut self) -> Result<(), CsError> {
+        let (nodes, version) = &self.wanted.nodes;
+        self.handle(Input::Configuration(nodes.keys().copied().collect(), *version))
+    }
+
+    /// A new session is without the vote for a moment, so it waits until no node is missing. The
+    /// last session ends only after the engine has stopped counting on the vote.
+    fn is_replaced_by(&mut self, next: Option<&Wanted>) -> Result<bool, CsError> {
+        let Some(next) = next else {
+            return Ok(self.cmap.get_str("quorum.device.model") == Ok(None));
+        };
+        if next.nodes != self.wanted.nodes {
+            self.wanted.nodes = next.nodes.clone();
+            self.report_nodes()?;
+        }
+        Ok(*next != self.wanted && self.members >= next.nodes.0.len())
+    }
+
+    fn step(&mut self) -> Result<(), CsError> {
+        while let Some(event) = self.engine.dispatch()? {
+            match event {
+                Event::NodeList { ring, nodes, .. } => {
+                    self.members = nodes.len();
+                    let ring = Ring { node: ring.node.0, seq: ring.seq };
+                    self.handle(Input::Membership(ring, nodes.iter().map(|id| id.0).collect()))?;
+                }
+                Event::Quorum { quorate, nodes, .. } => {
+                    // The id 0 is the device itself.
+                    let nodes = nodes.into_iter().filter(|(id, _)| id.0 != 0);
+                    let node = |(id, state): (NodeId, u32)| Node {
+                        id: id.0,
+                        state: state.try_into().ok(),
+                    };
+                    self.handle(Input::Quorum(quorate, nodes.map(node).collect()))?;
+                }
+                Event::ExpectedVotes { .. } => {}
+            }
+        }
+        self.collect_results()?;
+        if let Some(Err(error)) = self.stream.as_mut().map(Stream::transfer) {
+            self.handle(Input::Closed(error.to_string()))?;
+        }
+        while let Some(message) = self.stream.as_mut().and_then(Stream::next_message) {
+            self.handle(Input::Message(message))?;
+        }
+        self.client.handle_timeout(now());
+        self.perform()?;
+        if !self.is_published {
+            self.publish(self.trouble.clone());
+        }
+        let is_busy = self.connecting.is_some() || self.testing.is_some();
+        let interval = if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL };
+        let limit =
+            self.client.next_deadline().map_or(interval, |at| at.since(now()).min(interval));
+        let mut fds = vec![PollFd::from_borrowed_fd(self.engine.fd(), PollFlags::IN)];
+        fds.extend(self.stream.as_ref().map(Stream::poll_fd));
+        stream::wait(&mut fds, Some(limit));
+        Ok(())
+    }
+
+    fn collect_results(&mut self) -> Result<(), CsError> {
+        if let Some(result) = self.connecting.as_ref().and_then(|it| it.try_recv().ok()) {
+            self.connecting = None;
+            let input = result.map(|stream| self.stream = Some(stream));
+            self.handle(
+                input.map_or_else(|it| Input::Closed(it.to_string()), |()| Input::Connected),
+            )?;
+        }
+        let Some((ring, until, result)) = &self.testing else { return Ok(()) };
+        let result = match result.try_recv() {
+            Err(TryRecvError::Empty) if now() < *until => return Ok(()),
+            Ok(true) => Heuristics::Pass,
+            _ => Heuristics::Fail,
+        };
+        let input = Input::Tested(*ring, result);
+        self.testing = None;
+        self.handle(input)
+    }
+
+    fn handle(&mut self, input: Input) -> Result<(), CsError> {
+        self.client.handle_input(now(), input);
+        self.perform()
+    }
+
+    fn perform(&mut self) -> Result<(), CsError> {
+        while let Some(output) = self.client.poll_output() {
+            let device = &self.wanted.device;
+            let sent = match (output, &mut self.stream) {
+                (Output::Send(message), Some(stream)) => stream.send(&message),
+                (Output::StartTls, Some(stream)) => match &self.wanted.credentials.tls {
+                    Some((witness, own)) => {
+                        tls::connect_as(own, *witness).and_then(|it| stream.start_tls(it))
+                    }
+                    None => Ok(()),
+                },
+                (Output::Send(_) | Output::StartTls, None) => Ok(()),
+                (Output::Connect, _) => {
+                    let (host, port, limit) =
+                        (device.host.clone(), device.port, device.client.timeout);
+                    self.connecting = Some(spawn(move || Stream::connect(&host, port, limit / 2)));
+                    Ok(())
+                }
+                (Output::Close, _) => {
+                    (self.stream, self.connecting) = (None, None);
+                    Ok(())
+                }
+                (Output::Test(ring, members), _) => {
+                    self.test(ring, &members);
+                    Ok(())
+                }
+                (Output::Poll(ring, vote), _) => {
+                    let ring = RingId { node: NodeId(ring.node), seq: ring.seq };
+                    match self.engine.qdevice_poll(NAME, vote, ring) {
+                        // The engine has a newer ring, and reports it next.
+                        Ok(()) | Err(CsError::MESSAGE_ERROR | CsError::TRY_AGAIN) => Ok(()),
+                        Err(error) => return Err(error),
+                    }
+                }
+                (Output::Trouble(why), _) => {
+                    if self.trouble != why {
+                        let state = why.as_deref().unwrap_or("connected");
+                        eprintln!("witness {}: {state}", device.host);
+                        (self.trouble, self.is_published) = (why, false);
+                    }
+                    Ok(())
+                }
+            };
+            if let Err(error) = sent {
+                self.stream = None;
+                self.client.handle_input(now(), Input::Closed(error.to_string()));
+            }
+        }
+        Ok(())
+    }
+
+    fn test(&mut self, ring: Ring, members: &[u32]) {
+        let (Device { client, commands, test_timeout, .. }, (all, _)) =
+            (self.wanted.device.clone(), &self.wanted.nodes);
+        let names: Vec<String> = members.iter().filter_map(|id| all.get(id).cloned()).collect();
+        let is_whole = names.len() == all.len();
+        let result = spawn(move || match client.tests {
+            Tests::Commands(_) => heuristics::commands_pass(&commands, test_timeout),
+            Tests::Services | Tests::None => is_whole || heuristics::runs_the_services(&names),
+        });
+        self.testing = Some((ring, now() + test_timeout, result));
+    }
+
+    /// Leaves the reason where `quorate status` finds it.
+    fn publish(&mut self, trouble: Option<String>) {
+        let value = Value::Str(trouble.unwrap_or_default());
+        self.is_published = self.cmap.set(TROUBLE_KEY, &value).is_ok();
+    }
+}
