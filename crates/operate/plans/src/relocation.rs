@@ -40,15 +40,11 @@ fn text(constraint: &Element) -> String {
 }
 
 impl Relocation {
-    /// Makes the constraints temporary that `moved` has and `seen` lacks. Returns a note.
+    /// Makes the constraints temporary that `moved` has and `seen` lacks. Returns notes.
     ///
     /// # Errors
     /// The resource would not stay on its new node without them.
-    pub(crate) fn begin(
-        seen: &Seen,
-        moved: &mut Element,
-        resource: &str,
-    ) -> Result<Option<String>> {
+    pub(crate) fn begin(seen: &Seen, moved: &mut Element, resource: &str) -> Result<Vec<String>> {
         let mut all = Relocation::of(moved).map(|it| it.constraints).unwrap_or_default();
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
@@ -62,7 +58,14 @@ impl Relocation {
             });
             parents.into_iter().any(|it| it.id == resource)
         };
-        if let Some((_, node)) = staying::moves(&later).into_iter().find(|(id, _)| is_part(id)) {
+        let back = staying::moves(&later).into_iter().find(|(id, _)| is_part(id)).map(|it| it.1);
+        let mut notes = Vec::from_iter(needs_default.then(|| staying::NOTE.to_owned()));
+        // A simulation cannot know the scores that an agent sets after a promotion.
+        if seen.model.resource(resource).is_some_and(|it| it.promotable) {
+            notes.extend(back.map(|node| {
+                format!("{resource} is promoted on {node} again, unless its agent changes the promotion scores.")
+            }));
+        } else if let Some(node) = back {
             let detail = format!(
                 "{resource} would move back to {node} when the move ends, because its scores there \
                  outweigh its resource-stickiness. Nothing was changed."
@@ -76,7 +79,7 @@ impl Relocation {
             staying::add_default(moved);
         }
         job.store(moved);
-        Ok(needs_default.then(|| staying::NOTE.to_owned()))
+        Ok(notes)
     }
 
     fn end(&self, cib: &mut Element) {
@@ -137,15 +140,11 @@ mod tests {
     fn a_promotable_clone_moves_its_promoted_role() {
         let cluster = "primitive db ocf:t:Db\nclone ha db meta promotable=true\n\
                        node n1 attributes master-db=10\nnode n2 attributes master-db=5";
-        let error = moved(cluster, "ha", Some("n2")).unwrap_err();
-        assert!(error.detail.starts_with("ha would move back to n1"), "{error}");
-        let end =
-            moved(&format!("{cluster}\nrsc_defaults resource-stickiness=100"), "ha", Some("n2"));
-        let model = seen(&end.unwrap()).model;
-        assert_eq!(
-            model.resource("db").unwrap().instances[1].role,
-            status::model::ResourceRole::Promoted
-        );
+        let op = Op::Relocate { resource: "ha".into(), to: Some("n2".into()) };
+        let host = Local(CibLocation::local());
+        let plan = propose(&host, &running(cluster), vec![op], Force::No, &|| false).unwrap().plan;
+        assert!(plan.steps.contains(&"promote db on n2".into()), "{plan:?}");
+        assert!(plan.warnings[0].starts_with("ha is promoted on n1 again, unless"), "{plan:?}");
     }
 
     #[test]

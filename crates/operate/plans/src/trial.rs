@@ -291,7 +291,8 @@ mod tests {
         let reverted = jobs::without(&changed(next(&later, 1))).to_text();
         assert!(reverted.contains("\"old\"") && reverted.contains("priority"), "{reverted}");
         let later = settled(&load(&broken, &TYPO.replace("new", "third")), &FAILING);
-        assert_eq!(changed(next(&later, 1)), jobs::without(&later));
+        let late = Seen { now: after(Time::now(), 9999), ..seen(&later) };
+        assert_eq!(changed(Trial::of(&later).unwrap().next(&late)), jobs::without(&later));
     }
 
     #[test]
