@@ -210,6 +210,92 @@ async function operate(tab) {
   });
 }
 
+// Builds a service with forms only, breaks it with the automatic revert, and deletes it.
+async function build(tab) {
+  const { page } = tab;
+  const open = async name => { await tab.click('link', 'Now'); await tab.click('link', name); };
+  const preview = async planned => { await tab.click('button', 'Preview…'); await tab.shows('.diff', planned); };
+  const confirm = async () => { await tab.click('button', 'Commit'); await tab.shows('h1', 'Done.'); };
+  const members = [
+    ['site-ip', 'IPaddr2', { ip: '192.168.100.100', cidr_netmask: '24' }],
+    ['site-files', 'Filesystem', { device: 'tmpfs', directory: '/run/site', fstype: 'tmpfs' }],
+    ['site-server', 'apache', { configfile: '/etc/apache2/apache2.conf', statusurl: 'http://127.0.0.1/server-status' }],
+  ];
+  for (const [id, agent, parameters] of members) {
+    const isFirst = id === members[0][0];
+    await tab.step(`the search finds ${agent}`, async () => {
+      await tab.click('link', 'Changes');
+      await tab.click('link', 'Add a resource…');
+      await page.getByLabel('Agent').fill(`heartbeat ${agent.toLowerCase()}`);
+      await tab.click('button', 'Search the agents');
+    });
+    if (isFirst) await tab.checkLayout('agents');
+    await tab.step('its form is filled in', async () => {
+      await tab.click('link', `ocf:heartbeat:${agent}`);
+      await page.getByLabel('Name of the resource').fill(id);
+      await page.getByLabel('Group (optional)').fill('site');
+      for (const summary of await page.locator('details:not([open]) summary').all()) await summary.evaluate(it => it.click());
+      for (const [name, value] of Object.entries(parameters)) await page.locator(`[name="value.${name}"]`).fill(value);
+    });
+    if (isFirst) await tab.checkLayout('add');
+    await tab.step(`${id} starts in the group`, async () => {
+      await preview(id);
+      await tab.shows('.plan', `start ${id}`);
+      await confirm();
+    });
+  }
+  const node = settings.nodes[2];
+  await tab.step('a location is filled in', async () => {
+    await open('site');
+    await tab.click('link', 'Constraints…');
+    await tab.click('link', 'Add a location…');
+    await page.getByLabel('Name of the constraint').fill('site-home');
+    await page.locator('[name=node]').selectOption(node);
+    await page.getByLabel('Score').fill('INFINITY');
+  });
+  await tab.checkLayout('constraint');
+  await tab.step('the group serves on that node', async () => {
+    await preview('site-home');
+    await confirm();
+    await open('site');
+    await tab.shows('h1', `site runs on ${node}`);
+    assert.match(await request('site'), /^200 tmpfs/);
+    await tab.click('link', 'Constraints…');
+    await tab.shows('h2', 'site-home');
+  });
+  await tab.checkLayout('constraints');
+  await tab.step('a form edits an operation and a meta attribute', async () => {
+    await open('site-ip');
+    await tab.click('link', 'Settings…');
+    await page.locator('fieldset:has([value=monitor])').getByLabel('Timeout').fill('77s');
+    await page.getByText('Other parameters').click();
+    await page.locator('[name="value.failure-timeout"]').fill('1h');
+    await preview('timeout=77s');
+    await confirm();
+    assert.match(await request('configuration'), /timeout=77s.*failure-timeout=1h.*group site site-ip site-files site-server/);
+  });
+  await tab.step('a change that stops the server is reverted', async () => {
+    await open('site-server');
+    await tab.click('link', 'Change…');
+    await page.locator('[name="value.configfile"]').fill('/nonexistent');
+    await tab.click('button', 'Preview the parameters…');
+    await page.getByLabel('Revert automatically').check();
+    await tab.click('button', 'Commit');
+    await tab.shows('h1', 'The change was reverted');
+    await tab.shows('.reason', 'site-server did not run');
+    assert.match(await request('site'), /^200 tmpfs/);
+  });
+  await tab.step('the group is stopped and deleted', async () => {
+    await open('site');
+    await commit(tab, 'Stop…', 'stop site-server');
+    await open('site');
+    await tab.click('button', 'Delete…');
+    await tab.shows('.diff', '- rsc_location site-home');
+    await confirm();
+    assert.doesNotMatch(await request('configuration'), /site-/);
+  });
+}
+
 async function useKeys(tab) {
   const { page } = tab;
   const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
@@ -326,6 +412,7 @@ async function main() {
       await failAndUndo(tab);
     }
     await operate(live);
+    await build(live);
     await useKeys(live);
     await cutPower(live, plain);
     await loseCluster(live, plain);

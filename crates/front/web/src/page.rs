@@ -5,12 +5,13 @@
 //! view that it names, and `views` caches the rendered views. `load` fetches a view's data from
 //! `crate::services` and passes it to a view module (`now`, `resource`, `node`, `timeline`,
 //! `changes`, `find`). The view modules do no I/O. `live` sends the fragments of a view that
-//! changed. `forms` handles edit, plan and commit.
+//! changed. `forms` handles edit, plan and commit, with the forms of `edit` and `build`.
 
 mod action;
 mod address;
 mod assets;
 mod board;
+mod build;
 mod changes;
 mod edit;
 mod find;
@@ -22,6 +23,7 @@ mod load;
 mod login;
 mod node;
 mod now;
+mod pairs;
 mod plan;
 mod resource;
 mod respond;

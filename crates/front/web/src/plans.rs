@@ -8,6 +8,8 @@ use std::time::Duration;
 
 pub use access::{Request, role_for};
 
+use ::plans::Proposal;
+use ::plans::trial::Limits;
 use admin::review::Force;
 use ring::rand::SystemRandom;
 
@@ -49,14 +51,30 @@ pub fn result(state: &AppState, caller: &Caller, id: &str) -> Result<Option<Comm
 
 /// Commits a plan, then waits up to `wait` until the cluster is at rest. Committing it again
 /// changes nothing. The commit continues if the client disconnects.
-pub async fn commit(state: &AppState, caller: &Caller, id: &str, wait: Duration) -> Result<Commit> {
+/// With `trial`, the cluster reverts the change if a service stops against the plan.
+pub async fn commit(
+    state: &AppState,
+    caller: &Caller,
+    id: &str,
+    wait: Duration,
+    trial: Option<Limits>,
+) -> Result<Commit> {
+    if trial.is_some() {
+        caller.require(crate::auth::Role::Administer)?;
+    }
     caller.require(crate::auth::Role::Operate)?;
     let entry = entry(state, caller, id)?;
+    if trial.is_some() && !entry.plan.undoable {
+        return Err(Error::invalid(
+            "revert",
+            "This plan cannot be undone, so it cannot be reverted.",
+        ));
+    }
     let mut progress = entry.progress.subscribe();
     let mut claimed = None;
     entry.progress.send_if_modified(|now| {
         if let Progress::Open(proposal, _) = now {
-            claimed = Some(proposal.clone());
+            claimed = Some(Arc::new(Proposal { trial, ..Proposal::clone(proposal) }));
             *now = Progress::Committing;
         }
         claimed.is_some()

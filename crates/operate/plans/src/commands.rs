@@ -79,6 +79,9 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         }
         Op::Configure { replace: true, .. } => add("crm configure load replace FILE", &[]),
         Op::Configure { .. } => add("crm configure load update FILE", &[]),
+        Op::Delete { objects } => {
+            add("crm configure delete", &objects.iter().map(Some).collect::<Vec<_>>())
+        }
         Op::Apply { prune: true, .. } => add("quorate apply --prune FILE", &[]),
         Op::Apply { .. } => add("quorate apply FILE", &[]),
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),

@@ -83,7 +83,9 @@ impl Draft<'_> {
             | Op::Ready { node }
             | Op::Fence { node, .. }
             | Op::ConfirmOff { node, .. } => (None, Some(node), None),
-            Op::Configure { .. } | Op::Apply { .. } | Op::Undo { .. } => (None, None, None),
+            Op::Configure { .. } | Op::Delete { .. } | Op::Apply { .. } | Op::Undo { .. } => {
+                (None, None, None)
+            }
         };
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
         let ids = || {
@@ -210,6 +212,7 @@ impl Draft<'_> {
                 self.accept_result(loaded.map_err(|errors| configure::refused(member, errors))?);
                 Ok(())
             }
+            Op::Delete { objects } => self.delete(objects),
             Op::Apply { text, .. } if text.trim().is_empty() => {
                 Err(Error::invalid("/text", "The file is empty. `quorate export` prints one."))
             }
@@ -236,6 +239,43 @@ impl Draft<'_> {
             );
         }
         Ok(Seen::new(self.cib.clone(), self.host.votes(), self.secrets))
+    }
+
+    fn delete(&mut self, objects: &[String]) -> Result<()> {
+        let mut session = Session::new(self.cib.clone());
+        let cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        let mut all = Vec::new();
+        for id in objects {
+            let Some(object) = session.object(id) else {
+                let known = session.object_ids();
+                return Err(
+                    Error::unknown("object", id, known.iter().map(String::as_str)).at("/objects")
+                );
+            };
+            if object.name() == "node" {
+                return Err(refused(format!(
+                    "{id} is a node. `quorate cluster remove` removes nodes."
+                )));
+            }
+            let members = object
+                .descendants()
+                .skip(1)
+                .filter(|it| crm_language::show::is_resource(it.name()));
+            let parts =
+                [id.clone()].into_iter().chain(members.filter_map(Element::id).map(str::to_owned));
+            all.extend(parts.chain(session.users_of(id)));
+        }
+        // The cluster would stop deleted resources without their order.
+        if let Some(id) =
+            all.iter().find(|id| crm_language::running::management(&cluster, id).is_some())
+        {
+            return Err(
+                refused(format!("{id} is running.")).with_help("Stop it first, then delete it.")
+            );
+        }
+        session.delete(&all).map_err(refused)?;
+        self.accept_result((session.cib().clone(), Vec::new()));
+        Ok(())
     }
 
     fn drain(&mut self, node: &str) -> Result<()> {

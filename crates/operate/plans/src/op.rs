@@ -21,7 +21,7 @@ words! {
     Section { Parameter = "parameter", Meta = "meta", }
 }
 
-/// One thing to do. `set`, `configure`, `apply` and `undo` need the role `administer`, all others `operate`.
+/// One thing to do. `set`, `configure`, `delete`, `apply` and `undo` need the role `administer`, all others `operate`.
 #[derive(Clone, Debug, PartialEq, Deserialize, ToSchema)]
 #[serde(tag = "op", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Op {
@@ -125,6 +125,10 @@ pub enum Op {
         #[serde(default)]
         objects: Vec<String>,
     },
+    /// Deletes objects. A resource must be stopped; its members and constraints are deleted with it.
+    Delete {
+        objects: Vec<String>,
+    },
     /// Makes the configuration equal to `text`, in the `crm` language or XML, as `quorate apply` does.
     Apply {
         text: String,
@@ -202,4 +206,8 @@ pub struct Commit {
     pub not_running: Vec<NotRunning>,
     /// The cleanups, restarts and fencing operations that failed, and the plan's `unmet`.
     pub errors: Vec<String>,
+    /// Once `at_rest`: whether the automatic revert has taken the change back.
+    pub reverted: bool,
+    /// The services that the reverted change had stopped.
+    pub reverted_because: Vec<NotRunning>,
 }

@@ -15,6 +15,7 @@ use status::secrets::{Secrets, without_status};
 
 const LIFETIME_MS: i64 = 600_000;
 /// What a commit needs. It contains secrets.
+#[derive(Clone)]
 pub struct Proposal {
     pub plan: Plan,
     pub ops: Vec<Op>,

@@ -108,6 +108,8 @@ pub(super) async fn plan(
 ///
 /// Committing it again changes nothing, and returns the current result.
 #[utoipa::path(post, path = "/plans/{id}/commit", params(("id" = String, Path),
+    ("revert" = Option<bool>, Query,
+        description = "Reverts the change if a service stops and the plan did not say so"),
     ("Prefer" = Option<String>, Header, example = "wait=30",
         description = "wait=SECONDS waits up to this time until no action is left to execute")),
     responses((status = 200, description = "Committed; no action is left", body = Commit),
@@ -116,13 +118,15 @@ pub(super) async fn commit(
     State(state): State<AppState>,
     caller: Caller,
     Path(id): Path<String>,
+    query: Query,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<(StatusCode, Json<Commit>)> {
     if !matches!(body.trim_ascii(), b"" | b"{}") {
         return Err(Error::invalid("", "The body of a commit request must be empty."));
     }
-    let commit = plans::commit(&state, &caller, &id, preferred_wait(&headers)).await?;
+    let trial = (query.one("revert")? == Some(true)).then(Default::default);
+    let commit = plans::commit(&state, &caller, &id, preferred_wait(&headers), trial).await?;
     Ok((if commit.at_rest { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(commit)))
 }
 

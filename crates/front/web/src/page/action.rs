@@ -64,6 +64,7 @@ verbs! {
     Ready = "ready",
     Fence = "fence",
     ConfirmOff = "confirm_off",
+    Delete = "delete",
     Undo = "undo",
 }
 
@@ -101,7 +102,11 @@ impl Action {
     }
 
     pub fn role(&self) -> Role {
-        if self.verb == Verb::Undo { Role::Administer } else { Role::Operate }
+        if matches!(self.verb, Verb::Undo | Verb::Delete) {
+            Role::Administer
+        } else {
+            Role::Operate
+        }
     }
 
     /// The warning for an action that can destroy data. To commit such an action, the user must
@@ -141,6 +146,7 @@ impl Action {
             (Verb::Ready, _) => format!("End the maintenance of {subject}"),
             (Verb::Fence, _) => format!("Fence {subject}"),
             (Verb::ConfirmOff, _) => format!("Confirm that {subject} is off"),
+            (Verb::Delete, _) => format!("Delete {subject}"),
             (Verb::Undo, _) => format!("Undo change {subject}"),
         }
     }
@@ -171,6 +177,7 @@ impl Action {
             // later, at the commit.
             Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
             Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
+            Verb::Delete => Op::Delete { objects: vec![resource] },
             Verb::Undo => {
                 let invalid = |_| {
                     Error::invalid(

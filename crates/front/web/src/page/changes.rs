@@ -4,6 +4,7 @@ use events::Event;
 use maud::{Markup, html};
 
 use super::action::Action;
+use super::build::Form;
 use super::layout::{Tab, View};
 use super::widgets::{Context, Weight, link_button, quote, sentence};
 use super::{plan, time, timeline, url};
@@ -20,7 +21,13 @@ pub fn list(context: Context<'_>, changes: &[Change]) -> View {
         div.head {
             h1 { "Changes" }
             p.soft { "The changes of the configuration, made with any tool. The last 200 are shown." }
-            div.buttons { (context.edit_button("/edit", "Change the configuration")) }
+            div.buttons {
+                (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
+                (context.edit_button(&Form::Agents.url(&[("q", "stonith:")]), "Add a fence device"))
+                (context.edit_button(&Form::Constraints.url(&[]), "Constraints"))
+                (context.edit_button(&Form::Options.url(&[]), "Cluster options"))
+                (context.edit_button("/edit", "Change the configuration"))
+            }
         }
         div.columns.one {
             div.sheet {
@@ -102,6 +109,7 @@ pub fn one(context: Context<'_>, change: &Change, events: &[Event]) -> View {
 /// `events` are those since the commit.
 pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Event]) -> View {
     let title = match &commit.not_running[..] {
+        _ if commit.reverted => "The change was reverted, because it stopped a service.".to_owned(),
         _ if !commit.errors.is_empty() && commit.errors == plan.unmet => {
             "Committed, but without the intended effect.".to_owned()
         }
@@ -127,6 +135,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
                 }
             }
             @for error in &commit.errors { p.error { (sentence(error)) } }
+            @for it in &commit.reverted_because { div.reason { (it.resource) " did not run. " (it.why) } }
             @for it in &commit.not_running {
                 div.reason {
                     (it.why) " " a href=(url::resource(&it.resource)) { "More about " (it.resource) }
@@ -137,7 +146,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
     };
     let buttons = html! {
         div.buttons {
-            @if let Some(number) = commit.number.filter(|_| plan.undoable) {
+            @if let Some(number) = commit.number.filter(|_| plan.undoable && !commit.reverted) {
                 // Failures would keep the resource stopped after the undo.
                 @let failed = commit.not_running.iter().find(|it| reason(&it.resource).is_some());
                 @let undo = Action::undo(number, failed.map(|it| it.resource.as_str()));

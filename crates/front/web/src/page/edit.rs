@@ -2,20 +2,16 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use maud::{Markup, html};
+use maud::html;
 
 use super::action::Fields;
 use super::layout::{Tab, View};
 use super::plan::force_button;
-use super::url;
 use super::widgets::{Context, error_box, sentence, working};
+use super::{pairs, url};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{Agent, AgentParameter, Op, Resource, Section};
+use crate::model::{Agent, Op, Resource, Section};
 use status::secrets::HIDDEN;
-
-/// The prefixes of a parameter's two fields: the edited value, and the value that the form showed.
-const VALUE: &str = "value.";
-const SHOWN: &str = "shown.";
 
 /// What a form edits.
 pub struct Subject<'a> {
@@ -36,7 +32,7 @@ pub struct Rejected<'a> {
 
 /// A hash of the text that the form showed. It reveals a concurrent change by another
 /// administrator.
-fn digest(text: &str) -> String {
+pub fn digest(text: &str) -> String {
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
     format!("{:x}", hasher.finish())
@@ -62,20 +58,11 @@ pub fn text_operation(fields: &Fields, current: &str) -> Result<Op> {
 /// One operation for each parameter that the user edited. An empty field deletes its parameter.
 pub fn parameter_operations(fields: &Fields) -> Result<Vec<Op>> {
     let primitive = fields.require("primitive")?;
-    // A text field drops the line breaks of its value.
-    let one_line = |text: &str| text.replace(['\r', '\n'], "");
-    let edited = fields.0.iter().filter_map(|(key, value)| {
-        let name = key.strip_prefix(VALUE)?;
-        let shown = fields.get(&format!("{SHOWN}{name}")).unwrap_or_default();
-        (one_line(shown) != one_line(value)).then(|| Op::Set {
-            resource: Some(primitive.to_owned()),
-            node: None,
-            section: Some(Section::Parameter),
-            name: name.to_owned(),
-            value: Some(value.clone()).filter(|value| !value.is_empty()),
-        })
-    });
-    let operations: Vec<Op> = edited.collect();
+    let set = |(name, value)| {
+        let (resource, section) = (Some(primitive.to_owned()), Some(Section::Parameter));
+        Op::Set { resource, node: None, section, name, value }
+    };
+    let operations: Vec<Op> = pairs::edited(fields).map(set).collect();
     if operations.is_empty() {
         let error = Error::new(ErrorKind::Invalid, "No parameter was changed.");
         return Err(error.with_help("Edit a field first."));
@@ -106,7 +93,7 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                             input type="hidden" name="resource" value=[subject.id];
                             input type="hidden" name="primitive" value=(primitive.id);
                             div.fields {
-                                (parameters(primitive, agent.as_ref().ok(), of_parameters.map(|it| it.fields)))
+                                (pairs::fields(&primitive.parameters, &agent.as_ref().map(pairs::of_agent).unwrap_or_default(), of_parameters.map(|it| it.fields)))
                                 @if let Some(rejected) = of_parameters { (error_box(rejected.error)) }
                             }
                             div.buttons.commit {
@@ -144,67 +131,4 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
             }
         }
     })
-}
-
-/// The parameters that are set or required come first. The others are in a collapsed section.
-/// `typed` is the input of a rejected form, which is shown in place of the current values.
-fn parameters(primitive: &Resource, agent: Option<&Agent>, typed: Option<&Fields>) -> Markup {
-    let known = agent.map_or(&[][..], |agent| &agent.parameters);
-    let is_set = |it: &AgentParameter| primitive.parameters.contains_key(&it.name);
-    let offered = known.iter().filter(|it| is_set(it) || !it.deprecated);
-    let (main, others): (Vec<_>, Vec<_>) = offered.partition(|it| it.required || is_set(it));
-    let unknown =
-        primitive.parameters.keys().filter(|name| known.iter().all(|it| it.name != **name));
-    html! {
-        @for it in main { (field(primitive, &it.name, Some(it), typed)) }
-        @for name in unknown { (field(primitive, name, None, typed)) }
-        @if !others.is_empty() {
-            details open[typed.is_some()] {
-                summary { "Other parameters (" (others.len()) ")" }
-                div { @for it in others { (field(primitive, &it.name, Some(it), typed)) } }
-            }
-        }
-    }
-}
-
-fn field(
-    primitive: &Resource,
-    name: &str,
-    about: Option<&AgentParameter>,
-    typed: Option<&Fields>,
-) -> Markup {
-    let (value_key, shown_key) = (format!("{VALUE}{name}"), format!("{SHOWN}{name}"));
-    let current = primitive.parameters.get(name).map_or("", String::as_str);
-    let is_secret = current == HIDDEN || about.is_some_and(|about| about.secret);
-    // A secret that the user typed is not sent back.
-    let (shown, value) = match typed.filter(|_| !is_secret) {
-        Some(typed) => {
-            (typed.get(&shown_key).unwrap_or_default(), typed.get(&value_key).unwrap_or_default())
-        }
-        None => (current, current),
-    };
-    let options = about.map_or(&[][..], |about| &about.options);
-    let default = about.and_then(|about| about.default.as_deref()).filter(|it| !it.is_empty());
-    html! {
-        label {
-            span { (name) @if about.is_some_and(|about| about.required) { " " small.soft { "(required)" } } }
-            @if let Some(about) = about {
-                small.soft {
-                    (about.summary.trim().trim_end_matches('.'))
-                    @if let Some(default) = default { ". Default: " (default) }
-                }
-            }
-            @if options.is_empty() {
-                input.mono name=(value_key) value=(value) type=(if is_secret { "password" } else { "text" })
-                    autocomplete=(if is_secret { "new-password" } else { "off" }) autocapitalize="off" spellcheck="false";
-            } @else {
-                select name=(value_key) {
-                    option value="" { "not set" }
-                    @if !value.is_empty() && !options.iter().any(|it| it == value) { option value=(value) selected { (value) } }
-                    @for option in options { option value=(option) selected[option == value] { (option) } }
-                }
-            }
-        }
-        input type="hidden" name=(shown_key) value=(shown);
-    }
 }

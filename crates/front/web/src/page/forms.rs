@@ -1,5 +1,6 @@
 //! The handlers for the three steps of a change: edit, plan, commit.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use admin::review::Force;
@@ -7,8 +8,10 @@ use axum::Form;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
+use xml::Element;
 
 use super::action::{Action, Fields};
+use super::build::{self, Input, add, constraints, settings};
 use super::edit::{self, Rejected, Subject};
 use super::respond::{self, Port};
 use super::views::Views;
@@ -16,8 +19,9 @@ use super::widgets::Context;
 use super::{plan, url};
 use crate::auth::{Caller, Role};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{Plan, ResourceKind, Time};
+use crate::model::{Agent, Model, Plan, ResourceKind, Time};
 use crate::plans;
+use crate::services::agents;
 use crate::services::configuration::{self, Format};
 use crate::state::AppState;
 
@@ -78,6 +82,9 @@ impl Request {
 
     async fn form(&self, error: Option<&Error>) -> Result<Response> {
         self.caller.require(Role::Administer)?;
+        if let Some(form) = build::Form::of(&self.fields)? {
+            return self.build_form(form, error).await;
+        }
         let model = self.state.visible(&self.caller).await?.model;
         let id = self.fields.get("resource");
         let text = self.text().await?;
@@ -94,6 +101,64 @@ impl Request {
         let rejected = error.map(|error| Rejected { fields: &self.fields, error });
         let view = edit::view(context, &Subject { id, primitive, text: &text }, rejected.as_ref());
         Ok(respond::fixed(status(error), &view, &self.caller, self.port))
+    }
+
+    /// The model and the masked configuration, as the caller may see them.
+    async fn masked(&self) -> Result<(Arc<Model>, Element)> {
+        self.caller.require(Role::Administer)?;
+        let visible = self.state.visible(&self.caller).await?;
+        let configuration = configuration::cib_of(&visible)?
+            .child("configuration")
+            .map(|it| visible.secrets.mask(it));
+        Ok((visible.model, configuration.unwrap_or_default()))
+    }
+
+    fn input<'a>(
+        &'a self,
+        (model, configuration): &'a (Arc<Model>, Element),
+        error: Option<&'a Error>,
+    ) -> Input<'a> {
+        let context = Context { model, role: self.caller.role, now: Time::now(), is_denied: false };
+        Input { context, configuration, fields: &self.fields, error }
+    }
+
+    async fn agent(&self) -> Result<Agent> {
+        configuration::agent(&self.state, self.fields.require("agent")?).await
+    }
+
+    async fn build_form(&self, form: build::Form, error: Option<&Error>) -> Result<Response> {
+        let masked = self.masked().await?;
+        let input = &self.input(&masked, error);
+        let view = match form {
+            build::Form::Agents => add::search(input, &agents::installed().await?),
+            build::Form::Add => add::view(input, &self.agent().await?),
+            build::Form::Settings => settings::resource_view(input)?,
+            build::Form::Options => settings::options_view(input),
+            build::Form::Constraints => constraints::list(input),
+            build::Form::Constraint => constraints::view(input)?,
+        };
+        Ok(respond::fixed(status(error), &view, &self.caller, self.port))
+    }
+
+    async fn build_plan(&self, form: build::Form, force: Force) -> Result<Plan> {
+        let masked = self.masked().await?;
+        let input = &self.input(&masked, None);
+        let mut added = None;
+        let operations = match form {
+            build::Form::Add => add::operations(input, added.insert(self.agent().await?))?,
+            build::Form::Settings => settings::resource_operations(input)?,
+            build::Form::Options => settings::options_operations(input)?,
+            build::Form::Constraint => constraints::operations(input)?,
+            build::Form::Agents | build::Form::Constraints => {
+                return Err(Error::invalid("form", "This form changes nothing."));
+            }
+        };
+        let mut plan = plans::plan(&self.state, &self.caller, operations, force).await?;
+        if let Some(agent) = added.filter(|_| self.fields.get(add::VALIDATE).is_some()) {
+            let id = self.fields.require("id")?.trim();
+            plan.warnings.extend(agents::validate(&agent, id, add::parameters(input)).await?);
+        }
+        Ok(plan)
     }
 
     async fn plan(&self) -> Result<Response> {
@@ -117,6 +182,10 @@ impl Request {
     }
 
     async fn make_plan(&self, action: Option<&Action>) -> Result<Plan> {
+        let force = Force::from(self.fields.get(plan::FORCE).is_some());
+        if let (None, Some(form)) = (action, build::Form::of(&self.fields)?) {
+            return self.build_plan(form, force).await;
+        }
         let operations = match action {
             Some(action) => action.operations()?,
             None if edit::is_text(&self.fields) => {
@@ -124,7 +193,6 @@ impl Request {
             }
             None => edit::parameter_operations(&self.fields)?,
         };
-        let force = Force::from(self.fields.get(plan::FORCE).is_some());
         plans::plan(&self.state, &self.caller, operations, force).await
     }
 
@@ -145,6 +213,7 @@ impl Request {
         let (state, caller) = (&self.state, &self.caller);
         let id = self.fields.require("plan")?;
         let action = Action::parse(&self.fields)?;
+        let trial = self.fields.get(plan::REVERT).map(|_| Default::default());
         let typed = self.fields.get("sure").unwrap_or_default().trim();
         let error = match action.as_ref().filter(|it| it.danger().is_some() && it.subject != typed)
         {
@@ -152,7 +221,7 @@ impl Request {
                 Error::new(ErrorKind::Invalid, "The name does not match. Nothing was done.")
                     .with_help(format!("Type {subject} to continue."))
             }
-            None => match plans::commit(state, caller, id, COMMIT_WAIT).await {
+            None => match plans::commit(state, caller, id, COMMIT_WAIT, trial).await {
                 Ok(_) => return Ok(Redirect::to(&url::of("/result", "plan", id)).into_response()),
                 Err(error) => error,
             },

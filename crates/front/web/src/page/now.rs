@@ -6,6 +6,7 @@ use events::Event;
 use maud::{Markup, html};
 use status::problems::Kind;
 
+use super::build::Form;
 use super::layout::{Tab, View};
 use super::widgets::{Context, Icon, count, resource_link, sentence, some_of};
 use super::{board, headline};
@@ -90,12 +91,11 @@ fn board(context: Context<'_>) -> Markup {
             @if !has_service && model.status.live {
                 div.empty {
                     h2 { "No resource yet" }
-                    p { "These commands add an address and a web server:" }
-                    pre {
-                        "crm configure primitive web-ip ocf:quorate:IPaddr params ip=10.0.0.100 op monitor interval=10s\n"
-                        "crm configure primitive web-server systemd:nginx op monitor interval=20s"
+                    p { "A resource is something that the cluster runs, such as an address or a web server." }
+                    div.buttons {
+                        (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
+                        (context.edit_button("/edit", "Change the configuration"))
                     }
-                    div.buttons { (context.edit_button("/edit", "Change the configuration")) }
                 }
             }
         }

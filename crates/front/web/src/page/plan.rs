@@ -6,8 +6,8 @@ use super::action::{Action, Fields};
 use super::layout::{self, Tab, View};
 use super::time;
 use super::widgets::{
-    Context, Weight, count, error_box, hidden_fields, link_button, numbered, resource_link,
-    sentence, some_of, working,
+    Context, Weight, checkbox, count, error_box, hidden_fields, link_button, numbered,
+    resource_link, sentence, some_of, working,
 };
 use crate::auth::Role;
 use crate::error::Error;
@@ -16,6 +16,8 @@ use crate::model::{Location, NotRunning, Outcome, Plan, ResourceRole};
 const LINES_MAX: usize = 200;
 /// The form field that requests a plan despite a refusal.
 pub const FORCE: &str = "force";
+/// The form field that requests the automatic revert.
+pub const REVERT: &str = "revert";
 
 /// The button that submits a refused form again, with force.
 pub fn force_button(error: &Error) -> Markup {
@@ -89,6 +91,9 @@ pub fn view(
                         div.fields {
                             @if let Some((_, node)) = &danger {
                                 label { "Type " (node) " to continue" input.mono name="sure" required autocomplete="off" autocapitalize="off" spellcheck="false"; }
+                            }
+                            @if plan.undoable && action.is_none() {
+                                (checkbox(REVERT, false, "Revert automatically if a service stops and this plan does not say so"))
                             }
                             @if let Some(error) = error { (error_box(error)) }
                         }

@@ -7,6 +7,7 @@ use status::problems::Subject;
 use xml::Element;
 
 use super::action::{Action, Verb};
+use super::build::Form;
 use super::layout::{Tab, View, is_outage};
 use super::widgets::{
     Context, Icon, Weight, error_box, link_button, node_link, quote, resource_link, sentence,
@@ -174,6 +175,9 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             @if resource.managed { (button(Verb::Unmanage, "Unmanage")) }
             @else { (button(Verb::Manage, "Manage")) }
             (context.edit_button(&url::of("/edit", "resource", id), "Change"))
+            (context.edit_button(&Form::Settings.url(&[("resource", id)]), "Settings"))
+            (context.edit_button(&Form::Constraints.url(&[("resource", id)]), "Constraints"))
+            (button(Verb::Delete, "Delete"))
             (link_button(&url::of("/events", "resource", id), "Events", Weight::Normal))
         }
     }

@@ -226,6 +226,35 @@ async fn stopping_the_last_fence_device_needs_force() {
 }
 
 #[tokio::test]
+async fn forms_edit_operations_meta_attributes_options_and_constraints() {
+    let site = Site::new(shop().readings());
+    let planned = async |fields: &[(&str, &str)], expected: &[&str]| {
+        let (status, html) = site.post("/plan", fields).await;
+        assert_eq!(status, StatusCode::OK, "{html}");
+        assert_shows(&html, expected);
+        assert!(!html.contains(SECRET) && !html.contains("password"), "{html}");
+    };
+    let form = site.get("/edit?form=settings&resource=web").await;
+    let settings = [("form", "settings"), ("resource", "web"), ("seen", field(&form, "seen"))];
+    planned(&[&settings[..], &[("value.priority", "7")]].concat(), &["priority=7"]).await;
+    assert_shows(&form, &["New operation", "migration-threshold"]);
+    let (status, html) = site.post("/plan", &[settings[0], settings[1], ("seen", "0")]).await;
+    assert!(status == StatusCode::CONFLICT && html.contains("Another administrator"));
+
+    assert_shows(&site.get("/edit?form=options").await, &["no-quorum-policy"]);
+    planned(&[("form", "options"), ("value.batch-limit", "9")], &["batch-limit=9"]).await;
+
+    let order = [("form", "constraint"), ("type", "order"), ("first", "power"), ("then", "web")];
+    planned(&[&order[..], &[("id", "o")]].concat(), &["rsc_order o first=power then=web"]).await;
+    for (id, expected) in [("web", "is in use"), (AWKWARD, "Invalid name")] {
+        let (status, html) = site.post("/plan", &[&order[..], &[("id", id)]].concat()).await;
+        assert!(status.is_client_error() && html.contains(expected), "{html}");
+    }
+    let (status, html) = site.post("/plan", &[("verb", "delete"), ("subject", "power")]).await;
+    assert!(status.is_client_error() && html.contains("power is running"), "{html}");
+}
+
+#[tokio::test]
 async fn an_edit_plans_only_the_edited_fields_and_keeps_rejected_input() {
     let site = Site::new(shop().readings());
     let fields = [

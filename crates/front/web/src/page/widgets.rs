@@ -101,6 +101,10 @@ pub fn hidden_fields(action: &Action) -> Markup {
     html! { @for (name, value) in action.fields() { input type="hidden" name=(name) value=(value); } }
 }
 
+pub fn checkbox(name: &str, is_checked: bool, label: &str) -> Markup {
+    html! { label.check { input type="checkbox" name=(name) value="1" checked[is_checked]; span { (label) } } }
+}
+
 /// The script shows this note while its form is being submitted.
 pub fn working() -> Markup {
     html! { small.working hidden { "Working…" } }

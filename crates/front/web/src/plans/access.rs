@@ -25,9 +25,11 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The role that an operation needs.
 pub fn role_for(op: &Op) -> Role {
     match op {
-        Op::Set { .. } | Op::Configure { .. } | Op::Apply { .. } | Op::Undo { .. } => {
-            Role::Administer
-        }
+        Op::Set { .. }
+        | Op::Configure { .. }
+        | Op::Delete { .. }
+        | Op::Apply { .. }
+        | Op::Undo { .. } => Role::Administer,
         _ => Role::Operate,
     }
 }

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cib::CibVersion;
+use plans::jobs::Watch;
+use plans::trial::{self, Verdict};
 use plans::{Proposal, effects};
 
 use super::access::{self, Request};
@@ -57,10 +59,12 @@ pub(super) async fn run(
         took_s: None,
         not_running: Vec::new(),
         errors: entry.plan.unmet.clone(),
+        reverted: false,
+        reverted_because: Vec::new(),
     };
     entry.progress.send_replace(Progress::Committed(commit.clone()));
     let requests = proposal.effects.clone();
-    drop(proposal);
+    let on_trial = Some(proposal).filter(|it| it.trial.is_some());
     let (shared, who) = (state.clone(), caller.clone());
     let performed = blocking(move || {
         let failed =
@@ -70,7 +74,33 @@ pub(super) async fn run(
     let (failed, version) = performed.await.unwrap_or_else(|error| (Some(error.detail), None));
     commit.errors.extend(failed.map(|text| state.snapshot().secrets.redact(&text)));
     entry.progress.send_replace(Progress::Committed(commit.clone()));
-    let Some(version) = version else { return };
+    let Some(mut version) = version else { return };
+    if let Some(proposal) = on_trial {
+        let shared = state.clone();
+        let followed = blocking(move || {
+            let mut watch = Watch::open(&shared.backend().cib)?;
+            let verdict = trial::follow(&mut watch, &proposal, &mut |_| {})?;
+            Ok((verdict, CibVersion::of(&watch.seen.cib)))
+        });
+        match followed.await {
+            Ok((verdict, last)) => {
+                version = last;
+                match verdict {
+                    Verdict::Kept => {}
+                    Verdict::Reverted { lost, .. } => {
+                        (commit.reverted, commit.reverted_because) = (true, lost)
+                    }
+                    Verdict::NotReverted(_) => commit.errors.push(
+                        "Cannot revert the change: a later change has edited the same settings."
+                            .into(),
+                    ),
+                }
+            }
+            Err(error) => {
+                commit.errors.push(format!("Cannot follow the automatic revert. {}", error.detail))
+            }
+        }
+    }
     let is_at_rest = |snapshot: &Arc<Snapshot>| {
         let has_change =
             snapshot.readings.cib.as_ref().is_some_and(|it| CibVersion::of(it) >= version);

@@ -132,6 +132,11 @@ fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
     let host = |number: &str| number.parse::<usize>().map_err(io::Error::other);
     match request {
         ["parameter", name] => output(runner, 1, &format!("crm_resource -r web-server -g {name}")),
+        ["configuration"] => output(runner, 1, "crm configure show"),
+        ["site"] => {
+            let page = "curl -s --noproxy '*' -m 20 -o /dev/null -w '%{http_code}' http://192.168.100.100/";
+            output(runner, 3, &format!("echo $({page}) $(findmnt -no FSTYPE /run/site)"))
+        }
         // A read-only login link, as for a screen on a wall.
         ["wall-link"] => output(runner, 1, "quorate token add wall --role read --link 2>/dev/null"),
         ["power-off", n] => runner.lab.power_off(host(n)?).map(|()| String::new()),
