@@ -234,7 +234,9 @@ async function build(tab) {
       await tab.click('link', `ocf:heartbeat:${agent}`);
       await page.getByLabel('Name of the resource').fill(id);
       await page.getByLabel('Group (optional)').fill('site');
-      for (const summary of await page.locator('details:not([open]) summary').all()) await summary.evaluate(it => it.click());
+      for (const section of await page.locator('main details').all()) {
+        if (await section.getAttribute('open') === null) await section.locator('summary').click();
+      }
       for (const [name, value] of Object.entries(parameters)) await page.locator(`[name="value.${name}"]`).fill(value);
     });
     if (isFirst) await tab.checkLayout('add');
