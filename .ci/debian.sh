@@ -11,7 +11,7 @@ can_be_root() { as_root true 2>/dev/null; }
 install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
-    install_all resource-agents fence-agents apache2 iproute2 iputils-arping procps curl python3 bzip2 libxml2-utils \
+    install_all resource-agents fence-agents apache2 iproute2 iputils-arping nftables procps curl python3 bzip2 libxml2-utils \
         shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
         return
     # Debian's stack, for mixed clusters.
