@@ -63,7 +63,7 @@ fn attributes_end_with_a_reset_that_the_ring_did_not_notice() {
 /// Changes a parameter of `a`, which restarts it.
 fn change_parameter(scenario: &mut Scenario, value: &str) {
     let pair =
-        Element::new("nvpair").with("id", "a-text").with("name", "text").with("value", value);
+        Element::new("nvpair").with("id", "a-texts-text").with("name", "text").with("value", value);
     let set = Element::new("instance_attributes").with("id", "a-texts").with_child(pair);
     let primitive = Element::new("primitive").with("id", "a").with_child(set);
     scenario.configure(Op::Modify, "resources", primitive);

@@ -3,6 +3,7 @@
 //! A failure prints its seed. To rerun that case and print its CIB:
 //! `QUORATE_SEED=N cargo test -p scheduler --test all properties`
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use generate::{Dice, NOW, healthy, realistic, wild};
@@ -94,7 +95,10 @@ fn reverse_unordered(element: &mut Element) {
             | "cluster_property_set"
     );
     let has_rule = element.children().any(|child| child.name() == "rule");
-    if reversed && !has_rule {
+    // Of two pairs with one name, the first applies.
+    let pairs = || element.children().filter(|child| child.name() == "nvpair");
+    let names: BTreeSet<_> = pairs().map(|pair| pair.get("name")).collect();
+    if reversed && !has_rule && names.len() == pairs().count() {
         element.nodes_mut().reverse();
     }
     let attrs: Vec<(String, String)> =
@@ -165,13 +169,13 @@ fn real_actions(cib: &Arc<Element>) -> Vec<Element> {
     actions.filter(|action| action.name() != "pseudo_event").cloned().collect()
 }
 
-/// Whether the resource has a failed or pending history entry. The simulation does not replace that
-/// entry, so the recovery is planned again.
-fn has_failed_or_pending_entry(cib: &Element, resource: &str) -> bool {
+/// Whether the resource has a history entry that is failed, is pending, or has a restart digest. The
+/// simulation replaces none of these, so the recovery or the restart is planned again.
+fn has_lasting_entry(cib: &Element, resource: &str) -> bool {
     let of_it = |e: &&Element| e.name() == "lrm_resource" && e.id() == Some(resource);
     cib.descendants().filter(of_it).flat_map(Element::children).any(|record| {
         let expected = record.get("transition-key").and_then(|key| key.split(':').nth(2));
-        record.get("rc-code") != expected
+        record.get("rc-code") != expected || record.get("op-restart-digest").is_some()
     })
 }
 
@@ -184,7 +188,7 @@ fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let mut members =
         cib.descendants().filter(|e| e.name() == "node" && e.get("type") != Some("remote"));
     let cluster_node = members.any(|e| e.get("uname") == Some(on));
-    is_not_simulated(action) || has_failed_or_pending_entry(cib, resource) || !cluster_node
+    is_not_simulated(action) || has_lasting_entry(cib, resource) || !cluster_node
 }
 
 /// The clusters have failures, pending operations, maintenance, standby, shutdowns, fencing, remote
