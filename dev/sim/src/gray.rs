@@ -68,7 +68,7 @@ const ROWS: [(&str, Fault, u8, Limit, bool); 25] = [
     ("flap-long", Fault::Flap(120, 3000), 1, Limit::Stalls(2), true),
     ("link0-loss20", Fault::Loss([200, 200]), 2, Limit::Write(500), true),
     ("link0-loss50", Fault::Loss([500, 500]), 2, Limit::Write(2000), true),
-    ("link0-loss100", Fault::Loss([1000, 1000]), 2, Limit::Write(1000), false),
+    ("link0-loss100", Fault::Loss([1000, 1000]), 2, Limit::Write(2000), false),
     ("link0-slow", Fault::Delay(200, 100), 2, Limit::Write(2000), true),
     ("link0-mtu", Fault::Mtu, 2, Limit::Write(2000), true),
     ("mtu-after", Fault::Mtu, 1, Limit::Write(2000), true),

@@ -133,7 +133,7 @@ impl Run {
             7 if self.random.random() => self.close(id),
             7 => {
                 if let Some(connection) = self.nodes.get(&id).and_then(|node| node.connection) {
-                    self.to_server(server::Input::Closed(connection));
+                    self.pass_to_server(server::Input::Closed(connection));
                 }
             }
             _ => {
@@ -157,7 +157,7 @@ impl Run {
         }
     }
 
-    fn to_server(&mut self, input: server::Input) {
+    fn pass_to_server(&mut self, input: server::Input) {
         if let Some(server) = &mut self.server {
             server.handle_input(self.now, input);
         }
@@ -249,8 +249,10 @@ impl Run {
                         message.and_then(Result::ok).map(|it| it.encode()).unwrap_or_default();
                     self.wire.push_back((id, connection, is_request, bytes));
                 }
-                Some(it) if is_request => self.to_server(server::Input::Message(connection, it)),
-                None if is_request => self.to_server(server::Input::Closed(connection)),
+                Some(it) if is_request => {
+                    self.pass_to_server(server::Input::Message(connection, it.map(Box::new)))
+                }
+                None if is_request => self.pass_to_server(server::Input::Closed(connection)),
                 Some(it) => node.into_iter().for_each(|node| {
                     node.client.handle_input(now, client::Input::Message(it.clone()))
                 }),

@@ -21,7 +21,7 @@ const OUTAGE_MIN: Duration = Duration::from_millis(500);
 const SLOW_PINGS: usize = 40;
 /// A peer that is heard but has not answered for this long loses the packets in one direction.
 const ONE_WAY_MIN: Duration = Duration::from_millis(3500);
-/// The usual round trip is measured anew after this time, because a route can change for good.
+/// The usual round trip is measured again after this time, because a route can change for good.
 const USUAL_TRIP_LIFETIME: Duration = Duration::from_secs(3600);
 
 /// What the pings of the last [`WINDOW`] show.

@@ -26,7 +26,7 @@ pub enum Input {
     Connected(Id),
     /// The client has shown an enrolled certificate with this fingerprint.
     Authenticated(Id, String),
-    Message(Id, Result<Message, Fault>),
+    Message(Id, Result<Box<Message>, Fault>),
     Closed(Id),
 }
 
@@ -146,7 +146,7 @@ impl Server {
                     self.decide(&session.cluster);
                 }
             }
-            Input::Message(id, message) => self.on_message(now, id, message),
+            Input::Message(id, message) => self.on_message(now, id, message.map(|it| *it)),
         }
     }
 
@@ -372,10 +372,10 @@ mod tests {
         let preinit = Message { cluster: Some("web".into()), ..Message::new(Kind::Preinit, None) };
         let inputs = [
             Some(Input::Connected(id)),
-            Some(Input::Message(id, Ok(preinit))),
-            has_tls.then(|| Input::Message(id, Ok(Message::new(Kind::StartTls, None)))),
+            Some(Input::Message(id, Ok(preinit.into()))),
+            has_tls.then(|| Input::Message(id, Ok(Message::new(Kind::StartTls, None).into()))),
             certificate.map(|it| Input::Authenticated(id, it.into())),
-            Some(Input::Message(id, Ok(init))),
+            Some(Input::Message(id, Ok(init.into()))),
         ];
         inputs.into_iter().flatten().for_each(|input| server.handle_input(Time::ZERO, input));
         let Some(Output::Send(_, reply)) = std::iter::from_fn(|| server.poll_output()).last()

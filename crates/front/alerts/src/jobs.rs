@@ -22,7 +22,7 @@ pub fn run(args: &[String]) -> i32 {
         trigger.serve(|| {
             trigger.clear();
             // A controller that starts runs this program again.
-            while plans::jobs::serve().is_err() && paths::EVENTS_SOCKET.path().exists() {
+            while plans::takeover::serve().is_err() && paths::EVENTS_SOCKET.path().exists() {
                 std::thread::sleep(std::time::Duration::from_secs(5));
             }
         })

@@ -5,6 +5,7 @@ mod geo;
 mod init;
 mod join;
 mod options;
+mod ssh;
 mod witness;
 
 use std::process::Command;

@@ -1,6 +1,8 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
-use crate::{Effect, FenceAction, Host, Op, Options, Section, Seen, configure, declared, turns};
+use crate::{
+    Effect, FenceAction, Host, Op, Options, Section, Seen, TOOL, configure, declared, turns,
+};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
@@ -19,7 +21,6 @@ use crate::relocation::Relocation;
 use status::secrets::{HIDDEN, Secrets};
 
 /// The client name for edits of the copy.
-pub(crate) const TOOL: &str = "plan";
 const NAME_MAX: usize = 256;
 /// The longest lifetime of a move or ban: ten years.
 const LIFETIME_MAX_S: i64 = 3660 * 86_400;

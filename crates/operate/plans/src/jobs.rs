@@ -1,7 +1,7 @@
 //! Carries out the [jobs](status::jobs) in the CIB.
 //!
 //! Each job decides on its next [`Step`] without I/O. The command that created the job performs the
-//! steps at once. A process on every node ([`serve`]) performs those that stay undone. A step's
+//! steps at once. A process on every node ([`serve`](crate::takeover::serve)) performs those that stay undone. A step's
 //! change applies only to the CIB version that it was decided on, so it happens only once.
 
 use std::time::{Duration, Instant};
@@ -9,20 +9,13 @@ use std::time::{Duration, Instant};
 use admin::change::{CibStore, PatchError};
 use admin::source::{AGENT_SEPARATOR, Call, CibLocation, OpenMode, Source, call};
 use cib::{CibVersion, merge};
-use status::jobs::Job;
 use status::model::Time;
-use status::turn::Turn;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::relocation::Relocation;
-use crate::trial::Trial;
-use crate::{Effect, Local, Seen, effects, turns};
+use crate::{Effect, Local, Seen, effects};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How long [`serve`] leaves a step to the job's command: on the DC, and on the other nodes.
-const DELAY_ON_DC: Duration = Duration::from_secs(3);
-const DELAY: Duration = Duration::from_secs(8);
 /// Rules and failure timeouts change the state without a change of the CIB.
 const REREAD_INTERVAL: Duration = Duration::from_secs(5);
 /// The CIB may look idle between an action's result and the attributes that follow from it.
@@ -68,7 +61,7 @@ impl Watch {
     }
 
     /// Pauses, then updates `seen`.
-    pub fn next(&mut self) -> Result<()> {
+    pub fn update(&mut self) -> Result<()> {
         std::thread::sleep(POLL_INTERVAL);
         let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
         let root = self.source.call(&query).map_err(Error::unreachable)?.output;
@@ -124,7 +117,7 @@ impl Watch {
             if self.seen.idle_for.is_none() {
                 waiting(&self.seen.activity());
             }
-            self.next()?;
+            self.update()?;
         }
         Ok(self.seen.idle_for.is_some())
     }
@@ -135,35 +128,4 @@ fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
     let votes = location.is_local().then(admin::problems::votes).flatten();
     let secrets = admin::secrets::of(&[&cib]);
     Ok(Seen::new(cib, votes, &secrets))
-}
-
-/// The first change that a job wants to make.
-fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
-    let steps = [
-        Trial::of(&seen.cib).map(|job| job.next(seen)),
-        Relocation::of(&seen.cib).map(|job| job.next(seen)),
-        Turn::of(&seen.cib).map(|job| turns::next(&job, seen, own)),
-    ];
-    steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))
-}
-
-/// Finishes the jobs whose commands are gone. Returns when the cluster has no job.
-///
-/// # Errors
-/// The cluster has stopped on this node, or rejects a change.
-pub fn serve() -> Result<()> {
-    let mut watch = Watch::open(&CibLocation::local())?;
-    let (node, boot) = (admin::nodes::local_name().map_err(Error::unreachable)?, turns::boot_id());
-    let mut due_since: Option<Instant> = None;
-    while status::jobs::has_any(&watch.seen.cib) {
-        let is_dc = watch.seen.model.status.dc.as_ref() == Some(&node);
-        let step = due(&watch.seen, (&node, &boot));
-        due_since = step.as_ref().map(|_| due_since.unwrap_or_else(Instant::now));
-        let delay = if is_dc { DELAY_ON_DC } else { DELAY };
-        if let Some(step) = step.filter(|_| due_since.is_some_and(|it| it.elapsed() >= delay)) {
-            watch.perform(step, &mut |_| {})?;
-        }
-        watch.next()?;
-    }
-    Ok(())
 }

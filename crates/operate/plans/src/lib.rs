@@ -27,6 +27,7 @@ mod run;
 mod seen;
 mod simulate;
 mod staying;
+pub mod takeover;
 pub mod trial;
 pub mod turns;
 mod warnings;
@@ -43,3 +44,6 @@ pub use propose::{Proposal, propose};
 pub use run::Options;
 pub use seen::Seen;
 pub use simulate::Prediction;
+
+/// The client name in requests and messages.
+const TOOL: &str = "plan";

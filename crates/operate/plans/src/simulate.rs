@@ -1,6 +1,6 @@
 //! Predicts what the cluster does after a commit.
 
-use crate::draft::TOOL;
+use crate::TOOL;
 use crate::{Effect, Forecast, NotRunning, Op, Outcome, changed_objects, forecast, warnings};
 use status::model::{Location, build};
 use std::collections::BTreeSet;

@@ -217,7 +217,7 @@ pub fn follow(
     {
         watch.perform(trial.next(&watch.seen), waiting)?;
         last = Some(trial);
-        watch.next()?;
+        watch.update()?;
     }
     let seen = &watch.seen;
     let (lost, still_lost) = last.map(|it| (it.lost.clone(), it.lost(seen))).unwrap_or_default();

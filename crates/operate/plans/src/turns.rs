@@ -10,7 +10,7 @@ use status::problems::{Kind, Subject};
 use status::turn::{Replicas, Stage, Turn};
 use xml::Element;
 
-use crate::draft::TOOL;
+use crate::TOOL;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::Step;
 use crate::seen::Count;

@@ -22,7 +22,6 @@ mod logs;
 mod nozzle;
 mod perform;
 mod process;
-mod ring_wait;
 mod start;
 mod stats;
 mod tap;

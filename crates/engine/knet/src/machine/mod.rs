@@ -8,7 +8,6 @@ mod data;
 mod discovery;
 mod heartbeat;
 mod peer;
-mod watch;
 
 use crate::compress::Compression;
 use crate::crypto::Crypto;

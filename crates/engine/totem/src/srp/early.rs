@@ -4,8 +4,6 @@
 //! token thus blocks the ring for that long, although a rotation takes a millisecond. Every Totem
 //! node drops a duplicate token, so repeating it early costs only the packet.
 
-use super::{Output, Srp, State, Suspicion, Timer};
-use crate::wire::{self, Kind, Message};
 use base::Time;
 use std::time::Duration;
 
@@ -16,7 +14,7 @@ const OVERDUE_MIN: Duration = Duration::from_millis(100);
 const AFTER_LOSS_DIVISOR: u32 = 10;
 /// How long a loss is remembered.
 const LOSS_MEMORY: Duration = Duration::from_secs(30);
-/// The shortest time between two [`Suspicion::Loss`].
+/// The shortest time between two reports of a loss.
 const SUSPICION_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -34,7 +32,7 @@ pub(super) struct Early {
 }
 
 impl Early {
-    fn overdue(&self) -> Duration {
+    pub(super) fn overdue(&self) -> Duration {
         (self.rotation * OVERDUE_ROTATIONS).max(OVERDUE_MIN)
     }
 
@@ -50,71 +48,33 @@ impl Early {
             self.rotation = (self.rotation * 15 + took) / 16;
         }
     }
-}
 
-impl Srp {
-    /// Sends the stored token for the first time. Another member may hold it for `hold`.
-    pub(super) fn forward_token(&mut self, now: Time, hold: Duration) {
-        self.send_stored_token();
-        if self.new_memb.len() < 2 {
-            return;
-        }
-        let early = &mut self.early;
-        (early.sent_at, early.forwarded) = (now, (now, !hold.is_zero()));
-        early.interval = match early.has_loss(now) {
-            true => early.overdue() / AFTER_LOSS_DIVISOR,
-            false => early.overdue() + hold,
+    /// The token was sent for the first time. Returns when to repeat it.
+    pub(super) fn forwarded(&mut self, now: Time, hold: Duration) -> Time {
+        (self.sent_at, self.forwarded) = (now, (now, !hold.is_zero()));
+        self.interval = match self.has_loss(now) {
+            true => self.overdue() / AFTER_LOSS_DIVISOR,
+            false => self.overdue() + hold,
         };
-        self.timers.set(Timer::EarlyRetransmit, now + early.interval);
-        self.token_due = now + early.overdue() + hold;
+        now + self.interval
     }
 
-    pub(super) fn retransmit_early(&mut self, now: Time) {
-        if self.state == State::Gather || self.hold.has_token() {
-            return;
-        }
-        self.send_stored_token();
-        if now >= self.token_due {
-            self.note_loss(now);
-        }
-        let early = &mut self.early;
-        (early.sent_at, early.interval) = (now, (early.interval * 2).min(early.overdue()));
-        self.timers.set(Timer::EarlyRetransmit, now + early.interval);
+    /// The token was sent again. Returns when to repeat it next.
+    pub(super) fn repeated(&mut self, now: Time) -> Time {
+        (self.sent_at, self.interval) = (now, (self.interval * 2).min(self.overdue()));
+        now + self.interval
     }
 
-    /// A member waits for the token, which may be lost while the ring is idle.
-    pub(super) fn retransmit_for_request(&mut self, now: Time) {
-        if self.state == State::Operational && now.since(self.early.sent_at) >= self.early.overdue()
-        {
-            self.retransmit_early(now);
-        }
+    pub(super) fn is_overdue(&self, now: Time) -> bool {
+        now.since(self.sent_at) >= self.overdue()
     }
 
-    /// This node has a message to send, and the token is elsewhere.
-    pub(super) fn await_token(&mut self, now: Time) {
-        if self.state == State::Operational && !self.timers.is_running(Timer::RequestToken) {
-            self.timers.set(Timer::RequestToken, now + self.early.overdue());
+    /// Returns whether to report this loss.
+    pub(super) fn note_loss(&mut self, now: Time) -> bool {
+        let is_new = self.loss_at.is_none_or(|at| now.since(at) >= SUSPICION_INTERVAL);
+        if is_new {
+            self.loss_at = Some(now);
         }
-    }
-
-    /// Asks all members, because the request to the representative or the token may be lost.
-    pub(super) fn repeat_token_request(&mut self, now: Time) {
-        if self.state != State::Operational || self.hold.has_token() {
-            return;
-        }
-        self.stats.token_hold_cancel_tx += 1;
-        let message = Message::HoldCancel { ring_id: self.ring_id };
-        let packet = wire::encode(&self.own_header(Kind::HoldCancel), &message);
-        self.outputs.push_back(Output::Multicast(packet.into()));
-        self.note_loss(now);
-        self.retransmit_for_request(now);
-        self.await_token(now);
-    }
-
-    pub(super) fn note_loss(&mut self, now: Time) {
-        if self.early.loss_at.is_none_or(|at| now.since(at) >= SUSPICION_INTERVAL) {
-            self.early.loss_at = Some(now);
-            self.outputs.push_back(Output::Suspect(Suspicion::Loss));
-        }
+        is_new
     }
 }

@@ -2,9 +2,10 @@
 //!
 //! Source: `spec/totem.md` §5.2 to §5.4, §5.8, §5.9.
 
+use super::exclusion::{LEAVE_COPIES, Standing};
 use super::{Event, GatherReason, Output, Srp, State, Timer};
-use crate::RingId;
-use crate::wire::{Header, Join, Kind, McastHeader, Message};
+use crate::wire::{self, Header, Join, Kind, McastHeader, Message};
+use crate::{Bytes, RingId};
 use base::{NodeId, Time};
 use std::time::Duration;
 
@@ -251,7 +252,7 @@ impl Srp {
         }
         self.stats.memb_merge_detect_tx += 1;
         let message = Message::MergeDetect { system_from: self.me, ring_id: self.ring_id };
-        let packet = crate::wire::encode(&self.own_header(Kind::MergeDetect), &message);
+        let packet = wire::encode(&self.own_header(Kind::MergeDetect), &message);
         self.outputs.push_back(Output::Multicast(packet.into()));
     }
 
@@ -285,5 +286,71 @@ impl Srp {
                 self.enter_gather(now, GatherReason::TokenLostRecovery);
             }
         }
+    }
+}
+
+/// The [exclusion](super::exclusion) of sick nodes.
+impl Srp {
+    /// Replaces what is known about the other nodes. Forms a new ring if a member must go.
+    pub fn set_standing(&mut self, now: Time, standing: Standing) {
+        if standing.is_isolated && !self.exclusion.standing.is_isolated {
+            let proc_list = self.memb.iter().copied().filter(|id| *id != self.me).collect();
+            let (system_from, ring_seq) = (self.me, self.ring_id.seq);
+            let leave = Join { system_from, ring_seq, proc_list, failed_list: vec![self.me] };
+            let header = Header { nodeid: 0, ..self.own_header(Kind::Join) };
+            let packet = Bytes::from(wire::encode(&header, &Message::Join(leave)));
+            self.exclusion.farewell = vec![packet; LEAVE_COPIES];
+        }
+        self.exclusion.standing = standing;
+        if self.gathering.candidates().into_iter().any(|node| self.is_barred(node)) {
+            self.abort_recovery();
+            self.enter_gather(now, GatherReason::Exclusion);
+            self.drain_loopback(now);
+        }
+    }
+
+    pub(super) fn is_barred(&self, node: NodeId) -> bool {
+        let standing = &self.exclusion.standing;
+        node != self.me && (standing.is_isolated || standing.barred.contains(&node))
+    }
+
+    pub(super) fn fail_barred_nodes(&mut self) {
+        for node in self.gathering.candidates() {
+            if self.is_barred(node) {
+                self.gathering.fail(node);
+            }
+        }
+    }
+
+    /// If a doubted node lists as failed a node that is evidently well, the sender is the one that
+    /// has failed. The result is the same as if it had listed this node.
+    pub(super) fn review_join(&mut self, now: Time, is_leave: bool, join: &mut Join) {
+        let memory = self.config.token + self.config.consensus;
+        if self.exclusion.blames_healthy_node(now, memory, join, &self.gathering.failed_list) {
+            join.failed_list = vec![self.me];
+        }
+        if !is_leave && self.state != State::Operational {
+            self.exclusion.note_join(now, join.system_from);
+        }
+    }
+
+    /// Marks the nodes that have not agreed as failed; the doubted ones alone, if there are any.
+    /// Returns false if the consensus timeout was extended instead.
+    pub(super) fn fail_unresponsive(&mut self, now: Time) -> bool {
+        let mut silent = self.gathering.unresponsive();
+        let doubted = &self.exclusion.standing.doubted;
+        if silent.iter().any(|node| doubted.contains(node)) {
+            silent.retain(|node| doubted.contains(node));
+            // Two nodes that cannot reach each other time out together. If some members heard one
+            // first and some the other, both would be excluded.
+            let yields =
+                self.gathering.candidates().len() > 3 && silent.iter().all(|it| *it < self.me);
+            if yields && !std::mem::replace(&mut self.exclusion.has_yielded, true) {
+                self.timers.set(Timer::Consensus, now + self.config.join);
+                return false;
+            }
+        }
+        silent.into_iter().for_each(|node| self.gathering.fail(node));
+        true
     }
 }

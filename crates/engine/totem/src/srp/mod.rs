@@ -11,8 +11,8 @@
 //! that follows each membership change ([`Srp::trans_ack`]), which changes how the next frame is
 //! reassembled.
 //!
-//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token`, `messages`, `early`
-//! and `exclusion`. The other modules each own one part of the state and have no access to `Srp`.
+//! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
+//! other modules each own one part of the state and have no access to `Srp`.
 //!
 //! Source: `spec/totem.md` §3 to §8.
 

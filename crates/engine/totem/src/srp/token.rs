@@ -7,7 +7,7 @@ use super::{Event, GatherReason, Output, Srp, State, Suspicion, Timer};
 use crate::Bytes;
 use crate::seq;
 use crate::sort_queue::SORT_QUEUE_SIZE;
-use crate::wire::{Kind, McastHeader, Message, Token, seal_mcast};
+use crate::wire::{self, Kind, McastHeader, Message, Token, seal_mcast};
 use base::{NodeId, Time};
 use std::time::Duration;
 
@@ -335,5 +335,63 @@ impl Srp {
         self.send.shrink();
         self.delivery.shrink();
         self.outputs.shrink_to_fit();
+    }
+}
+
+/// The repetitions that [`Early`](super::Early) times.
+impl Srp {
+    /// Sends the stored token for the first time. Another member may hold it for `hold`.
+    pub(super) fn forward_token(&mut self, now: Time, hold: Duration) {
+        self.send_stored_token();
+        if self.new_memb.len() < 2 {
+            return;
+        }
+        self.timers.set(Timer::EarlyRetransmit, self.early.forwarded(now, hold));
+        self.token_due = now + self.early.overdue() + hold;
+    }
+
+    pub(super) fn retransmit_early(&mut self, now: Time) {
+        if self.state == State::Gather || self.hold.has_token() {
+            return;
+        }
+        self.send_stored_token();
+        if now >= self.token_due {
+            self.note_loss(now);
+        }
+        self.timers.set(Timer::EarlyRetransmit, self.early.repeated(now));
+    }
+
+    /// A member waits for the token, which may be lost while the ring is idle.
+    pub(super) fn retransmit_for_request(&mut self, now: Time) {
+        if self.state == State::Operational && self.early.is_overdue(now) {
+            self.retransmit_early(now);
+        }
+    }
+
+    /// This node has a message to send, and the token is elsewhere.
+    pub(super) fn await_token(&mut self, now: Time) {
+        if self.state == State::Operational && !self.timers.is_running(Timer::RequestToken) {
+            self.timers.set(Timer::RequestToken, now + self.early.overdue());
+        }
+    }
+
+    /// Asks all members, because the request to the representative or the token may be lost.
+    pub(super) fn repeat_token_request(&mut self, now: Time) {
+        if self.state != State::Operational || self.hold.has_token() {
+            return;
+        }
+        self.stats.token_hold_cancel_tx += 1;
+        let message = Message::HoldCancel { ring_id: self.ring_id };
+        let packet = wire::encode(&self.own_header(Kind::HoldCancel), &message);
+        self.outputs.push_back(Output::Multicast(packet.into()));
+        self.note_loss(now);
+        self.retransmit_for_request(now);
+        self.await_token(now);
+    }
+
+    pub(super) fn note_loss(&mut self, now: Time) {
+        if self.early.note_loss(now) {
+            self.outputs.push_back(Output::Suspect(Suspicion::Loss));
+        }
     }
 }

@@ -10,8 +10,8 @@ use setup::booth::local::{self, Files};
 use setup::booth::{self, CONF, KEY, Members, Site};
 use xml::Element;
 
-use super::join;
 use super::options::Args;
+use super::ssh;
 use crate::configure;
 use crate::console;
 use crate::live;
@@ -207,7 +207,7 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
     console::info(&format!("Retrieving configuration from {host}{asks}"));
-    let result = programs::capture(join::command(host, SEND_SCRIPT), None);
+    let result = programs::capture(ssh::command(host, SEND_SCRIPT), None);
     let bytes = match result {
         Ok(output) if output.status.success() => output.stdout,
         result => {

@@ -1,7 +1,6 @@
 //! `crm cluster join`, `remove` and `rename`.
 
 use std::io::IsTerminal as _;
-use std::process::Command;
 
 use admin::source::CibLocation;
 use setup::code::JoinCode;
@@ -11,10 +10,10 @@ use setup::remove::Progress;
 
 use super::init;
 use super::options::Args;
+use super::ssh::ssh;
 use crate::console;
 use crate::nodes::{self};
 use crate::outcome::Outcome;
-use crate::programs::{self, Output};
 use crate::shell::{Options, Shell};
 
 /// `join`. The outer `Err` is a usage error.
@@ -46,15 +45,6 @@ pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
     };
     nodes::validate_names(std::slice::from_ref(&host))?;
     Ok(join(&host, args))
-}
-
-/// Builds an ssh command. It may prompt for a password if stdin is a terminal.
-pub(super) fn command(host: &str, line: &str) -> Command {
-    admin::ssh::Ssh::new(std::io::stdin().is_terminal()).run(host, line)
-}
-
-pub(super) fn ssh(host: &str, line: &str) -> Output {
-    programs::decode("ssh", programs::capture(command(host, line), None))
 }
 
 fn join(host: &str, args: &Args) -> Result<(), String> {

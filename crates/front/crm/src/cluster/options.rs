@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn invalid_and_unsupported_options_are_rejected() {
         for (line, why) in [
-            ("--qnetd-hostname q", "--qnetd-hostname is not supported"),
+            ("--qnetd-port 1", "--qnetd-port requires --qnetd-hostname"),
             ("-t tcp", "-t: expected knet, udpu or udp, found tcp"),
             ("-n", "-n requires a value"),
             ("-yZ", "unrecognized arguments: -Z"),

@@ -3,7 +3,7 @@
 use base::options::Parsed;
 use setup::witness::{self, Request};
 
-use super::join::ssh;
+use super::ssh::ssh;
 use crate::{console, nodes};
 
 #[derive(Clone, PartialEq, Eq, Debug)]

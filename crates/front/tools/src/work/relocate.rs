@@ -48,7 +48,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         watch = super::watch(location)?;
         while let Some(job) = Relocation::of(&watch.seen.cib) {
             watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
-            watch.next()?;
+            watch.update()?;
         }
         watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
         let mut problems = Vec::new();

@@ -78,7 +78,7 @@ impl Work {
     ) -> Result<(), Fail> {
         let began = Instant::now();
         loop {
-            let then = match self.watch.next() {
+            let then = match self.watch.update() {
                 // A node that has not joined has only its stored configuration.
                 Ok(()) if !self.watch.seen.model.status.live => Then::Wait("quorum".into()),
                 Ok(()) => step(&self.watch.seen)?,

@@ -213,7 +213,7 @@ impl Daemon {
                     if let Some(peer) = peer.filter(|it| self.state.clusters.contains_key(it)) {
                         self.server.handle_input(now(), Input::Authenticated(id, peer));
                     }
-                    self.server.handle_input(now(), Input::Message(id, message));
+                    self.server.handle_input(now(), Input::Message(id, message.map(Box::new)));
                     self.perform();
                 }
             }
