@@ -14,6 +14,7 @@ pub(crate) mod protocol;
 pub(crate) mod registry;
 mod role;
 pub(crate) mod sessions;
+mod shared;
 mod token;
 
 use std::collections::HashMap;
@@ -36,7 +37,8 @@ use protocol::{FIELD_MAX, Login, Request, Verdict};
 pub use registry::{IssuedToken, NewToken, TokenInfo};
 pub use role::Role;
 use sessions::{LoginLimit, SessionId, Sessions};
-use token::Claims;
+use shared::Shared;
+use token::{Claims, SignedLogin};
 pub use token::{LIFETIME_MAX, TokenKey, parse_lifetime};
 
 /// The routes that need no session or token. A final `*` matches any suffix. GET includes HEAD.
@@ -55,6 +57,8 @@ pub const PUBLIC: &[(Method, &str)] = &[
 const COOKIE: &str = "__Host-quorate";
 /// How long a user's groups and the state of the account are cached.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
+/// The page must work while `pacemaker-attrd` hangs.
+const SHARE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the CIB that [`Auth::observe`] receives may lag behind a change of the token list.
 const SNAPSHOT_DELAY_MAX: Duration = Duration::from_secs(10);
 
@@ -84,7 +88,7 @@ impl IntoResponseParts for SetCookie {
 /// The session cookie or token that a request carries. It is not verified yet.
 #[derive(Clone)]
 pub enum Credential {
-    Session(SessionId),
+    Session(String),
     /// A wall screen's cookie is its token, so that the screen survives a restart of the server.
     TokenCookie(String),
     Bearer(String),
@@ -110,7 +114,7 @@ impl Credential {
         Some(if value.starts_with(token::PREFIX) {
             Credential::TokenCookie(value.to_owned())
         } else {
-            Credential::Session(SessionId::of_cookie(value))
+            Credential::Session(value.to_owned())
         })
     }
 }
@@ -198,12 +202,25 @@ impl Auth {
         match verdict {
             Verdict::Accepted(user) => {
                 notice!("Accepted the login of {user} from {address}");
-                // The `s` ensures that a session cookie never starts with `token::PREFIX`.
-                let cookie = format!("s{}", token::random::<32>()?);
-                let mut state = self.state();
-                state.limit.record_success(started, address);
-                state.users.remove(&user);
-                state.sessions.start(Instant::now(), SessionId::of_cookie(&cookie), &user);
+                let at = Timestamp::now().as_second();
+                let login = SignedLogin { user, at, random: token::random::<32>()? };
+                let cookie = {
+                    let mut state = self.state();
+                    let no_key = || AuthError::LoginUnavailable("the server has no key yet".into());
+                    let cookie = state.key.as_ref().ok_or_else(no_key)?.sign_session(&login);
+                    state.limit.record_success(started, address);
+                    state.users.remove(&login.user);
+                    state.sessions.start(
+                        Instant::now(),
+                        SessionId::of_cookie(&cookie),
+                        &login.user,
+                    );
+                    cookie
+                };
+                drop(
+                    tokio::time::timeout(SHARE_TIMEOUT, self.share(&cookie, Shared::Used(at)))
+                        .await,
+                );
                 Ok(SetCookie::new(&cookie, None))
             }
             Verdict::Rejected(reason) => {
@@ -225,11 +242,52 @@ impl Auth {
     }
 
     /// Ends the session of the request with these headers, if it has one.
-    pub fn logout(&self, headers: &HeaderMap) -> SetCookie {
-        if let Some(Credential::Session(id)) = Credential::of(headers) {
-            self.state().sessions.end(id);
+    pub async fn logout(&self, headers: &HeaderMap) -> SetCookie {
+        if let Some(Credential::Session(cookie)) = Credential::of(headers)
+            && self.signed_login(&cookie).is_some()
+        {
+            self.state().sessions.end(Instant::now(), SessionId::of_cookie(&cookie));
+            drop(tokio::time::timeout(SHARE_TIMEOUT, self.share(&cookie, Shared::Ended)).await);
         }
         SetCookie::new("", Some(0))
+    }
+
+    fn signed_login(&self, cookie: &str) -> Option<SignedLogin> {
+        self.state().key.as_ref()?.verify_session(cookie)
+    }
+
+    /// Passes the state of a session to the other nodes, in the background.
+    fn share(&self, cookie: &str, state: Shared) -> tokio::task::JoinHandle<Option<()>> {
+        let cib = self.state().cib.clone().unwrap_or_default();
+        let members = cib.at(&["configuration", "nodes"]).into_iter().flat_map(Element::children);
+        let members = members.filter(|it| it.get("type") != Some("remote"));
+        let nodes = Vec::from_iter(members.filter_map(|it| it.get("uname")).map(str::to_owned));
+        let id = SessionId::of_cookie(cookie);
+        tokio::task::spawn_blocking(move || shared::write(id, state, &nodes))
+    }
+
+    /// The user of a session that began on any node, and has not ended.
+    async fn session_user(&self, cookie: &str) -> Option<String> {
+        let (login, id) = (self.signed_login(cookie)?, SessionId::of_cookie(cookie));
+        if self.state().sessions.begins_read(Instant::now(), id) {
+            let read = tokio::task::spawn_blocking(move || shared::read(id));
+            let shared =
+                tokio::time::timeout(SHARE_TIMEOUT, read).await.ok().and_then(|it| it.ok()?);
+            let since = |at: i64| {
+                Duration::from_secs(
+                    Timestamp::now().as_second().saturating_sub(at).try_into().unwrap_or(0),
+                )
+            };
+            let sessions = &mut self.state().sessions;
+            match shared {
+                Some(Shared::Used(at)) => {
+                    sessions.adopt(Instant::now(), id, &login.user, since(login.at), since(at))
+                }
+                Some(Shared::Ended) => sessions.end(Instant::now(), id),
+                None => {}
+            }
+        }
+        self.state().sessions.user(Instant::now(), id).map(str::to_owned)
     }
 
     /// Exchanges a wall screen's token for a cookie.
@@ -302,8 +360,10 @@ impl Auth {
 
     /// Records a request, which keeps its session from ending as idle.
     pub fn touch(&self, credential: &Credential) {
-        if let Credential::Session(id) = credential {
-            self.state().sessions.touch(Instant::now(), *id);
+        let Credential::Session(cookie) = credential else { return };
+        let is_due = self.state().sessions.touch(Instant::now(), SessionId::of_cookie(cookie));
+        if is_due {
+            drop(self.share(cookie, Shared::Used(Timestamp::now().as_second())));
         }
     }
 
@@ -313,9 +373,8 @@ impl Auth {
     /// `SessionEnded` or `InvalidToken`.
     pub async fn caller(&self, credential: &Credential) -> Result<Caller, AuthError> {
         let (token, highest) = match credential {
-            Credential::Session(id) => {
-                let name = self.state().sessions.user(Instant::now(), *id).map(str::to_owned);
-                let name = name.ok_or(AuthError::SessionEnded)?;
+            Credential::Session(cookie) => {
+                let name = self.session_user(cookie).await.ok_or(AuthError::SessionEnded)?;
                 let (account, role) =
                     self.haclient_member(&name).await.ok_or(AuthError::SessionEnded)?;
                 return Ok(Caller { kind: CallerKind::User, name, role, account: Some(account) });

@@ -228,7 +228,7 @@ fn rotate_key(args: &Args) -> Result<(), String> {
         println!(
             "A new cluster key has these effects:\n  \
              All API tokens become invalid. Remove them and add new ones with `quorate token`.\n  \
-             The page gets a new certificate authority. Import it again from `quorate web ca`.\n  \
+             The page ends its logins, and gets a new certificate authority. Import it again from `quorate web ca`.\n  \
              Your own certificates and the Pacemaker Remote key do not change."
         );
         if ring == Ring::BecomesEncrypted {

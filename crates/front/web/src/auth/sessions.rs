@@ -10,6 +10,10 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 /// A further login ends the user's least recently used session.
 const SESSIONS_PER_USER: usize = 100;
 
+/// A logout on another node takes effect here after this time.
+const READ_INTERVAL: Duration = Duration::from_secs(2);
+const WRITE_INTERVAL: Duration = Duration::from_secs(60);
+
 const FAILURES_MAX: usize = 5;
 const FAILURE_WINDOW: Duration = Duration::from_secs(60);
 /// Bounds the memory. Further addresses are rejected until entries expire.
@@ -28,10 +32,19 @@ impl SessionId {
     }
 }
 
+impl std::fmt::Display for SessionId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
 struct Session {
     user: String,
     started: Instant,
     used: Instant,
+    /// When this node last read, and last wrote, the state that the nodes share.
+    read: Instant,
+    written: Instant,
 }
 
 impl Session {
@@ -41,33 +54,79 @@ impl Session {
 }
 
 #[derive(Default)]
-pub struct Sessions(HashMap<SessionId, Session>);
+pub struct Sessions {
+    open: HashMap<SessionId, Session>,
+    /// When each session was ended. The shared state may not have that, and must not revive it.
+    ended: HashMap<SessionId, Instant>,
+}
 
 impl Sessions {
     pub fn start(&mut self, now: Instant, id: SessionId, user: &str) {
-        self.0.retain(|_, session| session.is_valid(now));
-        let own = || self.0.iter().filter(|(_, session)| session.user == user);
+        self.open.retain(|_, session| session.is_valid(now));
+        let own = || self.open.iter().filter(|(_, session)| session.user == user);
         let oldest = own().min_by_key(|(_, session)| session.used).map(|(id, _)| *id);
         if let Some(oldest) = oldest.filter(|_| own().count() >= SESSIONS_PER_USER) {
-            self.0.remove(&oldest);
+            self.end(now, oldest);
         }
-        self.0.insert(id, Session { user: user.to_owned(), started: now, used: now });
+        self.open.insert(
+            id,
+            Session { user: user.to_owned(), started: now, used: now, read: now, written: now },
+        );
     }
 
     /// The session's user, unless the session has ended.
     pub fn user(&self, now: Instant, id: SessionId) -> Option<&str> {
-        self.0.get(&id).filter(|session| session.is_valid(now)).map(|session| &*session.user)
+        self.open.get(&id).filter(|session| session.is_valid(now)).map(|session| &*session.user)
     }
 
-    /// Records a request.
-    pub fn touch(&mut self, now: Instant, id: SessionId) {
-        if let Some(session) = self.0.get_mut(&id).filter(|session| session.is_valid(now)) {
-            session.used = now;
+    /// Records a request. Returns whether to share that with the other nodes.
+    pub fn touch(&mut self, now: Instant, id: SessionId) -> bool {
+        let Some(session) = self.open.get_mut(&id).filter(|it| it.is_valid(now)) else {
+            return false;
+        };
+        session.used = now;
+        let is_due = now >= session.written + WRITE_INTERVAL;
+        if is_due {
+            session.written = now;
+        }
+        is_due
+    }
+
+    /// Whether to read the shared state before the session is used.
+    pub fn begins_read(&mut self, now: Instant, id: SessionId) -> bool {
+        let Some(session) = self.open.get_mut(&id) else { return !self.ended.contains_key(&id) };
+        let is_due = now >= session.read + READ_INTERVAL;
+        if is_due {
+            session.read = now;
+        }
+        is_due
+    }
+
+    /// Takes over a session from the other nodes. It began `age` ago, and was last used `idle` ago.
+    pub fn adopt(
+        &mut self,
+        now: Instant,
+        id: SessionId,
+        user: &str,
+        age: Duration,
+        idle: Duration,
+    ) {
+        let (Some(started), Some(used)) = (now.checked_sub(age), now.checked_sub(idle)) else {
+            return;
+        };
+        let session = Session { user: user.to_owned(), started, used, read: now, written: used };
+        if let Some(known) = self.open.get_mut(&id) {
+            known.used = known.used.max(used);
+        } else if session.is_valid(now) && !self.ended.contains_key(&id) {
+            self.start(now, id, user);
+            self.open.insert(id, session);
         }
     }
 
-    pub fn end(&mut self, id: SessionId) {
-        self.0.remove(&id);
+    pub fn end(&mut self, now: Instant, id: SessionId) {
+        self.open.remove(&id);
+        self.ended.retain(|_, at| now < *at + LIFETIME);
+        self.ended.insert(id, now);
     }
 }
 
@@ -131,9 +190,23 @@ mod tests {
         assert_eq!(sessions.user(at(59), idle), Some("ann"));
         sessions.touch(at(60), idle);
         assert_eq!(sessions.user(at(60), idle), None);
-        (1..=24).for_each(|step| sessions.touch(at(30 * step), busy));
+        (1..=24).for_each(|step| assert!(sessions.touch(at(30 * step), busy) || step == 24));
         assert_eq!(sessions.user(at(719), busy), Some("ann"));
         assert_eq!(sessions.user(at(720), busy), None);
+    }
+
+    #[test]
+    fn a_session_of_another_node_keeps_its_limits() {
+        let now = Instant::now();
+        let minutes = |count: u64| Duration::from_secs(60 * count);
+        let [good, old, idle, ended] = ["a", "b", "c", "d"].map(SessionId::of_cookie);
+        let mut sessions = Sessions::default();
+        sessions.end(now, ended);
+        for (id, age, unused) in [(good, 700, 1), (old, 720, 1), (idle, 70, 60), (ended, 1, 1)] {
+            sessions.adopt(now, id, "ann", minutes(age), minutes(unused));
+            assert_eq!(sessions.user(now, id).is_some(), id == good);
+        }
+        assert_eq!(sessions.user(now + minutes(20), good), None);
     }
 
     #[test]

@@ -12,6 +12,8 @@ use super::error::AuthError;
 use super::role::Role;
 
 pub const PREFIX: &str = "quorate_";
+/// Base64 has no `~`, so the signed part of a token never begins with this.
+const SESSION_PREFIX: &str = "s~";
 pub const LIFETIME_MAX: Duration = Duration::from_secs(366 * DAY);
 const DAY: u64 = 86_400;
 const NAME_MAX: usize = 64;
@@ -37,7 +39,16 @@ pub struct Claims {
     pub issued: i64,
 }
 
-/// Signs and verifies tokens. It is the same on all nodes.
+/// The signed content of a session cookie.
+#[derive(Serialize, Deserialize)]
+pub(super) struct SignedLogin {
+    pub user: String,
+    /// Seconds since 1970.
+    pub at: i64,
+    pub random: String,
+}
+
+/// Signs and verifies tokens and session cookies. It is the same on all nodes.
 #[derive(Clone)]
 pub struct TokenKey(hmac::Key);
 
@@ -50,6 +61,19 @@ impl TokenKey {
         let claims = BASE64.encode(serde_json::json!(claims).to_string());
         let signature = BASE64.encode(hmac::sign(&self.0, claims.as_bytes()));
         format!("{PREFIX}{claims}.{signature}")
+    }
+
+    /// The signature covers [`SESSION_PREFIX`], so a cookie and a token cannot replace each other.
+    pub(super) fn sign_session(&self, login: &SignedLogin) -> String {
+        let text =
+            format!("{SESSION_PREFIX}{}", BASE64.encode(serde_json::json!(login).to_string()));
+        format!("{text}.{}", BASE64.encode(hmac::sign(&self.0, text.as_bytes())))
+    }
+
+    pub(super) fn verify_session(&self, cookie: &str) -> Option<SignedLogin> {
+        let (text, signature) = cookie.split_once('.')?;
+        hmac::verify(&self.0, text.as_bytes(), &BASE64.decode(signature).ok()?).ok()?;
+        serde_json::from_slice(&BASE64.decode(text.strip_prefix(SESSION_PREFIX)?).ok()?).ok()
     }
 
     /// Checks only the signature.

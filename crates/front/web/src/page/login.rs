@@ -90,5 +90,5 @@ pub async fn token(
 }
 
 pub async fn logout(auth: Auth, headers: HeaderMap) -> Response {
-    (auth.logout(&headers), Redirect::to("/login")).into_response()
+    (auth.logout(&headers).await, Redirect::to("/login")).into_response()
 }

@@ -30,12 +30,15 @@ pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
         200,
         &[r#""role":"administer""#],
     );
-    web.get(2, ME).session(&cookie).send().check(
+    let elsewhere = web.get(2, ME).session(&cookie);
+    elsewhere.until(30, |it| it.status == 200).check(
         runner,
-        "a session is valid on only one node",
-        401,
-        &[],
+        "a session is valid on another node",
+        200,
+        &["alice"],
     );
+    let forged = web.get(2, ME).session(&cookie.replacen("s~e", "s~f", 1));
+    forged.send().check(runner, "a changed cookie is not", 401, &[]);
     cross_site(runner, web, &cookie);
     let stream = Stream::open(web.get(1, "/live?view=/").session(&cookie))?;
     web.post(1, "/logout").session(&cookie).send().check(
@@ -46,6 +49,12 @@ pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
     );
     me.send().check(runner, "the logout ends the session", 401, &["session has ended"]);
     stream.ends(runner, "the logout ends the session's event stream");
+    elsewhere.until(30, |it| it.status == 401).check(
+        runner,
+        "the logout ends it on the other node",
+        401,
+        &[],
+    );
     let me = web.get(1, ME).session(&web.login(1, "olga")?);
     output(runner, 1, "sed -i '/^haclient:/s/olga,//' /etc/group")?;
     let response = me.until(60, |response| response.status != 200);
