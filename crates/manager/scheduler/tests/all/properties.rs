@@ -179,6 +179,18 @@ fn has_lasting_entry(cib: &Element, resource: &str) -> bool {
     })
 }
 
+/// Whether the action is a monitor with a value of its own for a parameter. The simulation records
+/// the digest of the resource's values.
+fn has_own_parameters(cib: &Element, resource: &str, action: &Element) -> bool {
+    let interval = action.child("attributes").and_then(|it| it.get("CRM_meta_interval"));
+    let is_it = |op: &&Element| {
+        let own = op.get("interval").and_then(|text| base::interval::parse_ms(text).ok());
+        op.name() == "op" && own.is_some_and(|ms| Some(ms.to_string().as_str()) == interval)
+    };
+    let mut ops = cib.find_id(resource).into_iter().flat_map(Element::descendants).filter(is_it);
+    ops.any(|op| op.child("instance_attributes").is_some())
+}
+
 /// Whether the action is expected to be planned again, as Pacemaker 2.1.5 does for the same CIBs.
 /// This includes actions on remote and guest nodes, whose results are ignored while the scheduler
 /// has not read a status for the node.
@@ -188,7 +200,10 @@ fn is_expected_to_repeat(cib: &Element, action: &Element) -> bool {
     let mut members =
         cib.descendants().filter(|e| e.name() == "node" && e.get("type") != Some("remote"));
     let cluster_node = members.any(|e| e.get("uname") == Some(on));
-    is_not_simulated(action) || has_lasting_entry(cib, resource) || !cluster_node
+    is_not_simulated(action)
+        || has_lasting_entry(cib, resource)
+        || has_own_parameters(cib, resource, action)
+        || !cluster_node
 }
 
 /// The clusters have failures, pending operations, maintenance, standby, shutdowns, fencing, remote
