@@ -4,13 +4,15 @@
 #   part TIER,… NAME COMMAND…   runs a part if one of its tiers is chosen
 #   skip REASON                 in a part: records what cannot run on this machine. Returns 77; a part
 #                               that returns this status counts as skipped
+#   explain_failure             in a part: its input is printed again before the last line, for readers
+#                               who get only the end of the log
 #   in_background COMMAND…      runs parts while the script continues
 #   finish_background           waits for these parts and prints their output
 #   summary                     prints the last line
 
 # Results are files because background parts run in subshells.
 results=$(mktemp -d) || exit
-touch "$results"/{passed,failed,skipped}
+touch "$results"/{passed,failed,skipped,why}
 current='' background=()
 
 clean_up() {
@@ -49,6 +51,8 @@ skip() {
     return 77
 }
 
+explain_failure() { cat >>"$results/why"; }
+
 in_background() {
     # Job control gives the command its own process group, which `clean_up` can kill.
     set -m
@@ -68,6 +72,7 @@ finish_background() {
 
 summary() {
     local line skipped
+    cat "$results/why"
     sed 's/^/failed: /' "$results/failed"
     line="$(wc -l <"$results/passed") passed, $(wc -l <"$results/failed") failed"
     mapfile -t skipped <"$results/skipped"

@@ -128,6 +128,7 @@ acceptance() { # ARGUMENT…
         tee $log
     status=${PIPESTATUS[0]}
     while read -r reason; do skip "$reason"; done < <(sed -nE 's/^(skipped|SKIPPED): //p' $log)
+    grep -A 12 '^FAIL ' $log | head -n 60 | cut -c 1-300 | explain_failure
     grep -q '^0 passed, 0 failed, [0-9]* skipped' $log && return 77
     return "$status"
 }
