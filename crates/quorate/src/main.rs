@@ -13,8 +13,12 @@ use std::process::exit;
 
 use base::{Applet, CrmExit};
 
-const PRODUCT: install::Product =
-    install::Product { applets, share: pages::installed, can_join: doctor::can_join };
+const PRODUCT: install::Product = install::Product {
+    applets,
+    share: pages::installed,
+    manual: pages::MANUAL,
+    can_join: doctor::can_join,
+};
 
 fn applets() -> Vec<Applet> {
     [

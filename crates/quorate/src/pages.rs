@@ -11,6 +11,9 @@ use tools::docs::Manual;
 
 use crate::{completions, own};
 
+/// The README and the pages in `docs`, as pairs of a path in the repository and the content.
+pub const MANUAL: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
+
 /// The generated files to install, as pairs of a path below `/usr/share` and the content.
 pub fn installed() -> Vec<(String, String)> {
     let pages = [
@@ -43,7 +46,12 @@ fn quorate() -> String {
         page = page.section(title);
         page = commands.iter().fold(page, |page, it| page.item(it.get_name(), &own::about(it)));
     }
-    page.finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
+    page.section("Files")
+        .item(
+            "/usr/share/doc/quorate",
+            "the manual: README.md lists its pages. Messages name them as docs/PAGE.md",
+        )
+        .finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
 }
 
 /// The page of one of our commands, with a section for each subcommand.

@@ -103,6 +103,7 @@ fn add_files(
             // replaces. With `missingok`, an update does not restore a deleted file.
             true => options.config().noreplace().missingok(),
             false if path.starts_with("/usr/share/man/") => options.doc(),
+            false if path.starts_with("/usr/share/doc/") => options.doc(),
             false => options,
         };
         let bytes = match path.starts_with("/usr/lib64/pkgconfig/") {
@@ -114,15 +115,13 @@ fn add_files(
     if rpm.name == PROGRAM {
         let license =
             |name| FileOptions::new(format!("/usr/share/licenses/quorate/{name}")).license();
-        let changelog = FileOptions::new("/usr/share/doc/quorate/CHANGELOG.md").doc();
         for (text, options) in [
             (release::LICENSE_MIT, license("LICENSE-MIT")),
             (release::LICENSE_APACHE, license("LICENSE-APACHE")),
-            (release::CHANGELOG, changelog),
         ] {
             builder.with_file_contents(text, options.permissions(0o644))?;
         }
-        paths.extend(["/usr/share/licenses/quorate/", "/usr/share/doc/quorate/"].map(Into::into));
+        paths.push("/usr/share/licenses/quorate/".into());
     }
     for folder in own_folders(&paths) {
         builder.with_dir_entry(FileOptions::dir(folder).permissions(0o755))?;

@@ -15,6 +15,9 @@ pub struct Product {
     /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
     /// text.
     pub share: fn() -> Vec<(String, String)>,
+    /// The manual's files. They keep their paths in the repository, so that links work, and so do
+    /// the paths (`docs/fencing.md`) in messages.
+    pub manual: &'static [(&'static str, &'static [u8])],
     /// Checks that this release can join the host's cluster. May return a confirmation to print.
     pub can_join: fn() -> Result<Option<String>, String>,
 }
@@ -59,6 +62,10 @@ pub fn contents(prefix: &Prefix, product: &Product) -> Vec<Entry> {
     for (path, text) in (product.share)() {
         let content = Content::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
         all.push(Entry { path: prefix.path(&format!("share/{path}")), content });
+    }
+    for &(path, text) in product.manual {
+        let content = Content::File { text: Cow::Borrowed(text), is_executable: false };
+        all.push(Entry { path: prefix.path(&format!("share/doc/quorate/{path}")), content });
     }
     for &(path, text, is_executable) in SHARE {
         let text = if PREFIX_DEPENDENT.iter().any(|folder| path.starts_with(folder)) {
@@ -115,6 +122,7 @@ mod tests {
                     .to_vec()
             },
             share: || vec![("man/man8/crm_mon.8".into(), ".TH".into())],
+            manual: &[("docs/fencing.md", b"# Fencing")],
             can_join: || Ok(None),
         };
         contents(&Prefix::parse(prefix).unwrap(), &product)
@@ -154,6 +162,13 @@ mod tests {
             let text = std::str::from_utf8(text).unwrap();
             assert!(text.contains(&format!("\nExecStart={prefix}/bin/quorate ")), "{text}");
         }
+    }
+
+    #[test]
+    fn the_manual_is_below_the_prefix() {
+        let all = sample_entries("/opt/quorate");
+        let page = at(&all, "/opt/quorate/share/doc/quorate/docs/fencing.md");
+        assert!(matches!(page, Content::File { is_executable: false, .. }));
     }
 
     #[test]
