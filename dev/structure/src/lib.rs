@@ -4,6 +4,7 @@
 mod circles;
 mod impls;
 mod layers;
+mod manual;
 mod paths;
 
 use std::collections::BTreeMap;

@@ -31,6 +31,11 @@ const PAGES: &[(&str, &str)] = &[
 const RECIPES: &[(&str, &str)] =
     &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
 
+/// Pages whose blocks in the `crm` language must load, in order, into a copy of the CIB.
+/// `tests/machines/manual` runs these services.
+const DEFINITIONS: &[(&str, &str)] =
+    &[page!("configuring-services.md"), page!("postgresql.md"), page!("agents.md")];
+
 /// Pages whose commands run in order on the live cluster.
 const PROCEDURES: &[(&str, &str)] = &[page!("maintenance.md"), page!("backup.md")];
 
@@ -136,9 +141,10 @@ fn queries(runner: &mut Runner) {
     runner.step("resources for the queries are configured", 1, line).check();
     for (page, text) in QUERIES {
         for line in queries_of(text) {
-            // The doctor exits with 1 if it finds a problem.
+            // These exit with 1 if they find a risk, such as the disabled fencing here.
             let line = line
                 .replace("NAME", "web")
+                .replace("quorate status", "quorate status || [ $? = 1 ]")
                 .replace("quorate doctor", "quorate doctor || [ $? = 1 ]");
             runner.step(&format!("{page}: {line}"), 1, &in_lab(&line)).check();
         }
@@ -147,8 +153,14 @@ fn queries(runner: &mut Runner) {
 
 /// The read-only commands of a page, without trailing comments and pipes.
 fn queries_of(page: &str) -> Vec<String> {
-    const WORDS: [&str; 5] =
-        ["quorate doctor", "quorate explain", "quorate whatif", "crm status", "crm_mon"];
+    const WORDS: [&str; 6] = [
+        "quorate status",
+        "quorate doctor",
+        "quorate explain",
+        "quorate whatif",
+        "crm status",
+        "crm_mon",
+    ];
     let code = page.lines().filter_map(|line| line.strip_prefix("    "));
     let commands = code.map(|line| line.split(['#', '|']).next().unwrap_or(line).trim());
     commands
@@ -174,6 +186,17 @@ fn recipes(runner: &mut Runner) {
             runner.step(&name, 1, &format!("{copy}; {}", in_lab(&line))).check();
         }
     }
+    for (page, text) in DEFINITIONS {
+        for (index, block) in definitions(text).enumerate() {
+            let load = format!("{copy}; crm configure load update - <<'END'\n{block}END\n");
+            let name = format!("{page}: example {} loads", index + 1);
+            runner.step(&name, 1, &in_lab(&load)).lacks(&["WARNING", "ERROR"]).check();
+        }
+    }
+}
+
+fn definitions(page: &str) -> impl Iterator<Item = &str> {
+    page.split("```crm\n").skip(1).filter_map(|rest| rest.split("```").next())
 }
 
 /// Replaces the node names of the pages with those of the lab's hosts.
@@ -263,7 +286,10 @@ mod tests {
         let paths = docs.map(|entry| entry.expect("a page").path());
         for path in paths.filter(|path| path.extension().is_some_and(|kind| kind == "md")) {
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-            for example in examples(&fs_err::read_to_string(&path).expect("a page")) {
+            let text = fs_err::read_to_string(&path).expect("a page");
+            let is_loaded = DEFINITIONS.iter().any(|(page, _)| *page == name);
+            assert_eq!(definitions(&text).next().is_some(), is_loaded, "{name} and DEFINITIONS");
+            for example in examples(&text) {
                 let command = &example.command;
                 assert!(PAGES.iter().any(|(page, _)| *page == name), "{name} is not in PAGES");
                 match tested(&name, command) {

@@ -2,7 +2,7 @@
 //! library (`dev/quorate-dev/c/ais`), clients that misbehave, daemons that die or hang, a partition and
 //! a power cut.
 //!
-//! `docs/services.md` lists the exit statuses that the steps expect.
+//! `docs/commands.md` lists the exit statuses that the steps expect.
 
 mod jobs;
 mod stores;

@@ -75,7 +75,7 @@ fn of_nodes(coverage: &Coverage, have_watchdog: bool) -> Vec<Finding> {
         return vec![Finding::problem(
             CHECK,
             "stonith-enabled is true, but there is no fencing device: no resource will start",
-            "configure a fencing device (`stonith_admin -I` lists agents); on test clusters only: \
+            "configure a fencing device with `quorate cluster add-fence`; on test clusters only: \
              crm configure property stonith-enabled=false",
         )];
     }
