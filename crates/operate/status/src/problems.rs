@@ -177,13 +177,14 @@ pub struct FirstSeen {
 }
 
 impl FirstSeen {
-    /// Keeps `since` constant while a problem lasts, and sets it to `now` for a new problem that
-    /// has none. Call it with each new list.
+    /// Keeps the earliest `since` while a problem lasts, and sets it to `now` for a new problem
+    /// that has none. Call it with each new list.
     pub fn stamp(&mut self, problems: &mut [Problem], now: i64) {
         let before = self.known.take();
         for problem in problems.iter_mut() {
             problem.since = match before.as_ref().map(|known| known.get(&problem.id)) {
-                Some(Some(since)) => since.or(problem.since),
+                // The record of when a node was lost is read after the problem has appeared.
+                Some(Some(since)) => since.iter().copied().chain(problem.since).min(),
                 Some(None) => problem.since.or(Some(now)),
                 None => problem.since,
             };

@@ -433,6 +433,18 @@ fn the_start_time_of_a_problem_does_not_change() {
 }
 
 #[test]
+fn an_earlier_start_time_from_a_record_replaces_the_first_sighting() {
+    let mut first_seen = FirstSeen::default();
+    first_seen.stamp(&mut [], 10);
+    for (recorded, expected) in [(None, 20), (Some(16), 16), (None, 16)] {
+        let mut found = web().problems();
+        found[0].since = recorded;
+        first_seen.stamp(&mut found, 20);
+        assert_eq!(found[0].since, Some(expected));
+    }
+}
+
+#[test]
 fn an_exit_reason_cannot_control_the_terminal() {
     let mut found = web().failed_start(1, "web", "").problems();
     found[0].reason = Some("a\x1b[2J\nact   b".into());
