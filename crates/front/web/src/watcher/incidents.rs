@@ -2,7 +2,7 @@
 //! nodes are read, because this node may have been the one that failed.
 
 use std::io;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -14,6 +14,13 @@ const KEPT: usize = 50;
 /// For so many seconds after a failure, its incident may not be among the latest yet.
 const UNREAD_MAX: Duration = Duration::from_secs(60);
 const PAUSE_MIN: Duration = Duration::from_millis(300);
+/// An incident may end without a further event in this node's journal. So an open one is read again
+/// at this interval, for [`UNREAD_MAX`] after the last event.
+const REREAD: Duration = Duration::from_secs(2);
+
+fn is_open(incident: &Incident) -> bool {
+    !incident.finished || incident.has_open_downtime()
+}
 
 #[derive(Clone)]
 pub(super) struct Incidents {
@@ -29,16 +36,20 @@ impl Incidents {
         let incidents = Incidents { latest: Arc::default(), failed: Arc::default(), wake };
         let latest = incidents.latest.clone();
         std::thread::Builder::new().name("incidents".into()).spawn(move || {
+            let mut last_event = Instant::now();
             loop {
                 let began = Instant::now();
                 let mut all =
                     incident::all(&timeline::read(&Filter::default()).unwrap_or_default().events);
+                let rereads = all.last().is_some_and(is_open) && last_event.elapsed() < UNREAD_MAX;
                 *latest.lock().unwrap_or_else(PoisonError::into_inner) =
                     Arc::new(all.split_off(all.len().saturating_sub(KEPT)));
                 // A full journal takes long to read. This pause limits the load on the processor.
                 std::thread::sleep(PAUSE_MIN.max(3 * began.elapsed()));
-                if woken.recv().is_err() {
-                    return;
+                match woken.recv_timeout(if rereads { REREAD } else { Duration::MAX }) {
+                    Ok(()) => last_event = Instant::now(),
+                    Err(RecvTimeoutError::Timeout) => {}
+                    Err(RecvTimeoutError::Disconnected) => return,
                 }
             }
         })?;
@@ -53,7 +64,7 @@ impl Incidents {
     pub fn note(&self, event: &Event) {
         let matters = match &event.data {
             EventData::Action { result: ActionResult::Ok, .. } | EventData::Decision { .. } => {
-                self.latest().iter().any(|it| !it.finished || it.has_open_downtime())
+                self.latest().iter().any(is_open)
                     || self
                         .failed
                         .lock()
