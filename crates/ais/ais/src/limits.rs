@@ -1,4 +1,4 @@
-//! The limits of the services. `docs/services.md` lists them for users.
+//! The limits of the services. `docs/reference.md` lists them for users.
 //!
 //! The limits for the whole cluster are part of the protocol: all nodes must reject the same
 //! changes.

@@ -1,7 +1,7 @@
 //! Turns the trace into explanations of resources, actions and nodes.
 //!
 //! The functions return reports: plain data with names and finished sentences. [`text`] and
-//! [`json`] format them; `docs/explain.md` documents the JSON. The plan should be made with
+//! [`json`] format them; `docs/reference.md` documents the JSON. The plan should be made with
 //! [`Input::trace`](crate::Input::trace), or the reports will lack most details. The phrases for
 //! each [`Source`](crate::trace::Source) are in `explain/words.rs`.
 

@@ -157,9 +157,9 @@ fn fairness(runner: &mut Runner) -> io::Result<()> {
     let line = "chrt -r 1 true 2>/dev/null && exec chrt -r 1 \"$@\"; exec \"$@\"";
     let load = ["quorate", "cpg-load", "-n", "6", "-w", "1000", "-d", "3"];
     let words = [&["timeout", "60", "/bin/sh", "-c", line, "sh"][..], &load].concat();
-    // Retry once: a single failure may be caused by other load on the machine.
+    // Retry: the flood of another scenario on the same machine also has real-time priority.
     let mut result = Err(String::new());
-    for _ in 0..2 {
+    for _ in 0..6 {
         let output = on_all(runner, &words, 2, |_| Ok(()))?;
         let sent = |text: &String| -> Option<u64> {
             text.split("\"sent\":").nth(1)?.split(',').next()?.parse().ok()

@@ -129,9 +129,10 @@ fn procedures(runner: &mut Runner) {
         let lines = text.lines().filter_map(|line| line.strip_prefix("    "));
         // `crm cluster` needs systemd; the scenario `shell` tests it.
         for line in lines.filter(|line| !line.starts_with("crm cluster")) {
-            runner
-                .step(&format!("{page}: {line}"), 1, &format!("cd /tmp && {}", in_lab(line)))
-                .check();
+            // The status is 1 because fencing is disabled here.
+            let warns = if line.starts_with("quorate status") { " || [ $? = 1 ]" } else { "" };
+            let command = format!("cd /tmp && {}{warns}", in_lab(line));
+            runner.step(&format!("{page}: {line}"), 1, &command).check();
         }
     }
 }
@@ -186,6 +187,9 @@ fn recipes(runner: &mut Runner) {
             runner.step(&name, 1, &format!("{copy}; {}", in_lab(&line))).check();
         }
     }
+    let units = "mkdir -p /etc/systemd/system && for unit in shop mailer cache worker; do printf \
+                 '[Service]\\nExecStart=sleep 1000\\n' >/etc/systemd/system/$unit.service; done";
+    runner.step("the examples' systemd units are installed", 1, units).check();
     for (page, text) in DEFINITIONS {
         for (index, block) in definitions(text).enumerate() {
             let load = format!("{copy}; crm configure load update - <<'END'\n{block}END\n");

@@ -1,4 +1,4 @@
-//! Formats reports as JSON, as documented in `docs/explain.md`. Any change other than adding a
+//! Formats reports as JSON, as documented in `docs/reference.md`. Any change other than adding a
 //! member must increment [`VERSION`].
 
 use serde_json::{Value, json};
