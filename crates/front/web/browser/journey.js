@@ -270,7 +270,7 @@ async function build(tab) {
     await open('site-ip');
     await tab.click('link', 'Settings…');
     await page.locator('fieldset:has([value=monitor])').getByLabel('Timeout').fill('77s');
-    await page.getByText('Other parameters').click();
+    for (const closed of await page.locator('details:not([open]) > summary', { hasText: 'Other parameters' }).all()) await closed.click();
     await page.locator('[name="value.failure-timeout"]').fill('1h');
     await preview('timeout=77s');
     await confirm();
