@@ -127,7 +127,7 @@ zpty z zsh -f -i
     zpty -w z "fpath=($1 \$fpath); autoload -Uz compinit; compinit -D -u"
     zpty -w z 'compadd() { local -a found; builtin compadd -O found "$@"; print -r -- "OFFERED ${(j: :)found}"; builtin compadd "$@" }'
     zpty -w z 'comppostfuncs=(finished); finished() { print -r -- "ASKED" }'
-    zpty -w z 'print READ''Y'
+    zpty -w z 'print READ""Y'
     while zpty -r z word; do [[ $word == *READY* ]] && break; done
     zpty -w -n z "$2"$'\t'
     while zpty -r z word; do
