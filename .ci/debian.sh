@@ -22,7 +22,7 @@ install_packages() {
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
     install_all prometheus prometheus-alertmanager tinyproxy-bin || skip 'no Prometheus, Alertmanager and proxy'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
-    install_all lintian rpmlint || skip 'no lintian and rpmlint for the packages'
+    install_all lintian rpmlint rpm || skip 'no lintian and rpmlint for the packages'
     unpack_qdevice || skip 'no Debian corosync-qdevice and corosync-qnetd for a mixed witness'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0
