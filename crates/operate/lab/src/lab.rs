@@ -320,9 +320,11 @@ impl Lab {
             return Ok(());
         }
         let cables = [format!("p{n}"), format!("q{n}")];
+        // Neither side may notice the power cut: the others get no last packets, and the host
+        // keeps its carrier, on whose loss it could still act.
         for cable in &cables {
             if let Ok(port) = self.switch()?.index(cable) {
-                self.switch()?.set_up(port, false)?;
+                self.switch()?.set_master(port, 0)?;
             }
         }
         let process = sandbox::pidfd(pid)?;

@@ -103,7 +103,7 @@ impl Netlink {
         self.send(message)
     }
 
-    /// Plugs an interface into a bridge.
+    /// Plugs an interface into a bridge, or with 0 into none.
     pub fn set_master(&mut self, index: u32, bridge: u32) -> io::Result<()> {
         let mut message = link(RTM_SETLINK, Operation::Change, index, 0, 0);
         message.attribute(IFLA_MASTER, &bridge.to_ne_bytes());
