@@ -48,6 +48,7 @@ compile_error!("Quorate supports only 64-bit little-endian machines; see docs/in
 
 pub mod access;
 pub mod background;
+pub mod heap;
 pub mod host;
 pub mod ipc;
 pub mod log;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use ecow::EcoString;
 
 use crate::attrs::Attrs;
+use crate::id_index::IdIndex;
 use crate::plain::name_for_xml;
 
 /// A child of an element.
@@ -24,25 +25,27 @@ pub enum Node {
 /// Input is sanitized: characters that are illegal in XML become octal escapes
 /// ([`base::text::for_xml`]), and illegal characters in names become `_`. The tree in memory
 /// therefore equals what other programs parse from its text.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Element {
     name: EcoString,
     attrs: Attrs,
     children: Vec<Node>,
+    /// See [`Element::index_children`].
+    index: Option<Box<IdIndex>>,
     /// Where the start tag was in the text it was parsed from.
     location: Location,
 }
 
-/// 1-based line and column, or 0 if unknown. Ignored in comparisons.
+/// 1-based line and column, or 0 if unknown.
 #[derive(Clone, Copy, Debug, Default)]
 struct Location {
     line: u32,
     column: u32,
 }
 
-impl PartialEq for Location {
-    fn eq(&self, _: &Location) -> bool {
-        true
+impl PartialEq for Element {
+    fn eq(&self, other: &Element) -> bool {
+        self.name == other.name && self.attrs == other.attrs && self.children == other.children
     }
 }
 
@@ -156,7 +159,73 @@ impl Element {
     /// Mutable access to all children. Elements are shared: use [`Arc::make_mut`]. Add text with
     /// [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which sanitize it.
     pub fn nodes_mut(&mut self) -> &mut Vec<Node> {
+        self.index = None;
         &mut self.children
+    }
+
+    /// Makes searches by id fast, if there are many children. Clones and edits of single children
+    /// keep the index. Access to all children, such as [`nodes_mut`](Self::nodes_mut), drops it.
+    pub fn index_children(&mut self) {
+        if self.index.is_none() && self.children.len() >= IdIndex::CHILDREN_MIN {
+            self.index = Some(Box::new(IdIndex::new(&self.children)));
+        }
+    }
+
+    /// The positions of the child elements with that name and `id`, in order.
+    pub fn positions_of<'a>(&'a self, name: &'a str, id: &'a str) -> impl Iterator<Item = usize> {
+        let candidate = move |from: usize| match &self.index {
+            Some(index) => index.candidate(id, from),
+            None => (from < self.children.len()).then_some(from),
+        };
+        let candidates = std::iter::successors(candidate(0), move |at| candidate(at + 1));
+        candidates.filter(move |at| {
+            self.child_at(*at).is_some_and(|child| child.name == name && child.id() == Some(id))
+        })
+    }
+
+    /// The child at that position, if it is an element.
+    pub fn child_at(&self, at: usize) -> Option<&Element> {
+        match self.children.get(at)? {
+            Node::Element(child) => Some(child),
+            Node::Text(_) | Node::Comment(_) => None,
+        }
+    }
+
+    /// The child element at that position, to edit.
+    pub fn child_at_mut(&mut self, at: usize) -> Option<&mut Element> {
+        if let Some(index) = self.index.as_mut().filter(|_| at < self.children.len()) {
+            index.lend(&self.children, at);
+        }
+        match self.children.get_mut(at)? {
+            Node::Element(child) => Some(Arc::make_mut(child)),
+            Node::Text(_) | Node::Comment(_) => None,
+        }
+    }
+
+    /// Removes the child at that position.
+    pub fn remove_node(&mut self, at: usize) -> Option<Node> {
+        self.children.get(at)?;
+        if let Some(index) = &mut self.index {
+            index.remove(&self.children, at);
+        }
+        Some(self.children.remove(at))
+    }
+
+    /// Appends a child of any kind.
+    pub fn push_node(&mut self, node: Node) {
+        if self.children.is_empty() {
+            // Most elements never get a second child.
+            self.children.reserve_exact(1);
+        }
+        if let Some(index) = &mut self.index {
+            index.push(&node);
+        }
+        self.children.push(node);
+    }
+
+    fn position_of(&self, name: &str) -> Option<usize> {
+        let is_named = |node: &Node| matches!(node, Node::Element(child) if child.name == name);
+        self.children.iter().position(is_named)
     }
 
     /// Child elements in order.
@@ -177,7 +246,7 @@ impl Element {
 
     /// Child elements to edit (those that other versions share are copied first).
     pub fn children_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut Element> {
-        self.children.iter_mut().filter_map(|node| match node {
+        self.nodes_mut().iter_mut().filter_map(|node| match node {
             Node::Element(element) => Some(Arc::make_mut(element)),
             Node::Text(_) | Node::Comment(_) => None,
         })
@@ -198,26 +267,16 @@ impl Element {
 
     /// The first child element of that name, to edit.
     pub fn child_mut(&mut self, name: &str) -> Option<&mut Element> {
-        self.children.iter_mut().find_map(|node| match node {
-            Node::Element(element) if element.name == name => Some(Arc::make_mut(element)),
-            _ => None,
-        })
+        self.child_at_mut(self.position_of(name)?)
     }
 
     /// The first child element of that name, appended if there was none.
     pub fn child_or_new(&mut self, name: &str) -> &mut Element {
-        let at = self
-            .children
-            .iter()
-            .position(|node| matches!(node, Node::Element(element) if element.name == name));
-        let at = at.unwrap_or_else(|| {
+        let at = self.position_of(name).unwrap_or_else(|| {
             self.push(Element::new(name));
             self.children.len() - 1
         });
-        match &mut self.children[at] {
-            Node::Element(element) => Arc::make_mut(element),
-            Node::Text(_) | Node::Comment(_) => unreachable!("position found an element"),
-        }
+        self.child_at_mut(at).unwrap_or_else(|| unreachable!("an element is at this position"))
     }
 
     /// Walks down child names: `at(&["configuration", "resources"])`.
@@ -232,15 +291,13 @@ impl Element {
 
     /// The first child element with that name and `id`.
     pub fn child_with_id(&self, name: &str, id: &str) -> Option<&Element> {
-        self.children().find(|child| child.name == name && child.id() == Some(id))
+        self.child_at(self.positions_of(name, id).next()?)
     }
 
     /// The first child element with that name and `id`, to edit.
     pub fn child_with_id_mut(&mut self, name: &str, id: &str) -> Option<&mut Element> {
-        self.children.iter_mut().find_map(|node| match node {
-            Node::Element(e) if e.name == name && e.id() == Some(id) => Some(Arc::make_mut(e)),
-            _ => None,
-        })
+        let at = self.positions_of(name, id).next()?;
+        self.child_at_mut(at)
     }
 
     /// True if there are no child elements.
@@ -250,18 +307,14 @@ impl Element {
 
     /// Appends a child element.
     pub fn push(&mut self, child: impl Into<Arc<Element>>) {
-        if self.children.is_empty() {
-            // Most elements never get a second child.
-            self.children.reserve_exact(1);
-        }
-        self.children.push(Node::Element(child.into()));
+        self.push_node(Node::Element(child.into()));
     }
 
     /// Appends text. Empty text is dropped.
     pub fn push_text(&mut self, text: impl Into<EcoString>) {
         let text = sanitize(text.into(), base::text::for_xml);
         if !text.is_empty() {
-            self.children.push(Node::Text(text));
+            self.push_node(Node::Text(text));
         }
     }
 
@@ -274,20 +327,27 @@ impl Element {
         if text.ends_with('-') {
             text.push(' ');
         }
-        self.children.push(Node::Comment(text));
+        self.push_node(Node::Comment(text));
     }
 
     /// Keeps the child elements for which `keep` holds; text and comments stay.
     pub fn retain_children(&mut self, mut keep: impl FnMut(&Element) -> bool) {
-        self.children.retain(|node| match node {
+        self.nodes_mut().retain(|node| match node {
             Node::Element(element) => keep(element),
             Node::Text(_) | Node::Comment(_) => true,
         });
     }
 
+    /// A copy of the name and the attributes.
+    #[must_use]
+    pub fn without_children(&self) -> Element {
+        let (name, attrs) = (self.name.clone(), self.attrs.clone());
+        Element { name, attrs, location: self.location, ..Element::default() }
+    }
+
     /// Removes all children of every kind.
     pub fn clear_children(&mut self) {
-        self.children.clear();
+        *self.nodes_mut() = Vec::new();
     }
 
     /// The text directly inside this element, joined.

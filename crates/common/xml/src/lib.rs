@@ -13,6 +13,7 @@
 
 mod attrs;
 mod element;
+mod id_index;
 mod input;
 mod parse;
 mod path;

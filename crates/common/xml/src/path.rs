@@ -4,7 +4,6 @@
 //! search found. A path stays valid until an ancestor or a preceding node is added or removed.
 
 use std::fmt::Write as _;
-use std::sync::Arc;
 
 use crate::element::{Element, Node};
 
@@ -73,25 +72,18 @@ impl FromIterator<usize> for NodePath {
 impl Element {
     /// The element at that address below (or at) this one.
     pub fn element_at(&self, path: &NodePath) -> Option<&Element> {
-        path.steps().try_fold(self, |element, step| match element.nodes().get(step) {
-            Some(Node::Element(child)) => Some(child.as_ref()),
-            _ => None,
-        })
+        path.steps().try_fold(self, Element::child_at)
     }
 
     /// The element at that address, to edit. Shared elements on the way are copied.
     pub fn element_at_mut(&mut self, path: &NodePath) -> Option<&mut Element> {
-        path.steps().try_fold(self, |element, step| match element.nodes_mut().get_mut(step) {
-            Some(Node::Element(child)) => Some(Arc::make_mut(child)),
-            _ => None,
-        })
+        path.steps().try_fold(self, Element::child_at_mut)
     }
 
     /// Removes the node at `path`. The root cannot be removed.
     pub fn remove_at(&mut self, path: &NodePath) -> Option<Node> {
         let position = path.position()?;
-        let parent = self.element_at_mut(&path.parent()?)?;
-        (position < parent.nodes().len()).then(|| parent.nodes_mut().remove(position))
+        self.element_at_mut(&path.parent()?)?.remove_node(position)
     }
 
     /// The address as XPath, in pacemaker's form: `/TAG` or `/TAG[@id='ID']` per level, `/comment`

@@ -1,7 +1,6 @@
 //! The threads that keep the snapshot current. HTTP clients read the snapshot, so their number does
 //! not affect the load on the daemons.
 
-mod heap;
 mod incidents;
 mod problem_events;
 mod survival;
@@ -154,7 +153,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incide
                 // A slow start becomes a problem event just by lasting, so check for that even
                 // without a new snapshot.
                 problem_events.report(&state.snapshot());
-                heap::trim();
+                qb::heap::trim();
                 trimmed = Instant::now();
             }
             daemons.wait(next_poll.saturating_duration_since(Instant::now()));

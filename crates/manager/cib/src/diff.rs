@@ -117,14 +117,16 @@ impl Changes {
     }
 
     fn compare_children(&mut self, old: &Element, new: &Element, path: &mut String) {
-        if let Some(changed) = changed_in_place(old, new) {
-            for at in changed {
-                match (old.nodes().get(at), new.nodes().get(at)) {
-                    (Some(Node::Element(before)), Some(Node::Element(after))) => {
-                        self.compare(before, after, path);
+        if let Some(edits) = few_edits(old, new) {
+            for edit in edits {
+                match edit {
+                    Edit::Modified(before, after) => self.compare(before, after, path),
+                    Edit::Deleted(child) => {
+                        let mut path = path.clone();
+                        child.push_step(&mut path);
+                        self.deletions.push(deletion(path));
                     }
-                    (_, Some(node)) => self.rest.push(creation(node, at, path)),
-                    (_, None) => {}
+                    Edit::Appended(at, _) => self.rest.push(creation(&new.nodes()[at], at, path)),
                 }
             }
             return;
@@ -260,8 +262,7 @@ fn modification(old: &Element, new: &Element, path: &str, ignore_order: bool) ->
     if list.is_leaf() {
         return None;
     }
-    let mut result = new.clone();
-    result.clear_children();
+    let result = new.without_children();
     let change = Element::new("change")
         .with("operation", "modify")
         .with("path", path)
@@ -296,42 +297,55 @@ fn moved_attrs<'a>(old: &Element, new: &'a Element) -> Vec<&'a str> {
     moved
 }
 
-/// The fast path for long child lists. If a few children were modified in place or appended,
-/// returns their positions; otherwise `None`.
-fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
-    const FEW: usize = 8;
-    if new.nodes().len() < old.nodes().len() {
-        return None;
-    }
-    let mut changed = Vec::new();
-    for (at, node) in new.nodes().iter().enumerate() {
-        match (old.nodes().get(at), node) {
-            (Some(Node::Element(before)), Node::Element(after)) => {
-                if Arc::ptr_eq(before, after) {
-                    continue;
-                }
-                if (before.name(), before.id()) != (after.name(), after.id()) {
-                    return None;
-                }
+/// What happened to one child element.
+enum Edit<'a> {
+    Modified(&'a Element, &'a Element),
+    Deleted(&'a Element),
+    Appended(usize, &'a Element),
+}
+
+/// The fast path for long child lists: a few elements were modified, deleted or appended, and the
+/// others kept their order. It reads no child that both versions share.
+fn few_edits<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<Edit<'a>>> {
+    const FEW: usize = 64;
+    // How many children the path of `child` matches, up to two.
+    let matches = |parent: &Element, child: &Element| match child.id() {
+        Some(id) => parent.positions_of(child.name(), id).take(2).count(),
+        None => parent.children_named(child.name()).take(2).count(),
+    };
+    let mut edits = Vec::new();
+    let mut at = 0;
+    for (old_at, node) in old.nodes().iter().enumerate() {
+        match (node, new.nodes().get(at)) {
+            (Node::Element(before), Some(Node::Element(after))) if Arc::ptr_eq(before, after) => {}
+            _ if edits.len() == FEW => return None,
+            (Node::Element(before), Some(Node::Element(after)))
+                if (before.name(), before.id()) == (after.name(), after.id()) =>
+            {
+                edits.push(Edit::Modified(before, after));
             }
-            (None, Node::Element(_)) => {}
-            (Some(before), after) if before == after => continue,
+            (Node::Element(before), _) => {
+                edits.push(Edit::Deleted(before));
+                continue;
+            }
+            // A comment is identified by its position.
+            (before, Some(after)) if before == after && old_at == at => {}
             _ => return None,
         }
-        if changed.len() == FEW {
-            return None;
-        }
-        changed.push(at);
+        at += 1;
     }
-    // Their paths must not also match a sibling.
-    let has_unique_path = |at: &usize| {
-        let Some(Node::Element(child)) = new.nodes().get(*at) else { return false };
-        let fits = |other: &&Element| {
-            other.name() == child.name() && (child.id().is_none() || other.id() == child.id())
-        };
-        new.children().filter(fits).count() == 1
+    if edits.len() + new.nodes().len() - at > FEW {
+        return None;
+    }
+    for at in at..new.nodes().len() {
+        edits.push(Edit::Appended(at, new.child_at(at)?));
+    }
+    // A path must not also match a sibling, and a deleted element must not have moved.
+    let is_clear = |edit: &Edit<'_>| match edit {
+        Edit::Modified(_, child) | Edit::Appended(_, child) => matches(new, child) == 1,
+        Edit::Deleted(child) => matches(old, child) == 1 && matches(new, child) == 0,
     };
-    changed.iter().all(has_unique_path).then_some(changed)
+    edits.iter().all(is_clear).then_some(edits)
 }
 
 /// Pairs new children with old ones: elements by name and id, comments by text and position. `None`

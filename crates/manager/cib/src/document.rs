@@ -97,6 +97,13 @@ pub fn find_or_make_section(cib: &mut Element, section: &str) -> NodePath {
     path
 }
 
+/// Empties the status section, which may be many times as large as the configuration.
+pub fn clear_status(cib: &mut Element) {
+    if let Some(status) = cib.child_mut("status") {
+        status.clear_children();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -272,35 +272,30 @@ fn merge(to: &mut Element, from: &Element) {
 }
 
 fn merge_child(to: &mut Element, child: &Element) {
+    to.index_children();
     let is_match = |other: &Element| {
         other.name() == child.name()
-            && match (child.id(), child.get("id-ref")) {
-                (Some(id), _) => other.id() == Some(id),
-                (None, Some(id_ref)) => other.get("id-ref") == Some(id_ref),
-                (None, None) => true,
-            }
+            && child.get("id-ref").is_none_or(|id_ref| other.get("id-ref") == Some(id_ref))
     };
-    let position = to.nodes().iter().position(|node| match node {
-        Node::Element(other) => is_match(other),
-        _ => false,
-    });
+    let position = match child.id() {
+        Some(id) => to.positions_of(child.name(), id).next(),
+        None => (0..to.nodes().len()).find(|at| to.child_at(*at).is_some_and(is_match)),
+    };
     merge_at(to, position, child);
 }
 
 /// Merges into the child at that position, or adds a new one.
 fn merge_at(to: &mut Element, position: Option<usize>, child: &Element) {
-    match position.and_then(|at| to.nodes_mut().get_mut(at)) {
-        Some(Node::Element(target)) => {
-            // Avoid copying a shared element if nothing changes.
-            if !contains(target, child) {
-                merge(Arc::make_mut(target), child);
-            }
-        }
-        _ => {
-            let mut added = Element::new(child.name());
-            merge(&mut added, child);
-            to.push(added);
-        }
+    let Some(at) = position else {
+        let mut added = Element::new(child.name());
+        merge(&mut added, child);
+        return to.push(added);
+    };
+    // Avoid copying a shared element if nothing changes.
+    if !to.child_at(at).is_some_and(|target| contains(target, child))
+        && let Some(target) = to.child_at_mut(at)
+    {
+        merge(target, child);
     }
 }
 
@@ -380,8 +375,8 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
     let mut old_children: Option<OldChildren<'_>> = None;
     let old_nodes = old.map_or(&[][..], Element::nodes);
     let (mut n_removed, mut all_found) = (0, true);
-    for (at, node) in new.nodes_mut().iter_mut().enumerate() {
-        let Node::Element(child) = node else { continue };
+    for at in 0..new.nodes().len() {
+        let Node::Element(child) = &new.nodes()[at] else { continue };
         let old_at = |at: usize| match old_nodes.get(at) {
             Some(Node::Element(before)) => Some(before),
             _ => None,
@@ -410,7 +405,9 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
                 old_children.by_key.get(&(child.name(), child.id())).copied()
             }
         };
-        edit_unshared(before, Arc::make_mut(child), edit);
+        if let Some(child) = new.child_at_mut(at) {
+            edit_unshared(before, child, edit);
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xml::{Element, Node, NodePath};
 
-use self::address::Finder;
+use self::address::locate;
 use crate::digest;
 use crate::feature_set::FeatureSet;
 use crate::rc::ResultCode;
@@ -60,25 +60,33 @@ pub fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
 /// The version does not match ([`check_version`]), a path does not exist or the resulting digest
 /// differs ([`ResultCode::DIFF_FAILED`]), or the format is unknown ([`ResultCode::EINVAL`]).
 pub fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
+    apply_to(cib.clone(), patch)
+}
+
+/// Like [`apply`], but copies no element that only this document holds.
+///
+/// # Errors
+/// Those of [`apply`].
+pub fn apply_to(mut cib: Element, patch: &Element) -> Result<Element, ResultCode> {
     if patch.name() != "diff" {
         return Err(ResultCode::DIFF_FAILED);
     }
+    let writer = FeatureSet::of(&cib).unwrap_or(FeatureSet::MIN);
     let result = match patch.get("format") {
-        None if patch.child("diff-added").is_some() => legacy::apply(cib, patch)?,
-        Some("1") => legacy::apply(cib, patch)?,
+        None if patch.child("diff-added").is_some() => legacy::apply(&cib, patch)?,
+        Some("1") => legacy::apply(&cib, patch)?,
         None | Some("2") => {
-            check_version(cib, patch)?;
-            let mut result = cib.clone();
-            apply_changes(&mut result, patch)?;
-            result
+            check_version(&cib, patch)?;
+            apply_changes(&mut cib, patch)?;
+            cib
         }
         Some(_) => return Err(ResultCode::EINVAL),
     };
-    if let Some(wanted) = patch.get("digest") {
-        let writer = FeatureSet::of(cib).unwrap_or(FeatureSet::MIN);
-        if !digest::is_for_feature_set(&result, writer, wanted) {
-            return Err(ResultCode::DIFF_FAILED);
-        }
+    if patch
+        .get("digest")
+        .is_some_and(|wanted| !digest::is_for_feature_set(&result, writer, wanted))
+    {
+        return Err(ResultCode::DIFF_FAILED);
     }
     Ok(result)
 }
@@ -99,21 +107,20 @@ impl Placement {
 }
 
 fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
-    let mut finder = Finder::default();
     // Upstream continues after an error but discards the result, so stopping early is equivalent.
     for change in patch.children_named("change") {
         let path = change.get("path").unwrap_or("");
         match change.get("operation") {
             Some("delete") => {
                 let position = change.get("position").map(counter_of);
-                if let Some(found) = finder.locate(cib, path, position) {
+                if let Some(found) = locate(cib, path, position) {
                     if found.is_root() {
                         return Err(ResultCode::DIFF_FAILED);
                     }
-                    finder.remove(cib, &found);
+                    cib.remove_at(&found);
                 }
             }
-            Some("modify") => modify(cib, &mut finder, path, change)?,
+            Some("modify") => modify(cib, path, change)?,
             Some("create" | "move") => {}
             _ => return Err(ResultCode::DIFF_FAILED),
         }
@@ -126,12 +133,12 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
         let position = usize::try_from(position).unwrap_or(usize::MAX);
         match change.get("operation") {
             Some("create") => {
-                let parent = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
+                let parent = locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
                 let node = change.nodes().first().ok_or(ResultCode::DIFF_FAILED)?.clone();
                 placements.entry(parent).or_default().push(Placement::Create { position, node });
             }
             Some("move") => {
-                let node = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
+                let node = locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
                 let parent = node.parent().ok_or(ResultCode::DIFF_FAILED)?;
                 let from = node.position().ok_or(ResultCode::DIFF_FAILED)?;
                 placements.entry(parent).or_default().push(Placement::Move { position, from });
@@ -148,6 +155,17 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
 
 fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), ResultCode> {
     placements.sort_by_key(Placement::position);
+    let end = parent.nodes().len();
+    let appends = |(n, placement): (usize, &Placement)| matches!(placement, Placement::Create { position, .. } if *position >= end + n);
+    if placements.iter().enumerate().all(appends) {
+        // This keeps the parent's index.
+        for placement in placements {
+            if let Placement::Create { node, .. } = placement {
+                parent.push_node(node);
+            }
+        }
+        return Ok(());
+    }
     // Remove the moved nodes, then insert all nodes in order of position.
     let moving: BTreeSet<usize> = placements
         .iter()
@@ -181,13 +199,8 @@ fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), Res
     Ok(())
 }
 
-fn modify(
-    cib: &mut Element,
-    finder: &mut Finder,
-    path: &str,
-    change: &Element,
-) -> Result<(), ResultCode> {
-    let found = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
+fn modify(cib: &mut Element, path: &str, change: &Element) -> Result<(), ResultCode> {
+    let found = locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
     let result = change.child("change-result").and_then(|result| result.children().next());
     let result = result.ok_or(ResultCode::ENOMSG)?;
     let target = cib.element_at_mut(&found).ok_or(ResultCode::DIFF_FAILED)?;
@@ -222,6 +235,20 @@ pub fn changes(patch: &Element) -> impl Iterator<Item = Change<'_>> {
         };
         Change { operation, path: change.get("path").unwrap_or(""), element, raw: change }
     })
+}
+
+/// Whether a patch changes the history of resources, and otherwise only `num_updates`.
+pub fn is_only_history(patch: &Element) -> bool {
+    let is_history = |change: &Change<'_>| {
+        change.path.starts_with("/cib/status/node_state[") && change.path.contains("]/lrm[")
+    };
+    let is_counter = |change: &Change<'_>| {
+        let mut attrs = change.raw.child("change-list").into_iter().flat_map(Element::children);
+        (change.operation, change.path) == ("modify", "/cib")
+            && attrs.all(|attr| attr.get("name") == Some("num_updates"))
+    };
+    changes(patch).any(|change| is_history(&change))
+        && changes(patch).all(|change| is_history(&change) || is_counter(&change))
 }
 
 #[cfg(test)]

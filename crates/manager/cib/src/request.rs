@@ -183,11 +183,7 @@ fn query(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
 }
 
 fn query_result(element: &Element, request: &Request<'_>) -> Element {
-    let mut query_result = element.clone();
-    if request.has(call::NO_CHILDREN) {
-        query_result.clear_children();
-    }
-    query_result
+    if request.has(call::NO_CHILDREN) { element.without_children() } else { element.clone() }
 }
 
 fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
@@ -256,7 +252,7 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
         .map_err(|(rc, output)| Outcome { output: output.map(Arc::new), ..Outcome::failed(rc) })?;
     request.check_rights(cib, &new).map_err(Outcome::failed)?;
     check_versions(cib, &new).map_err(Outcome::failed)?;
-    if request.resolves_increments() {
+    if request.resolves_increments() && op != Op::Delete {
         ops::resolve_increments(cib, &mut new);
     }
 

@@ -244,7 +244,7 @@ impl Client {
             let mut buffer = std::mem::take(&mut self.buffer);
             let received = self.ipc.recv(&mut buffer, Some(left));
             let decoded = received.map(|()| self.responses.take(&buffer));
-            self.buffer = buffer;
+            self.buffer = frame::reusable(buffer);
             let Some(Frame { id: answered, text, .. }) = decoded?? else { continue };
             // A late response to an earlier request that timed out.
             if answered < id {
@@ -285,7 +285,7 @@ impl Client {
             let left = deadline.saturating_duration_since(Instant::now());
             let received = self.ipc.event(&mut buffer, Some(left));
             let decoded = received.map(|arrived| arrived.then(|| self.events.take(&buffer)));
-            self.buffer = buffer;
+            self.buffer = frame::reusable(buffer);
             let Some(decoded) = decoded? else { return Ok(None) };
             if let Some(frame) = decoded? {
                 return Ok(Some((frame.flags, xml::parse(&frame.text)?)));

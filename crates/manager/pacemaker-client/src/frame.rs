@@ -89,6 +89,12 @@ pub mod flags {
     pub const LAST_PART: u32 = 0x0010_0000;
 }
 
+/// A receive buffer for the next message. One that has held a large message is given up, because
+/// a daemon would keep its memory until it exits.
+pub fn reusable(buffer: Vec<u8>) -> Vec<u8> {
+    if buffer.capacity() > DEFAULT_BUFFER { Vec::new() } else { buffer }
+}
+
 /// A decoded message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frame {

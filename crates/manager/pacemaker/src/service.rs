@@ -260,6 +260,7 @@ impl Service {
                             Request { id, flags, xml: None }
                         }
                     };
+                    self.buffer = frame::reusable(std::mem::take(&mut self.buffer));
                     return Some(Event::Request(conn.0, request));
                 }
                 ServerEvent::Disconnect { conn } => {

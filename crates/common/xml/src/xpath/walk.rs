@@ -3,7 +3,7 @@
 //! That covers nearly all queries that daemons make.
 
 use super::parse::{Axis, Comparison, Expr, Start, Step, Test};
-use crate::element::{Element, Node};
+use crate::element::Element;
 use crate::path::NodePath;
 
 /// A bit set of indices into [`Walk::matchers`].
@@ -115,12 +115,27 @@ impl<'x> Walk<'x> {
         if below.here | below.anywhere == 0 {
             return;
         }
-        for (position, node) in element.nodes().iter().enumerate() {
-            if let Node::Element(child) = node {
+        let mut visit = |position: usize| {
+            if let Some(child) = element.child_at(position) {
                 path.push(position);
                 self.descend(child, below, path, found);
                 path.pop();
             }
+        };
+        match self.only_key(below) {
+            Some((name, id)) => element.positions_of(name, id).for_each(&mut visit),
+            None => (0..element.nodes().len()).for_each(&mut visit),
+        }
+    }
+
+    /// The name and the id that a child must have to match any of the candidates.
+    fn only_key(&self, candidates: Candidates) -> Option<(&'x str, &'x str)> {
+        let is_single = candidates.anywhere == 0 && candidates.here.is_power_of_two();
+        let at = is_single.then_some(candidates.here.trailing_zeros())?;
+        let matcher = self.matchers.get(at as usize)?;
+        match matcher.conditions.first()? {
+            Condition::Equals("id", id) => Some((matcher.name?, id)),
+            _ => None,
         }
     }
 }

@@ -204,22 +204,13 @@ pub(super) fn raise_file_limit() {
 }
 
 /// Makes malloc keep freed memory. Otherwise every large message needs a new mapping and a fault
-/// for each page. [`release_memory`] returns it when the ring is idle.
+/// for each page. [`qb::heap::trim`] returns it when the ring is idle.
 pub(super) fn keep_memory() {
     // SAFETY: this only sets tuning parameters of malloc and free.
     #[cfg(target_env = "gnu")]
     unsafe {
         libc::mallopt(libc::M_MMAP_THRESHOLD, 8 << 20);
         libc::mallopt(libc::M_TRIM_THRESHOLD, 32 << 20);
-    }
-}
-
-/// Returns free heap memory to the kernel.
-pub(super) fn release_memory() {
-    // SAFETY: the call takes no pointers and only releases unused memory.
-    #[cfg(target_env = "gnu")]
-    unsafe {
-        libc::malloc_trim(0);
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use xml::{Element, Node};
 
-/// Updates with fewer children use linear search.
-pub(super) const MANY: usize = 32;
+/// Updates with fewer children search for each of them. A batch of results is below this.
+pub(super) const MANY: usize = 64;
 
 /// The position of the first child with a given name, name and `id`, or name and `id-ref`.
 #[derive(Debug, Default)]

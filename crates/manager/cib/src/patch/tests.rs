@@ -116,7 +116,7 @@ fn a_patch_is_only_for_its_version() {
 #[test]
 fn malformed_paths_are_rejected() {
     let cib = xml::parse("<cib><a id=\"x']/b[@id='y\"/><a id='z'/><!--c--></cib>").unwrap();
-    let locate = |path: &str, position: Option<i64>| Finder::default().locate(&cib, path, position);
+    let locate = |path: &str, position: Option<i64>| locate(&mut cib.clone(), path, position);
     let at = |path: &str| locate(path, None).map(|path| path.steps().collect::<Vec<_>>());
     assert_eq!(at("/cib"), Some(vec![]));
     assert_eq!(at("/cib/a[@id='z']"), Some(vec![1]));

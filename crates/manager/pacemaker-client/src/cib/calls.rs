@@ -47,6 +47,10 @@ pub fn registration(name: &str) -> Element {
         .with("cib_callopt", call::SYNC.to_string())
 }
 
+/// An attribute of a subscription, which only Quorate knows: leave out changes that only record
+/// operations.
+pub const WITHOUT_HISTORY: &str = "quorate_without_history";
+
 /// The request that turns a kind of notification on or off.
 pub fn subscription(kind: &str, on: bool) -> Element {
     Element::new("cib-callback")

@@ -14,33 +14,60 @@ use xml::Element;
 #[derive(Debug, Default)]
 pub struct Copy {
     document: Option<Arc<Element>>,
+    /// The status section stays empty, and its changes need not be notified.
+    skips_status: bool,
 }
 
 impl Copy {
+    /// A copy for a client that needs only the configuration.
+    pub fn without_status() -> Copy {
+        Copy { document: None, skips_status: true }
+    }
+
+    pub fn is_whole(&self) -> bool {
+        !self.skips_status
+    }
+
     /// The cached document, if any.
     pub fn document(&self) -> Option<&Arc<Element>> {
         self.document.as_ref()
     }
 
     /// Replaces the copy with a fetched document.
-    pub fn set(&mut self, document: Arc<Element>) {
-        self.document = Some(document);
+    pub fn set(&mut self, mut document: Arc<Element>) -> &Arc<Element> {
+        if self.skips_status {
+            ::cib::document::clear_status(Arc::make_mut(&mut document));
+        }
+        self.document.insert(document)
     }
 
     /// Applies a change. A change without a patch invalidates the copy.
     pub fn follow(&mut self, change: Option<&Element>) {
         let (Some(document), Some(change)) = (self.document.take(), change) else { return };
-        self.document = match patch::apply(&document, change) {
-            Ok(new) => Some(Arc::new(new)),
-            // The fetched copy already includes this change. This does not apply to a patch that
-            // targets our exact version: it may repair the content.
-            Err(ResultCode::OLD_DATA)
-                if target_version(change) < Some(CibVersion::of(&document)) =>
+        let version = CibVersion::of(&document);
+        // The fetched copy already includes this change. This does not apply to a patch that targets
+        // our exact version: it may repair the content.
+        if patch::check_version(&document, change) == Err(ResultCode::OLD_DATA)
+            && target_version(change) < Some(version)
+        {
+            self.document = Some(document);
+            return;
+        }
+        let mut document = Arc::unwrap_or_clone(document);
+        let mut change = change.clone();
+        if self.skips_status {
+            change.unset("digest");
+            change.retain_children(|it| {
+                !it.get("path").is_some_and(|at| at.starts_with("/cib/status/"))
+            });
+            if let Some((source, _)) = patch::versions(&change)
+                && source == (CibVersion { num_updates: source.num_updates, ..version })
+                && source > version
             {
-                Some(document)
+                source.store(&mut document);
             }
-            Err(_) => None,
-        };
+        }
+        self.document = patch::apply_to(document, &change).ok().map(Arc::new);
     }
 
     /// Returns the document if it has the version of `root`, the manager's current root element.
@@ -141,5 +168,28 @@ mod tests {
         }
         copy.follow(Some(&odd));
         assert_eq!(copy.document(), None);
+    }
+
+    #[test]
+    fn a_copy_without_status_may_miss_its_changes() {
+        let state =
+            |n: u32| format!("<node_state id='1' uname='a'><lrm id='1' n='{n}'/></node_state>");
+        let mut document = Arc::new(::cib::document::empty(0));
+        let mut copy = Copy::without_status();
+        for n in 0..12 {
+            let outcome = match n % 3 {
+                2 => change(&document, "nodes", &format!("<node id='{n}' uname='n{n}'/>")),
+                _ => change(&document, "status", &state(n)),
+            };
+            document = outcome.document.unwrap();
+            match n {
+                0 => assert!(copy.set(Arc::clone(&document)).has("epoch")),
+                _ if n % 3 == 1 => assert!(patch::is_only_history(&outcome.diff.unwrap())),
+                _ => copy.follow(outcome.diff.as_ref()),
+            }
+            let kept = copy.document().unwrap();
+            assert_eq!(kept.child("configuration"), document.child("configuration"));
+            assert!(kept.child("status").unwrap().is_leaf());
+        }
     }
 }

@@ -170,7 +170,7 @@ impl Live {
             && request.section.is_none_or(str::is_empty)
             && request.options & !call::SCOPE_LOCAL == 0
             && (request.host, request.user) == (None, None);
-        let Some(copy) = self.copy.as_ref().filter(|_| is_whole) else {
+        let Some(copy) = self.copy.as_ref().filter(|copy| is_whole && copy.is_whole()) else {
             return self.send_uncached(op, request);
         };
         if copy.document().is_none() {
@@ -200,7 +200,10 @@ impl Live {
     /// # Errors
     /// The manager disconnected, or does not know the kind.
     pub fn notify(&mut self, kind: &str, on: bool) -> Result<(), ClientError> {
-        let mut request = calls::subscription(kind, on);
+        self.send_subscription(calls::subscription(kind, on))
+    }
+
+    fn send_subscription(&mut self, mut request: Element) -> Result<(), ClientError> {
         let ack = match &mut self.link {
             Link::Local(client) => client.call(&request, Duration::from_secs(60))?,
             // Over TCP this request has a different element name and gets no reply.
@@ -223,6 +226,27 @@ impl Live {
         self.notify("cib_diff_notify", true)
     }
 
+    /// Like [`subscribe`](Self::subscribe), but the manager may leave out changes that only record
+    /// operations. Those are most changes of a busy cluster.
+    ///
+    /// # Errors
+    /// Same as [`notify`](Self::notify).
+    pub fn subscribe_without_history(&mut self) -> Result<(), ClientError> {
+        let request = calls::subscription("cib_diff_notify", true);
+        self.send_subscription(request.with(calls::WITHOUT_HISTORY, "1"))
+    }
+
+    /// Like [`keep_copy`](Self::keep_copy), but [`document`](Self::document) has an empty status
+    /// section.
+    ///
+    /// # Errors
+    /// Same as [`notify`](Self::notify).
+    pub fn keep_configuration(&mut self) -> Result<(), ClientError> {
+        self.subscribe_without_history()?;
+        self.copy = Some(Copy::without_status());
+        Ok(())
+    }
+
     /// Subscribes to changes and maintains a local copy of the document. Full queries made with
     /// [`send`](Self::send) are then answered from that copy when it is current.
     ///
@@ -243,10 +267,8 @@ impl Live {
             return Ok(Arc::clone(document));
         }
         let document = Arc::new(self.fetch()?);
-        if let Some(copy) = &mut self.copy {
-            copy.set(Arc::clone(&document));
-        }
-        Ok(document)
+        let Some(copy) = &mut self.copy else { return Ok(document) };
+        Ok(Arc::clone(copy.set(document)))
     }
 
     /// Fetches the whole document over a new connection. The manager sizes the new buffer for the

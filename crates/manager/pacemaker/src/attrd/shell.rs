@@ -85,7 +85,7 @@ fn connect_cib() -> Option<Live> {
     if let Err(error) = cib.notify("cib_refresh_notify", true) {
         base::debug!("Cannot subscribe to CIB refresh notifications: {error}");
     }
-    if let Err(error) = cib.subscribe() {
+    if let Err(error) = cib.subscribe_without_history() {
         base::debug!("Cannot subscribe to CIB change notifications: {error}");
     }
     Some(cib)
@@ -202,6 +202,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         "Pacemaker node attribute manager successfully started and accepting connections"
     );
     let mut events = Vec::new();
+    let mut trimmer = qb::heap::Trimmer::default();
     loop {
         let deadline = shell
             .core
@@ -210,7 +211,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
             .chain(shell.group.next_deadline())
             .chain(shell.cib.next_deadline().filter(|_| !stand_alone))
             .min();
-        shell.lp.wait(deadline, &mut events)?;
+        trimmer.wait(&shell.lp, deadline, &mut events)?;
         for event in &events {
             match event.token {
                 IPC => shell.on_ipc(),

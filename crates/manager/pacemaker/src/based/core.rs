@@ -17,6 +17,7 @@ use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
 use cib::settings::{CLUSTER_IPC_LIMIT, Values};
 use cib::{CibVersion, Op, ResultCode};
+use pacemaker_client::cib::calls::WITHOUT_HISTORY;
 use xml::Element;
 
 use super::copies::PendingSyncs;
@@ -112,6 +113,8 @@ pub(super) struct Client {
     pub(super) is_remote: bool,
     is_daemon: bool,
     subscriptions: BTreeSet<String>,
+    /// See [`WITHOUT_HISTORY`].
+    skips_history: bool,
     /// Id and flags of the synchronous request that waits for its answer.
     pub(super) pending: Option<(i32, u32)>,
 }
@@ -250,6 +253,7 @@ impl Based {
             is_remote: new.is_remote,
             is_daemon: false,
             subscriptions: BTreeSet::new(),
+            skips_history: false,
             pending: None,
         };
         self.clients.insert(client, client_state);
@@ -338,6 +342,9 @@ impl Based {
             return 2;
         }
         let Some(state) = self.clients.get_mut(&client) else { return 0 };
+        if kind == "cib_diff_notify" {
+            state.skips_history = request.has(WITHOUT_HISTORY);
+        }
         if matches!(request.get("cib_notify_activate"), Some("1" | "true")) {
             state.subscriptions.insert(kind.to_owned());
         } else {

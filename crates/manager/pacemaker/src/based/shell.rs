@@ -239,11 +239,12 @@ fn run(args: &Args) -> io::Result<i32> {
 impl Shell {
     fn serve(mut self, signals: &Signals) -> io::Result<i32> {
         let mut events = Vec::new();
+        let mut trimmer = qb::heap::Trimmer::default();
         loop {
             let group = self.cluster.as_ref().and_then(|(_, group)| group.next_deadline());
             let remote = self.listeners.next_deadline(qb::mainloop::now());
             let deadline = self.core.next_deadline().into_iter().chain(group).chain(remote).min();
-            self.lp.wait(deadline, &mut events)?;
+            trimmer.wait(&self.lp, deadline, &mut events)?;
             for event in &events {
                 match event.token {
                     CLUSTER => self.on_cluster(),

@@ -32,7 +32,7 @@ use super::outbox::CibCall;
 use super::output::{Output, cib_option};
 use super::timers::due;
 use super::transition::action::{GraphAction, Kind};
-use super::transition::graph::{Completion, Graph, INFINITY, Pass};
+use super::transition::graph::{Completion, Graph, INFINITY, Pass, SCORES_CHANGED};
 use super::transition::key::Key;
 use super::transition::planning::Planning;
 use super::transition::throttle::{Mode, Sample, Throttle};
@@ -50,6 +50,8 @@ struct Timers {
     transition: Option<Time>,
     /// The end of [`QUORUM_DELAY`].
     quorum_gained: Option<Time>,
+    /// When changed promotion scores abort the current transition.
+    scores: Option<Time>,
     /// The next load sample.
     load: Option<Time>,
 }
@@ -157,8 +159,8 @@ impl Engine {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let Timers { recheck, transition, quorum_gained, load } = self.timers;
-        [recheck, transition, quorum_gained, load]
+        let Timers { recheck, transition, quorum_gained, scores, load } = self.timers;
+        [recheck, transition, quorum_gained, scores, load]
             .into_iter()
             .flatten()
             .chain(self.graph.next_deadline())
@@ -216,6 +218,7 @@ impl EngineHandler<'_> {
         );
         self.cx.log(Priority::Info, text);
         self.engine.graph = graph;
+        self.engine.timers.scores = None;
         self.engine.in_transition = true;
         self.count_missed_failures();
         self.engine.request_pass();
@@ -432,6 +435,9 @@ impl EngineHandler<'_> {
         let now = self.cx.now.mono;
         if due(&mut self.engine.timers.quorum_gained, now) {
             self.abort("Quorum gained");
+        }
+        if due(&mut self.engine.timers.scores, now) && !self.engine.graph.complete {
+            self.abort(SCORES_CHANGED);
         }
         if self.engine.planning.next_deadline().is_some_and(|at| at <= now) {
             self.engine.planning.cancel_request();

@@ -215,7 +215,7 @@ impl Controller {
     }
 
     fn delete_transient_attributes(&mut self, name: &str, options: u32) {
-        let xpath = format!("//node_state[@uname='{name}']/transient_attributes");
+        let xpath = format!("/cib/status/node_state[@uname='{name}']/transient_attributes");
         self.operations().delete_state("transient attributes", xpath, options);
     }
 

@@ -178,6 +178,7 @@ fn run() -> io::Result<i32> {
     shell.input(Input::Start);
     shell.drain();
     let mut events = Vec::new();
+    let mut trimmer = qb::heap::Trimmer::default();
     loop {
         if let Some(code) = shell.exit {
             return Ok(shell.finish(code));
@@ -191,7 +192,7 @@ fn run() -> io::Result<i32> {
             .chain(shell.remotes.next_deadline())
             .chain(shell.fencer.as_ref().and_then(Fenced::next_deadline))
             .min();
-        shell.lp.wait(deadline, &mut events)?;
+        trimmer.wait(&shell.lp, deadline, &mut events)?;
         for event in &events {
             match event.token {
                 IPC => shell.on_ipc(),

@@ -48,8 +48,9 @@ fn run() -> io::Result<()> {
     lp.add(&shell.runner, RUNNER, Interest::READ)?;
     base::notice!("Pacemaker local executor successfully started and accepting connections");
     let mut events = Vec::new();
+    let mut trimmer = qb::heap::Trimmer::default();
     loop {
-        lp.wait(shell.runner.next_deadline(), &mut events)?;
+        trimmer.wait(&lp, shell.runner.next_deadline(), &mut events)?;
         for event in &events {
             match event.token {
                 IPC => shell.on_ipc(),

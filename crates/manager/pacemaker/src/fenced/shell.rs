@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use agents::AgentDirs;
@@ -15,7 +14,7 @@ use agents::fence::{Capabilities, FenceCall};
 use agents::process::Process;
 use base::log::Priority;
 use base::{CrmExit, Time};
-use pacemaker_client::cib::{self, Live};
+use pacemaker_client::cib::Live;
 use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
@@ -165,9 +164,10 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
     shell.peers_changed();
     base::notice!("Pacemaker fencer successfully started and accepting connections");
     let mut events = Vec::new();
+    let mut trimmer = qb::heap::Trimmer::default();
     loop {
         let deadline = shell.next_deadline();
-        shell.lp.wait(deadline, &mut events)?;
+        trimmer.wait(&shell.lp, deadline, &mut events)?;
         for event in &events {
             match event.token {
                 IPC => shell.on_ipc(),
@@ -213,7 +213,7 @@ fn not_installed(agent: &str) -> Ended {
 
 fn connect_cib() -> Option<Live> {
     let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
-        cib.keep_copy()?;
+        cib.keep_configuration()?;
         Ok(cib)
     });
     connected
@@ -536,7 +536,7 @@ impl Shell {
             return;
         }
         let Some(cib) = self.cib.connection() else { return };
-        match query_configuration(cib) {
+        match cib.document() {
             Ok(root) => {
                 let now = now();
                 let clock = scheduler::Input {
@@ -561,11 +561,4 @@ impl Shell {
             }
         }
     }
-}
-
-/// The document without its status, which may be many times as large.
-fn query_configuration(cib: &mut Live) -> Result<Arc<Element>, cib::Failure> {
-    let mut root = Element::clone(&*cib.document()?);
-    root.retain_children(|child| child.name() == "configuration");
-    Ok(Arc::new(root))
 }

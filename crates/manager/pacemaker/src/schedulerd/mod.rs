@@ -3,6 +3,7 @@
 //! [`Core`] computes the reply and decides whether to save the input. The shell owns the IPC
 //! endpoint, the worker thread, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
 
+mod compress;
 mod queue;
 pub mod shell;
 mod store;

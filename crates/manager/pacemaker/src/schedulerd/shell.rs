@@ -53,8 +53,9 @@ fn run() -> io::Result<()> {
     let mut shell = Shell { service, worker, queue: Queue::default() };
     base::notice!("Pacemaker scheduler successfully started and accepting connections");
     let mut events = Vec::new();
+    let mut trimmer = qb::heap::Trimmer::default();
     loop {
-        lp.wait(None, &mut events)?;
+        trimmer.wait(&lp, None, &mut events)?;
         for event in &events {
             match event.token {
                 IPC => shell.on_ipc(),

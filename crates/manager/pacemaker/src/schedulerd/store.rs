@@ -2,14 +2,13 @@
 //! Source: `spec/pacemaker-ipc.md` §7.4, side effect 3.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
-use bzip2::Compression;
-use bzip2::write::BzEncoder;
 use xml::Element;
 
 use super::Series;
+use super::compress::Compressor;
 
 /// Where inputs are kept.
 pub(super) use base::paths::SCHEDULER_INPUTS as DIR;
@@ -34,6 +33,7 @@ pub(super) fn number_after(number: i64, wrap: i64) -> i64 {
 
 /// Writes an input as `number`, and records `next` as the number to continue with.
 pub(super) fn save(
+    compressor: &mut Compressor,
     dir: &Path,
     series: Series,
     (number, next): (i64, i64),
@@ -43,10 +43,7 @@ pub(super) fn save(
     input.set("execution-date", now.to_string());
     // Write and rename, so that readers never see a partial file.
     let temporary = dir.join(format!(".{}-{number}.new", series.name()));
-    // Small blocks compress a large CIB faster, and the file grows by only 6 %.
-    let mut encoder = BzEncoder::new(fs::File::create(&temporary)?, Compression::fast());
-    encoder.write_all(input.to_pretty().as_bytes())?;
-    encoder.finish()?;
+    fs::write(&temporary, compressor.compress(&input.to_pretty())?)?;
     fs::rename(&temporary, file(dir, series, number))?;
     fs::write(dir.join(format!("{}.last", series.name())), next.to_string())
 }
@@ -65,8 +62,15 @@ mod tests {
         let names: Vec<String> = (0..3)
             .map(|n| {
                 let number = next_number(&dir, Series::Warn);
-                save(&dir, Series::Warn, (number, number_after(number, 2)), cib.clone(), n)
-                    .unwrap();
+                save(
+                    &mut Compressor::default(),
+                    &dir,
+                    Series::Warn,
+                    (number, number_after(number, 2)),
+                    cib.clone(),
+                    n,
+                )
+                .unwrap();
                 let file = file(&dir, Series::Warn, number);
                 file.file_name().unwrap().to_str().unwrap().to_owned()
             })

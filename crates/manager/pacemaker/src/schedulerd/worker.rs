@@ -3,6 +3,7 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use pacemaker_client::envelope::data;
@@ -11,10 +12,11 @@ use rustix::event::EventfdFlags;
 use scheduler::model::{Message, Severity};
 use xml::Element;
 
+use super::compress::Compressor;
 use super::shell::local_offset;
 use super::{Answer, Core, SaveDecision, Series, store};
 
-/// Compresses and writes the inputs, which takes longer than planning. Each holds a whole CIB.
+/// Compresses and writes the inputs. Each holds a whole CIB.
 static SAVER: Background = Background::new("save", 4);
 /// A full queue is waited for unless the disk has blocked it for this long.
 const SAVE_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -96,6 +98,8 @@ struct Planner {
     last_file: Option<String>,
     /// The next number of each series that has been used.
     numbers: Vec<(Series, i64)>,
+    /// Only [`SAVER`] locks it.
+    compressor: Arc<Mutex<Compressor>>,
 }
 
 impl Planner {
@@ -106,9 +110,12 @@ impl Planner {
         let number = known.map_or_else(|| store::next_number(dir, series), |at| self.numbers[at].1);
         let next = store::number_after(number, wrap);
         let queue = || {
-            let cib = cib.clone();
+            let (cib, compressor) = (cib.clone(), Arc::clone(&self.compressor));
             SAVER.run(move || {
-                if let Err(error) = store::save(dir, series, (number, next), cib, now) {
+                let mut compressor = compressor.lock().unwrap_or_else(PoisonError::into_inner);
+                if let Err(error) =
+                    store::save(&mut compressor, dir, series, (number, next), cib, now)
+                {
                     base::warning!(
                         "Cannot save the scheduler input in {}: {error}. The transition is not \
                          affected. Check that the disk has free space and that hacluster owns the \

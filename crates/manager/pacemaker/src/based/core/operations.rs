@@ -192,7 +192,11 @@ impl Based {
         if options & call::INHIBIT_NOTIFY == 0
             && let Some(diff) = &outcome.diff
         {
-            let clients = self.subscribers("cib_diff_notify");
+            let mut clients = self.subscribers("cib_diff_notify");
+            if cib::patch::is_only_history(diff) {
+                clients
+                    .retain(|client| self.clients.get(client).is_some_and(|it| !it.skips_history));
+            }
             let (redacted, clients): (Vec<u64>, Vec<u64>) =
                 clients.into_iter().partition(|client| self.is_restricted(*client, &before));
             if !redacted.is_empty() {

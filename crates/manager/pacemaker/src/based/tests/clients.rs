@@ -40,6 +40,30 @@ fn notifications_are_redacted_under_acls() {
     assert_eq!(cib::patch::apply(new, patch).unwrap_err(), cib::ResultCode::OLD_DATA);
 }
 
+#[test]
+fn a_subscriber_can_do_without_the_history() {
+    let mut world = World::new(1);
+    for (client, wish) in [(1, ""), (2, "quorate_without_history='1'")] {
+        world.connect(0, client, "root");
+        let follow = format!(
+            "<cib-callback cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
+             cib_notify_activate='1' {wish}/>"
+        );
+        world.request(0, client, 2, &follow);
+    }
+    for (inner, notified) in [
+        ("<lrm id='1'/>", &[1, 2][..]),
+        ("<lrm id='1'><lrm_resources/></lrm>", &[1]),
+        ("<lrm id='1' x='1'/><transient_attributes id='1'/>", &[1, 2]),
+    ] {
+        world.nodes[0].events.clear();
+        let status = format!("<status><node_state id='1'>{inner}</node_state></status>");
+        world.call(0, 1, "cib_op='cib_modify' cib_section='status'", &status);
+        let clients: Vec<u64> = world.nodes[0].events.iter().map(|(client, _)| *client).collect();
+        assert_eq!(clients, notified, "{inner}");
+    }
+}
+
 /// If even the compressed message is too large, the client must neither hang nor miss the change.
 #[test]
 fn oversized_messages_are_shortened() {

@@ -53,10 +53,15 @@ impl EngineHandler<'_> {
                     if !removed || self.engine.graph.down_action(&node).is_none() {
                         match &what {
                             Attribute::None => self.count_event(reason, &node, removed),
-                            Attribute::Other(id) => self.count_event(id, &node, removed),
+                            Attribute::Other(id) | Attribute::PromotionScore(id) => {
+                                self.count_event(id, &node, removed)
+                            }
                             Attribute::FailureRecord => {}
                         }
-                        self.abort(reason);
+                        if !(matches!(what, Attribute::PromotionScore(_)) && self.collect_scores())
+                        {
+                            self.abort(reason);
+                        }
                     }
                     only_awaited = last;
                 }
@@ -79,6 +84,24 @@ impl EngineHandler<'_> {
                 }
             }
         }
+    }
+
+    /// Lets a large transition continue for a moment after a promotion score has changed. Planning
+    /// it again is expensive, and other agents are about to set their scores. Returns false if the
+    /// transition must be aborted now.
+    fn collect_scores(&mut self) -> bool {
+        const ACTIONS_MIN: usize = 100;
+        const PER_ACTION: Duration = Duration::from_millis(2);
+        const DELAY_MAX: Duration = Duration::from_secs(5);
+        let Engine { graph, timers, .. } = &mut *self.engine;
+        let left = graph.counts().incomplete;
+        if graph.complete || left < ACTIONS_MIN {
+            return false;
+        }
+        graph.outdate_scores();
+        let delay = PER_ACTION.saturating_mul(u32::try_from(left).unwrap_or(u32::MAX));
+        timers.scores.get_or_insert(self.cx.now.mono + delay.min(DELAY_MAX));
+        true
     }
 
     /// Whether a history entry is the result of a running graph action.

@@ -97,7 +97,10 @@ impl Executor {
     }
 
     pub(super) fn path_of(&self, rsc: &str) -> String {
-        format!("//node_state[@uname='{}']//lrm_resource[@id='{rsc}']", self.node_ref.name)
+        format!(
+            "/cib/status/node_state[@uname='{}']/lrm/lrm_resources/lrm_resource[@id='{rsc}']",
+            self.node_ref.name
+        )
     }
 
     pub(super) fn erase(&mut self, what: &'static str, xpath: String) {
@@ -226,7 +229,7 @@ impl Executor {
     pub(super) fn reprobe_all(&mut self) {
         // Delete the whole history first, in one update: each deletion makes the DC run the
         // scheduler, and all nodes are about to do the same.
-        let path = format!("//node_state[@uname='{}']/lrm", self.node_ref.name);
+        let path = format!("/cib/status/node_state[@uname='{}']/lrm", self.node_ref.name);
         self.erase("operation history", path);
         self.resources.values_mut().for_each(|state| state.recurring.clear());
         let all: Vec<String> = self.resources.keys().cloned().collect();

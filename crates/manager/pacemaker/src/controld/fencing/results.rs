@@ -212,7 +212,7 @@ impl FencingHandler<'_> {
             scope | cib_option::CAN_CREATE,
             status,
         );
-        let xpath = format!("//node_state[@uname='{target}']/*");
+        let xpath = format!("/cib/status/node_state[@uname='{target}']/*");
         self.operations().delete_state("fenced node's state", xpath, scope);
     }
 

@@ -497,11 +497,11 @@ impl JoinHandler<'_> {
         );
         let xpath = if self.cx.options.shutdown_lock {
             format!(
-                "//node_state[@uname='{from}']//lrm_rsc_op|//node_state[@uname='{from}']\
+                "/cib/status/node_state[@uname='{from}']//lrm_rsc_op|/cib/status/node_state[@uname='{from}']\
                  //lrm_resource[not(@shutdown-lock)]"
             )
         } else {
-            format!("//node_state[@uname='{from}']/lrm")
+            format!("/cib/status/node_state[@uname='{from}']/lrm")
         };
         self.operations().delete_state("operation history", xpath, cib_option::SCOPE_LOCAL);
         let state = if self.cx.is_own(&from) {

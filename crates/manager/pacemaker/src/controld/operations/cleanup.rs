@@ -36,8 +36,9 @@ impl OperationsHandler<'_> {
             }
             _ => format!("@id='{rsc}_last_failure_0'"),
         };
-        let xpath =
-            format!("//node_state[@uname='{node}']//lrm_resource[@id='{rsc}']/lrm_rsc_op[{which}]");
+        let xpath = format!(
+            "/cib/status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{rsc}']/lrm_rsc_op[{which}]"
+        );
         self.delete_state("failure record", xpath, 0);
         let now = self.cx.now;
         if let Some(executor) = self.state.executors.of(&node) {
@@ -59,7 +60,9 @@ impl OperationsHandler<'_> {
             return;
         };
         let (rsc, node) = (rsc.to_owned(), data.get("on_node").unwrap_or("").to_owned());
-        let xpath = format!("//node_state[@uname='{node}']//lrm_resource[@id='{rsc}']");
+        let xpath = format!(
+            "/cib/status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{rsc}']"
+        );
         self.delete_state("resource history", xpath, cib_option::QUORUM_OVERRIDE);
         self.acknowledge_delete(message, &data, &rsc, &node, 0);
         if self.cx.flags.is_dc && message.get("crm_sys_from") != Some("tengine") {

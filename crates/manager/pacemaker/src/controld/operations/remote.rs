@@ -104,7 +104,7 @@ impl OperationsHandler<'_> {
         let is_own = dc.is_empty() || self.cx.is_own(dc);
         CibRequest {
             op: "cib_query",
-            section: Some(format!("//node_state[@uname='{node}']/lrm")),
+            section: Some(format!("/cib/status/node_state[@uname='{node}']/lrm")),
             options: cib_option::XPATH | if is_own { cib_option::SCOPE_LOCAL } else { 0 },
             data: None,
             host: (!is_own).then(|| dc.to_owned()),
@@ -119,7 +119,7 @@ impl OperationsHandler<'_> {
             self.purge_attributes(node);
         }
         self.apply_remote_start_state(node);
-        let state = format!("//node_state[@uname='{node}']");
+        let state = format!("/cib/status/node_state[@uname='{node}']");
         let unlocked = format!("{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock)]");
         let old = match (self.cx.options.shutdown_lock, keeps_attributes) {
             (true, true) => unlocked,
@@ -171,7 +171,7 @@ impl OperationsHandler<'_> {
     /// Marks a remote node down and deletes `below`, an XPath relative to its `<node_state>`.
     fn remote_node_down(&mut self, node: &str, below: &str) {
         self.purge_attributes(node);
-        let xpath = format!("//node_state[@uname='{node}']{below}");
+        let xpath = format!("/cib/status/node_state[@uname='{node}']{below}");
         self.delete_state("state of a remote node", xpath, 0);
         self.announce_remote_state(node, false);
         let gone = MembershipAttr::Ring.value(self.cx.feature_set.current(), None);
@@ -350,7 +350,7 @@ impl OperationsHandler<'_> {
         let now = self.cx.now.unix_seconds.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
         self.write_remote_state(name, state.with(FENCING, "0"));
-        let xpath = format!("//node_state[@uname='{name}']/*");
+        let xpath = format!("/cib/status/node_state[@uname='{name}']/*");
         self.delete_state("remote node's state", xpath, 0);
     }
 

@@ -85,3 +85,59 @@ fn a_transition_of_twice_the_actions_costs_twice_as_much() {
     // Allow for the fixed cost of a transition.
     assert!(whole * 100 <= half * 201, "{half} for 9,000 actions, {whole} for 18,000");
 }
+
+/// Starts 200 resources one after another, and changes `attribute` during the first start. Returns
+/// how many actions began within `span`. `task` is that of the tenth action.
+fn begun_after_change(attribute: &str, task: &str, span: Duration) -> usize {
+    let mut cluster = Cluster::new(2);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    for id in 1..=200 {
+        let task = if id == 10 { task } else { "start" };
+        let input = format!("<trigger><rsc_op id='{}'/></trigger>", id - 1);
+        cluster.graph.push_str(&format!(
+            "<synapse><action_set><rsc_op id='{id}' operation='{task}' \
+             operation_key='r{id}_{task}_0' on_node='n2' on_node_uuid='2'><primitive id='r{id}' \
+             class='ocf' provider='heartbeat' type='Dummy'/><attributes \
+             CRM_meta_timeout='20000'/></rsc_op></action_set><inputs>{}</inputs></synapse>",
+            if id == 1 { "" } else { &input }
+        ));
+    }
+    let patch = |cluster: &mut Cluster, diff: Element| {
+        let now = cluster.now();
+        cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+        cluster.drain(0);
+        cluster.wire.clear();
+    };
+    patch(&mut cluster, created("/cib/configuration/resources", Element::new("primitive")));
+    cluster.graph.clear();
+    let (planned, uuid) = (cluster.next_graph, cluster.nodes[0].core.setup.te_uuid.clone());
+    let pair = Element::new("nvpair").with("id", format!("status-2-{attribute}"));
+    let state = "/cib/status/node_state[@id='2']";
+    patch(&mut cluster, created(&format!("{state}/transient_attributes[@id='2']"), pair));
+    cluster.wait(span);
+    let mut begun = 0;
+    loop {
+        let running = cluster.nodes[0].core.engine.graph().running().next().cloned();
+        let Some(action) = running else { break };
+        let op = Element::new("lrm_rsc_op")
+            .with("operation_key", action.key())
+            .with("transition-key", format!("{}:{}:0:{uuid}", action.id, planned - 1))
+            .with("call-id", "7")
+            .with("rc-code", "0")
+            .with("op-status", "0");
+        patch(&mut cluster, created(&format!("{state}/lrm[@id='2']/lrm_resources"), op));
+        begun += 1;
+    }
+    assert_eq!(cluster.next_graph, planned + 1, "the scheduler runs once more");
+    begun
+}
+
+#[test]
+fn a_large_transition_collects_promotion_scores_but_never_acts_on_old_ones() {
+    assert_eq!(begun_after_change("master-db", "start", Duration::ZERO), 200);
+    assert_eq!(begun_after_change("master-db", "promote", Duration::ZERO), 9);
+    assert_eq!(begun_after_change("master-db", "demote", Duration::ZERO), 9);
+    assert_eq!(begun_after_change("master-db", "start", Duration::from_secs(1)), 1);
+    assert_eq!(begun_after_change("pingd", "start", Duration::ZERO), 1);
+}

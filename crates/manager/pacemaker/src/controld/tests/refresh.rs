@@ -36,5 +36,5 @@ fn a_refresh_of_everything_is_one_change_for_each_node() {
     let deletions: Vec<&CibRequest> =
         cluster.nodes[1].cib.iter().filter(|request| request.op == "cib_delete").collect();
     assert_eq!(deletions.len(), 1, "{deletions:#?}");
-    assert_eq!(deletions[0].section.as_deref(), Some("//node_state[@uname='n2']/lrm"));
+    assert_eq!(deletions[0].section.as_deref(), Some("/cib/status/node_state[@uname='n2']/lrm"));
 }

@@ -102,7 +102,7 @@ fn a_remote_node_is_announced_before_its_start_is_recorded() {
     let cluster = Cluster::connected();
     let written = cluster.written();
     let place = |text: &str| written.find(text).unwrap_or_else(|| panic!("{text}:\n{written}"));
-    let deleted = place("cib_delete //node_state[@uname='rem1']/*");
+    let deleted = place("cib_delete /cib/status/node_state[@uname='rem1']/*");
     let state = place("<node_state remote_node=\"true\" id=\"rem1\" uname=\"rem1\"");
     let started = place("rem1_start_0");
     assert!(deleted < state && state < started, "{written}");

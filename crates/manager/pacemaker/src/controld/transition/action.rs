@@ -111,6 +111,12 @@ impl GraphAction {
         self.xml.get("internal_operation_key").unwrap_or(self.key())
     }
 
+    /// Whether it promotes or demotes, or notifies of that.
+    pub fn changes_role(&self) -> bool {
+        let task = self.meta("CRM_meta_notify_operation").unwrap_or(self.task());
+        matches!(task, "promote" | "demote")
+    }
+
     pub fn migrates(&self) -> bool {
         matches!(self.task(), "migrate_to" | "migrate_from")
     }

@@ -57,6 +57,8 @@ pub enum Attribute {
     None,
     /// A fail count or last-failure time, which follows from a result that was already handled.
     FailureRecord,
+    /// Only promotion scores; the id of the first.
+    PromotionScore(String),
     /// Any other attribute, by id.
     Other(String),
 }
@@ -122,8 +124,9 @@ fn read_change(change: &Element, operation: &str, path: &str, found: &mut Vec<Re
     if path.contains("/transient_attributes[") || name == "transient_attributes" {
         let node = node_of(path).unwrap_or_default();
         let reason = "Transient attribute change";
-        let what = attribute(path, object);
-        found.push(Reaction::AbortUnlessDown { reason, node, what, removed, last: true });
+        let what = attribute(path, object, &node);
+        let last = !matches!(what, Attribute::PromotionScore(_));
+        found.push(Reaction::AbortUnlessDown { reason, node, what, removed, last });
         return;
     }
     if removed {
@@ -150,17 +153,25 @@ fn read_change(change: &Element, operation: &str, path: &str, found: &mut Vec<Re
 }
 
 /// The changed transient attribute, preferring the first one that is not a failure record.
-fn attribute(path: &str, object: Option<&Element>) -> Attribute {
+fn attribute(path: &str, object: Option<&Element>, node: &str) -> Attribute {
     let of_failure = |pair: &&Element| {
         let name = pair.get("name").unwrap_or("");
         name.starts_with("fail-count-") || name.starts_with("last-failure-")
     };
     let pairs =
         || object.into_iter().flat_map(Element::descendants).filter(|e| e.name() == "nvpair");
+    let in_path = id_in(path, "/nvpair[");
+    let score = format!("status-{node}-master-");
+    let mut ids = pairs().map(|pair| pair.id().unwrap_or("")).chain(in_path.as_deref());
+    if let Some(first) = ids.next().filter(|id| id.starts_with(&score))
+        && ids.all(|id| id.starts_with(&score))
+    {
+        return Attribute::PromotionScore(first.to_owned());
+    }
     match pairs().find(|pair| !of_failure(pair)).and_then(Element::id) {
         Some(id) => Attribute::Other(id.to_owned()),
         None if pairs().next().is_some() => Attribute::FailureRecord,
-        None => id_in(path, "/nvpair[").map_or(Attribute::None, Attribute::Other),
+        None => in_path.map_or(Attribute::None, Attribute::Other),
     }
 }
 

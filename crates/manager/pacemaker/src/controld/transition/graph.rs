@@ -21,6 +21,9 @@ use super::job_slots::{JobSlots, Queue};
 /// The highest abort priority.
 pub const INFINITY: i32 = 1_000_000;
 
+/// The reason to abort after [`Graph::outdate_scores`].
+pub const SCORES_CHANGED: &str = "Transient attribute change";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
     /// Waiting for this many inputs.
@@ -128,6 +131,8 @@ pub struct Graph {
     /// The abort priority for probes, which continue after another probe's unexpected result.
     probes_abort_priority: i32,
     pub abort_reason: String,
+    /// A promotion score has changed since the graph was planned.
+    has_old_scores: bool,
     synapses: Vec<Synapse>,
     /// By action id: the index of its synapse and its index within that synapse.
     positions: BTreeMap<i32, (usize, usize)>,
@@ -162,6 +167,7 @@ impl Default for Graph {
             completion: Completion::Restart,
             abort_priority: 0,
             abort_reason: String::new(),
+            has_old_scores: false,
             synapses: Vec::new(),
             positions: BTreeMap::new(),
             dependents: BTreeMap::new(),
@@ -278,6 +284,11 @@ impl Graph {
         let migrations_max = self.migration_limit.unwrap_or(usize::MAX);
         while batch_limit == 0 || self.counts.pending < batch_limit {
             let Some(at) = self.slots.next(&limits, migrations_max) else { break };
+            if self.has_old_scores
+                && self.synapses[at].actions.iter().any(GraphAction::changes_role)
+            {
+                self.abort(INFINITY, Completion::Restart, SCORES_CHANGED);
+            }
             let synapse = &mut self.synapses[at];
             self.slots.dequeue(synapse.queue, at);
             let is_work = synapse.actions.iter().any(|action| action.kind != Kind::Pseudo);
@@ -373,6 +384,13 @@ impl Graph {
     pub fn abort(&mut self, priority: i32, completion: Completion, reason: &str) -> bool {
         self.probes_abort_priority = self.probes_abort_priority.max(priority);
         self.abort_except_probes(priority, completion, reason)
+    }
+
+    /// Notes that a promotion score has changed. The graph continues until it would promote or
+    /// demote, and the scheduler runs again afterwards.
+    pub fn outdate_scores(&mut self) {
+        self.has_old_scores = true;
+        self.completion = self.completion.max(Completion::Restart);
     }
 
     /// Like [`abort`](Self::abort), but probes continue. Otherwise each resource that is
