@@ -118,8 +118,21 @@ impl Conf {
 
     /// The keys and values of the sections with this path.
     pub fn pairs(&self, path: &[&str]) -> Vec<(String, String)> {
-        let found = self.root.below(path).into_iter().flat_map(|section| &section.pairs);
-        found.map(|it| (it.key.clone(), String::from_utf8_lossy(&it.value).into_owned())).collect()
+        pairs_of(&self.root.below(path))
+    }
+
+    /// The keys and values in the link's section `interface`, without its number.
+    pub fn link_options(&self, link: u8) -> Vec<(String, String)> {
+        let mut pairs = pairs_of(&self.interfaces(link));
+        pairs.retain(|(key, _)| key != "linknumber");
+        pairs
+    }
+
+    /// A section without `linknumber` belongs to link 0.
+    fn interfaces(&self, link: u8) -> Vec<&Section> {
+        let mut all = self.root.below(&["totem", "interface"]);
+        all.retain(|it| it.value("linknumber").map_or(Ok(0), |it| it.parse()) == Ok(link));
+        all
     }
 
     pub fn nodes(&self) -> Vec<Node> {
@@ -133,6 +146,11 @@ impl Conf {
         };
         nodes.iter().map(node).collect()
     }
+}
+
+fn pairs_of(sections: &[&Section]) -> Vec<(String, String)> {
+    let found = sections.iter().flat_map(|section| &section.pairs);
+    found.map(|it| (it.key.clone(), String::from_utf8_lossy(&it.value).into_owned())).collect()
 }
 
 /// Splits a path such as `totem.interface.ttl` into its section names and its key.

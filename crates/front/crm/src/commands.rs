@@ -16,6 +16,7 @@ pub(crate) enum Action {
     Configure(ConfigureCmd),
     Corosync(CorosyncCmd),
     History(HistoryCmd),
+    Link(LinkCmd),
     Maintenance(MaintenanceCmd),
     Node(NodeCmd),
     Options(OptionsCmd),
@@ -128,6 +129,14 @@ pub(crate) enum CorosyncCmd {
     Set,
     Show,
     Status,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LinkCmd {
+    Add,
+    Remove,
+    Show,
+    Update,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -17,7 +17,7 @@ mod small;
 
 pub(crate) use cluster::CLUSTER;
 use configure::CONFIGURE;
-use corosync::COROSYNC;
+use corosync::{COROSYNC, LINK};
 use history::HISTORY;
 use maintenance::MAINTENANCE;
 use node::NODE;
@@ -163,7 +163,7 @@ pub const ROOT: Level = Level {
 /// The level that prints the last incident when it is entered.
 pub const HISTORY_NAME: &str = HISTORY.name;
 
-pub const ALL: [&Level; 16] = [
+pub const ALL: [&Level; 17] = [
     &ASSIST,
     &CIB,
     &CIBSTATUS,
@@ -171,6 +171,7 @@ pub const ALL: [&Level; 16] = [
     &CONFIGURE,
     &COROSYNC,
     &HISTORY,
+    &LINK,
     &MAINTENANCE,
     &NODE,
     &OPTIONS,

@@ -27,6 +27,7 @@ mod history;
 mod input;
 mod interactive;
 pub mod levels;
+mod link_level;
 mod live;
 mod maintenance;
 mod modify;

@@ -315,6 +315,7 @@ impl Shell {
                 crate::corosync_level::run(&self.location, cmd, name, args, self.interactive)
             }
             Action::History(cmd) => self.history.run(&self.location, cmd, name, args),
+            Action::Link(cmd) => crate::link_level::run(cmd, name, args),
             Action::Maintenance(cmd) => crate::maintenance::run(
                 &self.location,
                 cmd,

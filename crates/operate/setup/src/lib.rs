@@ -30,6 +30,7 @@ mod join_listener;
 pub mod join_server;
 mod key_exchange;
 pub mod layout;
+pub mod links;
 mod machine;
 mod member;
 pub mod message;

@@ -35,6 +35,7 @@ mod input;
 mod jobs;
 mod keepalived;
 mod knet;
+mod links;
 mod merges;
 mod mixed;
 mod monitoring;
@@ -76,6 +77,7 @@ const SCENARIOS: &[Scenario] = &[
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
     ("rotate-key", "a running ring gets its first key, then another", rotation::run),
+    ("links", "`crm corosync link` on a running ring", links::run),
     ("witness", "two nodes with a witness, ours and Debian's", witness::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
     ("pload", "the built-in load test, on our engine and Debian's", pload::run),
@@ -143,6 +145,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
     ("rotate-key", "a second network"),
+    ("links", "a second network"),
     ("witness", FAILING_NETWORK),
     ("nozzle", "network devices"),
     ("pload", "Debian's engine at its fixed paths"),

@@ -2,6 +2,8 @@
 //!
 //! Only the affected lines change. Comments, order, whitespace and encoding are preserved.
 
+use std::ops::Range;
+
 use crate::lexer::{Line, lex};
 
 use super::{Conf, ConfError, Pair, Section, split};
@@ -60,8 +62,18 @@ impl Conf {
     /// # Errors
     /// The section is missing or the path is ambiguous.
     pub fn set(&mut self, path: &str, value: &str) -> Result<(), EditError> {
+        let (at, line) = self.line_for(&self.root.below(&split(path)?.0), path, value)?;
+        self.splice(at, vec![line])
+    }
+
+    /// The line that sets the key of `path` in one of `sections`, and the lines that it replaces.
+    fn line_for(
+        &self,
+        sections: &[&Section],
+        path: &str,
+        value: &str,
+    ) -> Result<(Range<usize>, Vec<u8>), EditError> {
         let (names, key) = split(path)?;
-        let sections = self.root.below(&names);
         let pairs: Vec<&Pair> =
             sections.iter().flat_map(|s| &s.pairs).filter(|pair| pair.key == key).collect();
         let several = |lines: Vec<usize>| EditError::Several {
@@ -69,7 +81,7 @@ impl Conf {
             places: lines.len(),
             lines: lines.iter().map(|at| (at + 1).to_string()).collect::<Vec<_>>().join(", "),
         };
-        let (at, line) = match (&pairs[..], &sections[..]) {
+        let (at, line) = match (&pairs[..], sections) {
             ([pair], _) => {
                 (pair.line..pair.line + 1, replaced(&self.lines[pair.line], pair, value))
             }
@@ -87,7 +99,43 @@ impl Conf {
         if value.is_empty() || !is_one_line || read.map(|read| read.0) != Ok(wanted) {
             return Err(EditError::Value(value.to_owned()));
         }
+        Ok((at, line))
+    }
+
+    /// Sets the address on a link of the node at this position of [`Conf::nodes`].
+    pub fn set_address(&mut self, node: usize, link: u8, address: &str) -> Result<(), EditError> {
+        let node = Vec::from_iter(self.root.below(&["nodelist", "node"]).get(node).copied());
+        let (at, line) =
+            self.line_for(&node, &format!("nodelist.node.ring{link}_addr"), address)?;
         self.splice(at, vec![line])
+    }
+
+    /// Sets a key in the link's section `interface`, which is added if it is missing.
+    pub fn set_link_option(&mut self, link: u8, key: &str, value: &str) -> Result<(), EditError> {
+        if self.interfaces(link).is_empty()
+            && let Some(totem) = self.root.below(&["totem"]).last()
+        {
+            let (outer, at) = (self.inner_indent(totem), totem.close);
+            let line = |text: &str| [&outer[..], text.as_bytes()].concat();
+            let number = [deeper(&outer), format!("linknumber: {link}\n").into_bytes()].concat();
+            self.splice(at..at, vec![line("interface {\n"), number, line("}\n")])?;
+        }
+        let path = format!("totem.interface.{key}");
+        let (at, line) = self.line_for(&self.interfaces(link), &path, value)?;
+        self.splice(at, vec![line])
+    }
+
+    pub fn remove_link_option(&mut self, link: u8, key: &str) -> Result<(), EditError> {
+        let pairs = self.interfaces(link).into_iter().flat_map(|section| &section.pairs);
+        let lines = Vec::from_iter(pairs.filter(|it| it.key == key).map(|it| it.line));
+        lines.into_iter().rev().try_for_each(|at| self.splice(at..at + 1, Vec::new()))
+    }
+
+    /// Removes the link's addresses and its section `interface`.
+    pub fn remove_link(&mut self, link: u8) -> Result<(), EditError> {
+        let all = Vec::from_iter(self.interfaces(link).iter().map(|it| it.open..it.close + 1));
+        all.into_iter().rev().try_for_each(|lines| self.splice(lines, Vec::new()))?;
+        self.remove(&format!("nodelist.node.ring{link}_addr"))
     }
 
     /// As [`Conf::set`], but adds the missing sections below the outermost one.
@@ -229,9 +277,7 @@ impl Conf {
         if let Some(pair) = section.pairs.last() {
             return indent(&self.lines[pair.line]);
         }
-        let outer = indent(&self.lines[section.open]);
-        let level: &[u8] = if outer.ends_with(b"    ") { b"    " } else { b"\t" };
-        [&outer[..], level].concat()
+        deeper(&indent(&self.lines[section.open]))
     }
 
     fn new_pair_line(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
@@ -239,7 +285,7 @@ impl Conf {
     }
 
     /// Replaces a range of lines and parses the result. On error, nothing changes.
-    fn splice(&mut self, at: std::ops::Range<usize>, new: Vec<Vec<u8>>) -> Result<(), EditError> {
+    fn splice(&mut self, at: Range<usize>, new: Vec<Vec<u8>>) -> Result<(), EditError> {
         let mut lines = self.lines.clone();
         lines.splice(at, new);
         *self = Conf::parse(&lines.concat())?;
@@ -249,6 +295,11 @@ impl Conf {
 
 fn indent(line: &[u8]) -> Vec<u8> {
     line.iter().take_while(|c| matches!(c, b' ' | b'\t')).copied().collect()
+}
+
+fn deeper(outer: &[u8]) -> Vec<u8> {
+    let level: &[u8] = if outer.ends_with(b"    ") { b"    " } else { b"\t" };
+    [outer, level].concat()
 }
 
 /// Replaces the value in a line and keeps the text around it.

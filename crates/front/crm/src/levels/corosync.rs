@@ -2,7 +2,7 @@
 
 use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
-use crate::commands::{Action, CorosyncCmd};
+use crate::commands::{Action, CorosyncCmd, LinkCmd};
 
 #[rustfmt::skip]
 pub(super) const COROSYNC: Level = Level {
@@ -36,6 +36,19 @@ pub(super) const COROSYNC: Level = Level {
             "Display the corosync status",
             &[Words(&["ring", "quorum", "qdevice", "qnetd"])],
         ),
+    ],
+    levels: &["link"],
+};
+
+#[rustfmt::skip]
+pub(super) const LINK: Level = Level {
+    name: "link",
+    help: "Links between the nodes (knet)\n\nChanges corosync.conf on all nodes, which must be running, and applies it. The options are\nmcastport, knet_link_priority, knet_ping_interval, knet_ping_timeout, knet_ping_precision,\nknet_pong_count and knet_transport.",
+    commands: &[
+        command("add", Action::Link(LinkCmd::Add), "NODE=ADDRESS... [options NAME=VALUE...]", "Add a link, with an address for each node", &[Nothing]),
+        command("remove", Action::Link(LinkCmd::Remove), "NUMBER", "Remove a link, if another one connects the nodes", &[Nothing]),
+        command("show", Action::Link(LinkCmd::Show), "", "List the links with their addresses and options", &[]),
+        command("update", Action::Link(LinkCmd::Update), "NUMBER [NODE=ADDRESS...] [options NAME=[VALUE]...]", "Change addresses or options of a link; NAME= removes an option", &[Nothing]),
     ],
     levels: &[],
 };
