@@ -1,6 +1,7 @@
 //! The `cluster` level: cluster setup, and services, commands and files across nodes.
 
 mod crash;
+mod file_system;
 mod geo;
 mod init;
 mod join;

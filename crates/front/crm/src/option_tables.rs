@@ -1,6 +1,6 @@
 //! The options of `report` and of the `cluster` commands, for their parsers and for `crm help`.
 
-use base::options::{Arg, Opt, flag, hidden_alias, optional_value, value};
+use base::options::{Arg, Opt, flag, hidden_alias, value};
 
 use crate::commands::ClusterCmd;
 
@@ -18,21 +18,10 @@ pub(crate) fn of_cluster(cmd: ClusterCmd) -> &'static [Opt] {
     }
 }
 
-/// The `Opt::group` that marks crmsh options as unsupported. The parser rejects them, and
-/// prints their help text as advice on what to do instead.
-pub(crate) const UNSUPPORTED: &str = "unsupported";
-
-const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
-    optional_value(long, short, "", UNSUPPORTED, advice)
-}
-
 /// A crmsh flag that is accepted but not needed.
 const fn ignored(long: &'static str, short: char) -> Opt {
     hidden_alias(long, short, "ignored", Arg::None)
 }
-
-const FILE_SYSTEM_ADVICE: &str =
-    "configure cluster file systems as resources (dlm, then the file system)";
 
 // In these tables, a short name of ' ' means that the option has none. The empty string is the
 // help group: `crm help` lists only the options without one.
@@ -69,10 +58,10 @@ pub(crate) const INIT: &[Opt] = &[
     ),
     flag("enable-sbd", 'S', "", "fence with sbd and the watchdog, without a disk"),
     value("watchdog", 'w', "DEVICE", "", "sbd's watchdog device"),
-    unsupported("ocfs2-device", 'o', FILE_SYSTEM_ADVICE),
-    unsupported("gfs2-device", 'g', FILE_SYSTEM_ADVICE),
-    unsupported("cluster-lvm2", 'C', FILE_SYSTEM_ADVICE),
-    unsupported("mount-point", 'm', FILE_SYSTEM_ADVICE),
+    value("gfs2-device", 'g', "DISK", "", "create and mount GFS2 on this blank shared disk"),
+    value("ocfs2-device", 'o', "DISK", "", "create and mount OCFS2 on this blank shared disk"),
+    flag("cluster-lvm2", 'C', "", "put that file system on a shared LVM volume of all these disks"),
+    value("mount-point", 'm', "FOLDER", "", "mount it here (default /srv/clusterfs)"),
     value(
         "qnetd-hostname",
         ' ',

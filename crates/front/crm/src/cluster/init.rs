@@ -7,6 +7,7 @@ use setup::create::{self, Draft};
 use setup::finding::{self, Level};
 use setup::sbd;
 
+use super::file_system::Kind;
 use super::options::Args;
 use crate::console;
 use crate::nodes;
@@ -26,6 +27,7 @@ enum Stage {
     Cluster,
     Admin,
     Qdevice,
+    FileSystem(Kind),
 }
 
 fn stage(word: &str) -> Result<Stage, String> {
@@ -35,13 +37,9 @@ fn stage(word: &str) -> Result<Stage, String> {
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
         "qdevice" => Stage::Qdevice,
-        "sbd" | "ocfs2" | "gfs2" | "vgfs" => {
-            return Err(format!(
-                "the stage {word} is not supported. For sbd, omit the stage and use -s DISK or -S. \
-                 Configure cluster file systems \
-                 as resources"
-            ));
-        }
+        "gfs2" => Stage::FileSystem(Kind::Gfs2),
+        "ocfs2" | "vgfs" => Stage::FileSystem(Kind::Ocfs2),
+        "sbd" => return Err("the stage sbd is not supported; omit it and use -s DISK or -S".into()),
         _ => return Err(format!("Invalid stage ({word})")),
     })
 }
@@ -76,6 +74,11 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
             .and_then(|()| set_defaults(location, args)),
         Some(Stage::Qdevice) => {
             args.witness.as_ref().ok_or("the qdevice stage requires --qnetd-hostname")?.add()
+        }
+        Some(Stage::FileSystem(kind)) => {
+            let wanted = args.file_system.as_ref().filter(|it| it.kind == kind);
+            let name = kind.name();
+            wanted.ok_or(format!("the {name} stage requires --{name}-device"))?.create(location)
         }
         Some(Stage::Admin) if !create::is_running() => {
             Err("Cluster is inactive - can't run admin stage".into())
@@ -131,6 +134,12 @@ fn draft(args: &Args) -> Result<Draft, String> {
 }
 
 fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
+    if let Some(wanted) = &args.file_system {
+        if !wants_sbd(args) {
+            return Err("a cluster file system needs fencing; add -s DISK or -S".into());
+        }
+        wanted.check_host(&args.sbd_devices)?;
+    }
     let draft = draft(args)?;
     check_host(&draft.conf, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
@@ -145,6 +154,7 @@ fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
         join_over_ssh(node)?;
     }
     args.witness.iter().try_for_each(|witness| witness.add())?;
+    args.file_system.iter().try_for_each(|wanted| wanted.create(location))?;
     let own = create::own_address();
     console::info(&format!("Done; to add another host, run `crm cluster join -c {own}` on it"));
     Ok(())

@@ -4,8 +4,6 @@
 use base::options::{self, Arg, Item, Opt, UsageError};
 use setup::layout::Transport;
 
-use crate::option_tables::UNSUPPORTED;
-
 /// A daemon that a crash test can kill.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Daemon {
@@ -67,6 +65,7 @@ pub(super) struct Args {
     pub(super) fault: Option<Fault>,
     pub(super) kill_loop: bool,
     pub(super) witness: Option<super::witness::Wanted>,
+    pub(super) file_system: Option<super::file_system::Wanted>,
     /// `remove --qdevice`.
     pub(super) removes_witness: bool,
     /// Positional arguments: stages or node names.
@@ -121,13 +120,6 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         UsageError::MissingArgument(option) => format!("{option} requires a value"),
         UsageError::UnexpectedArgument(_) => error.to_string(),
     })?;
-    for item in &parsed.items {
-        if let Some(opt) = table.iter().find(|opt| opt.long == item.name)
-            && opt.group == UNSUPPORTED
-        {
-            return Err(format!("{} is not supported: {}", item.typed, opt.help));
-        }
-    }
     let last = |name| parsed.value(name).map(str::to_owned);
     // As in crmsh, one argument may hold several values: "a;b" or "a b".
     let list = |name| {
@@ -155,6 +147,12 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         fault: selected_fault(&parsed.items)?,
         kill_loop: parsed.has("kill-loop"),
         witness: super::witness::Wanted::read(&parsed)?,
+        file_system: super::file_system::Wanted::new(
+            list("gfs2-device"),
+            list("ocfs2-device"),
+            parsed.has("cluster-lvm2"),
+            last("mount-point"),
+        )?,
         removes_witness: parsed.has("qdevice"),
         words: parsed.rest,
     };
@@ -215,10 +213,14 @@ mod tests {
     }
 
     #[test]
-    fn invalid_and_unsupported_options_are_rejected() {
+    fn invalid_options_are_rejected() {
         for (line, why) in [
             ("--qnetd-port 1", "--qnetd-port requires --qnetd-hostname"),
             ("-t tcp", "-t: expected knet, udpu or udp, found tcp"),
+            ("-g /dev/a -o /dev/b", "-g and -o are mutually exclusive"),
+            ("-g /dev/a;/dev/b", "several disks require -C"),
+            ("-C", "-C and -m require"),
+            ("-o /dev/a -m srv", "expected an absolute path"),
             ("-n", "-n requires a value"),
             ("-yZ", "unrecognized arguments: -Z"),
             ("-S -s /dev/sdb", "-s and -S are mutually exclusive"),

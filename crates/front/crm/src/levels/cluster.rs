@@ -61,8 +61,8 @@ pub(crate) const CLUSTER: Level = Level {
         command(
             "init",
             Action::Cluster(ClusterCmd::Init),
-            "[-y] [-n NAME] [-i INTERFACE]... [-M] [-t TRANSPORT] [-I] [-A ADMIN-IP] [-s DISK]... [-S] [-w WATCHDOG] [-N NODE]... [STAGE]",
-            "Initializes a new HA cluster (stages: corosync, cluster, admin)",
+            "[-y] [-n NAME] [-i INTERFACE]... [-M] [-t TRANSPORT] [-I] [-A ADMIN-IP] [-s DISK]... [-S] [-w WATCHDOG] [-N NODE]... [-g DISK | -o DISK]... [-C] [-m FOLDER] [STAGE]",
+            "Initializes a new HA cluster (stages: corosync, cluster, admin, qdevice, gfs2, ocfs2)",
             &[Nothing],
         ),
         command(

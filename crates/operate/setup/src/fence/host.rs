@@ -188,7 +188,7 @@ fn disks(root: &Path) -> Vec<Disk> {
 
 /// Whether the first megabyte is readable and all zeros. A file system or volume that another node
 /// uses may have no partition or holder on this node, but has a signature in that megabyte.
-fn is_blank(device: &Path) -> bool {
+pub fn is_blank(device: &Path) -> bool {
     let mut start = Vec::new();
     let read = fs::File::open(device).and_then(|file| file.take(1 << 20).read_to_end(&mut start));
     read.is_ok() && start.iter().all(|byte| *byte == 0)
