@@ -21,7 +21,7 @@ base=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../target/machines/$SUITE
 # Packages that are installed, and packages that machines can install without a network.
 SYSTEM=systemd,systemd-sysv,dbus,iproute2,iputils-ping,logrotate,procps
 DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents psmisc rpm postgresql
-    keepalived)
+    keepalived sbd)
 
 machines_possible() {
     local tool

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use base::Time;
+use corosync_conf::timeouts::{self, Timeouts};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use witness::Timeouts;
 use witness::client::{self, Client, Settings, Tests};
 use witness::server::{self, Id, Server};
 use witness::wire::{Algorithm, Heuristics, Message, Ring, TieBreaker, Tls};
@@ -91,7 +91,7 @@ pub fn run_witness(seed: u64) -> Outcome {
         starts: 0,
         problems: Vec::new(),
     };
-    let long = Duration::from_secs((run.timeouts.reset_wait_s * 3).into());
+    let long = Duration::from_secs((timeouts::reset_wait_s(run.timeouts.watchdog_s) * 3).into());
     run.advance(long / 4);
     if algorithm == Algorithm::Ffsplit {
         run.island = (1..=count / 2).collect();
@@ -324,7 +324,8 @@ impl Run {
             {
                 node.healthy_at = Some(now);
                 let is_complete = node.members.len() as u32 == count;
-                let wait_s = if is_complete { 0 } else { self.timeouts.reset_wait_s };
+                let wait_s =
+                    if is_complete { 0 } else { timeouts::reset_wait_s(self.timeouts.watchdog_s) };
                 node.fenced_at.get_or_insert(now + ms(wait_s * 1000));
                 quorate.push(*id);
             } else if node

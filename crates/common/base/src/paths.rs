@@ -169,6 +169,10 @@ host_paths! {
     SBD_DEFAULT = "/etc/default/sbd";
     /// Settings of sbd (Red Hat).
     SBD_SYSCONFIG = "/etc/sysconfig/sbd";
+    /// What Quorate adds to sbd's unit.
+    SBD_UNIT_ADDITION = "/etc/systemd/system/sbd.service.d/quorate.conf";
+    /// Why the last restart with new settings of sbd was taken back.
+    SBD_FAILURE = "/run/quorate/sbd-failure";
     /// Booth's configuration.
     BOOTH_CONF = "/etc/booth/booth.conf";
     /// Booth's key.

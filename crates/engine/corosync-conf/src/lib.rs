@@ -1,7 +1,7 @@
 //! Reads `corosync.conf` in the formats of Corosync 1, 2 and 3. [`parse`] turns the text into
 //! [`cmap`] keys. [`totem`], [`timing`], [`identity`] and [`logging`] turn the keys into settings.
 //! [`text`] edits a file while preserving comments and layout, [`file`](mod@file) replaces it, and
-//! [`key`] generates the cluster key.
+//! [`key`] generates the cluster key. [`timeouts`] derives those of the witness and of fencing.
 //!
 //! The reading code does no I/O. It gets files and host information through traits and arguments,
 //! which [`machine`] implements for the real host.
@@ -25,6 +25,7 @@ pub mod parse;
 pub mod proxmox;
 pub mod scratch;
 pub mod text;
+pub mod timeouts;
 pub mod timing;
 pub mod totem;
 

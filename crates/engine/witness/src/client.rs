@@ -41,7 +41,7 @@ pub struct Settings {
     pub keeps_active: bool,
     /// `quorum.device.timeout`.
     pub timeout: Duration,
-    /// See [`crate::Timeouts::settled_ms`].
+    /// After a partition has held the vote for this long, a watchdog has reset all other nodes.
     pub settled: Duration,
     pub tests: Tests,
     /// With `lms`, a node keeps its vote without a connection if `wait_for_all` is on.

@@ -2,18 +2,14 @@
 //!
 //! A witness runs outside the cluster. On each node a [`client`] reports the membership to it, and
 //! passes its vote to the engine. The [`server`] gives the vote to one partition, which `choice`
-//! selects. Both are state machines without I/O. [`Timeouts`] derives the timeouts of the witness
-//! and of the watchdog, which depend on each other.
+//! selects. Both are state machines without I/O.
 //!
 //! Source: `spec/witness.md`.
 
 mod choice;
 pub mod client;
 pub mod server;
-mod timeouts;
 pub mod wire;
-
-pub use timeouts::Timeouts;
 
 /// The cmap key with the reason why this node cannot use the witness. It is empty while it can.
 pub const TROUBLE_KEY: &str = "quorate.witness_trouble";

@@ -22,6 +22,7 @@ pub(crate) enum Action {
     Ra(RaCmd),
     Resource(ResourceCmd),
     Root(RootCmd),
+    Sbd(SbdCmd),
     Script(ScriptCmd),
     Services(ServicesCmd),
     Site(SiteCmd),
@@ -237,6 +238,14 @@ pub(crate) enum RootCmd {
     Report,
     Status,
     Verify,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SbdCmd {
+    Configure,
+    Device,
+    Purge,
+    Status,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

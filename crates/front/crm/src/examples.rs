@@ -193,6 +193,11 @@ const EXAMPLES: &[&str] = &[
     "resource unmanage web",
     "resource untrace web",
     "resource utilization web set memory 1024",
+    // sbd
+    "sbd configure watchdog-timeout=30",
+    "sbd device add /dev/disk/by-id/wwn-0x5001",
+    "sbd purge",
+    "sbd status",
     // script
     "script json '[\"list\"]'",
     "script list",

@@ -12,6 +12,7 @@ mod maintenance;
 mod node;
 mod ra;
 mod resource;
+mod sbd;
 mod shadow;
 mod small;
 
@@ -23,6 +24,7 @@ use maintenance::MAINTENANCE;
 use node::NODE;
 use ra::RA;
 use resource::RESOURCE;
+use sbd::SBD;
 use shadow::{CIB, CIBSTATUS};
 use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
 
@@ -155,6 +157,7 @@ pub const ROOT: Level = Level {
         "options",
         "ra",
         "resource",
+        "sbd",
         "script",
         "site",
     ],
@@ -163,7 +166,7 @@ pub const ROOT: Level = Level {
 /// The level that prints the last incident when it is entered.
 pub const HISTORY_NAME: &str = HISTORY.name;
 
-pub const ALL: [&Level; 16] = [
+pub const ALL: [&Level; 17] = [
     &ASSIST,
     &CIB,
     &CIBSTATUS,
@@ -176,6 +179,7 @@ pub const ALL: [&Level; 16] = [
     &OPTIONS,
     &RA,
     &RESOURCE,
+    &SBD,
     &SCRIPT,
     &SITE,
     &TEMPLATE,

@@ -42,6 +42,7 @@ mod report;
 mod resource;
 mod rsctest;
 mod run_agent;
+mod sbd_level;
 mod script;
 mod services;
 mod shell;

@@ -342,6 +342,7 @@ impl Shell {
                 }
                 .run(cmd, name, args)
             }
+            Action::Sbd(cmd) => crate::sbd_level::run(&self.location, cmd, name, args),
             Action::Site(SiteCmd::Ticket) => {
                 crate::site::run(&self.location, args, self.options.force)
             }

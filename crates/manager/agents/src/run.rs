@@ -132,6 +132,8 @@ pub enum FetchError {
     /// It could not be run, or failed.
     #[error("agent {agent} failed to return its metadata: {why}")]
     Failed { agent: AgentName, why: String },
+    #[error("agent {agent} failed to return its metadata: it did not finish within {seconds} s")]
+    TimedOut { agent: AgentName, seconds: u64 },
     /// The output exceeded the size limit.
     #[error(
         "metadata of {0} is too long: the limit is {max}; report this to the agent's author",
@@ -157,6 +159,10 @@ fn is_truncated(output: &str) -> bool {
 
 /// The metadata text of an agent, as tools print it.
 pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String, FetchError> {
+    fetch(agent, agent_dirs, METADATA_TIMEOUT)
+}
+
+fn fetch(agent: &AgentName, agent_dirs: &AgentDirs, limit: Duration) -> Result<String, FetchError> {
     let agent = agent_dirs.resolve(agent);
     if !agent_dirs.exists(&agent) {
         return Err(FetchError::NotFound(agent));
@@ -169,7 +175,7 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
                 resource: agent.kind.clone(),
                 action: "meta-data".into(),
                 params: Default::default(),
-                timeout: METADATA_TIMEOUT,
+                timeout: limit,
             };
             let ran = self::call(&call, agent_dirs);
             if is_truncated(&ran.stdout) {
@@ -209,7 +215,10 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
                     .plugin_metadata(kind)
                     .ok_or_else(|| FetchError::NotFound(agent.clone()))?,
             };
-            let ran = command(&spec, METADATA_TIMEOUT);
+            let ran = command(&spec, limit);
+            if ran.ended == Ended::TimedOut {
+                return Err(FetchError::TimedOut { agent, seconds: limit.as_secs() });
+            }
             if is_truncated(&ran.stdout) {
                 return Err(FetchError::TooLong(agent));
             }
@@ -218,7 +227,7 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
                     .stderr
                     .lines()
                     .next()
-                    .unwrap_or("the agent failed or timed out, and printed no error")
+                    .unwrap_or("the agent failed, and printed no error")
                     .to_owned();
                 return Err(failed(why));
             }
@@ -241,7 +250,16 @@ pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String
 
 /// Fetches and parses an agent's metadata.
 pub fn metadata(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<Metadata, FetchError> {
-    let text = metadata_text(agent, agent_dirs)?;
+    metadata_within(agent, agent_dirs, METADATA_TIMEOUT)
+}
+
+/// As [`metadata`], with another time limit.
+pub fn metadata_within(
+    agent: &AgentName,
+    agent_dirs: &AgentDirs,
+    limit: Duration,
+) -> Result<Metadata, FetchError> {
+    let text = fetch(agent, agent_dirs, limit)?;
     Metadata::parse(&text).map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })
 }
 

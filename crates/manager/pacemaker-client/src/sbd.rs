@@ -1,11 +1,15 @@
-//! Finds the watchdog daemon sbd on this host.
+//! Finds the watchdog daemon sbd on this host, and reads its timeouts.
 //!
 //! Source: `spec/pacemaker-cluster.md` §19.
 
 use std::fs;
+use std::process::{Command, Stdio};
 
 use ::cib::fencing::watchdog::SbdTimeout;
 use base::paths;
+
+/// sbd is packaged separately.
+pub const PROGRAM: &str = "/usr/sbin/sbd";
 
 /// The process id of a running sbd, if there is one.
 pub fn pid() -> Option<u32> {
@@ -33,4 +37,57 @@ pub fn configured_timeout() -> SbdTimeout {
     let texts = files.into_iter().filter_map(|file| fs::read(file.path()).ok());
     let mut timeouts = texts.map(|text| SbdTimeout::of_settings(&String::from_utf8_lossy(&text)));
     timeouts.find(|timeout| *timeout != SbdTimeout::Unset).unwrap_or_default()
+}
+
+/// The timeouts in a disk's header. They take precedence over the settings file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct DiskTimeouts {
+    /// A node resets itself if it is unhealthy for this long.
+    pub watchdog_s: u32,
+    /// The limit for allocating a slot.
+    pub allocate_s: u32,
+    /// The interval at which a node reads its slot.
+    pub loop_s: u32,
+    /// A node counts as reset this long after the request was written.
+    pub msgwait_s: u32,
+}
+
+/// Runs a program and returns its output. An error includes the last line of its stderr.
+pub fn run(program: &str, args: &[&str]) -> Result<String, String> {
+    let line = format!("{program} {}", args.join(" "));
+    let output = Command::new(program).args(args).stdin(Stdio::null()).output();
+    let output = output.map_err(|error| format!("`{line}`: {error}"))?;
+    if output.status.success() {
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+    }
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("failed without a message")))
+}
+
+/// The UUID and the timeouts of a disk.
+pub fn header(disk: &str) -> Result<(String, DiskTimeouts), String> {
+    let dump = run(PROGRAM, &["-d", disk, "dump"])?;
+    let field = |name: &str| {
+        let mut pairs = dump.lines().filter_map(|line| line.split_once(':'));
+        pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+    };
+    let seconds = |name: &str| field(&format!("Timeout ({name})"))?.parse().ok();
+    let read = || {
+        let timeouts = DiskTimeouts {
+            watchdog_s: seconds("watchdog")?,
+            allocate_s: seconds("allocate")?,
+            loop_s: seconds("loop")?,
+            msgwait_s: seconds("msgwait")?,
+        };
+        Some((field("UUID")?.to_owned(), timeouts))
+    };
+    read().ok_or(format!("`sbd -d {disk} dump` shows no UUID or no timeouts; create it again"))
+}
+
+/// The header of the first readable disk in sbd's settings.
+pub fn disk_timeouts() -> Option<DiskTimeouts> {
+    let files = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
+    let text = files.into_iter().find_map(|file| fs::read(file.path()).ok())?;
+    let disks = ::cib::fencing::watchdog::disks(&String::from_utf8_lossy(&text));
+    disks.iter().find_map(|disk| Some(header(disk).ok()?.1))
 }

@@ -1,6 +1,8 @@
 //! `quorate doctor --apply`: decides on a token timeout from the measurements of all nodes. The
 //! I/O is behind [`Nodes`], which the crate `setup` implements.
 
+use corosync_conf::timeouts::Timeouts;
+
 use crate::checks::token::{CHECK, judge_timeout, measured, scheduling, virtualization};
 use crate::facts::Facts;
 use crate::finding::Finding;
@@ -23,7 +25,10 @@ pub trait Nodes {
     /// Returns the name and the report of each node in `corosync.conf`.
     fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String>;
     /// Writes the timeout to `corosync.conf` on all nodes, and waits until all engines use it.
+    /// The timeouts of the witness, sbd and fencing change with it.
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String>;
+    /// Gives sbd and fencing the timeouts that fit the current `corosync.conf`.
+    fn adapt_fencing(&mut self) -> Result<(), String>;
 }
 
 #[derive(Debug, Default)]
@@ -118,7 +123,11 @@ fn change(
 ) -> Result<Option<u32>, Finding> {
     let timeout_ms = match (chosen, token::advise(measurements, facts.node_count())) {
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
-        (None, Advice::Keep) => return Ok(None),
+        (None, Advice::Keep) => {
+            return nodes.adapt_fencing().map(|()| None).map_err(|why| {
+                Finding::problem(CHECK, format!("adapting the timeouts of sbd failed: {why}"), "")
+            });
+        }
         (None, Advice::TooFewMeasurements) => {
             let advice = "repeat `quorate doctor --apply` when the ring has run that long, or \
                           choose a timeout with --token";
@@ -129,12 +138,12 @@ fn change(
             return Err(unchanged(&finding.what, finding.advice));
         }
     };
-    // Only a longer timeout can newly exceed the timeouts of sbd and the quorum device.
+    // Only a longer timeout can newly exceed that of the quorum device.
     if u64::from(timeout_ms) > measurements.timeout_ms
         && let Some(limit) = token::blocking_limit(facts, timeout_ms)
     {
         let why = format!(
-            "with {timeout_ms} ms, a new membership would take longer to form than sbd or the \
+            "with {timeout_ms} ms, a new membership would take longer to form than the \
              quorum device waits"
         );
         return Err(unchanged(&why, limit));
@@ -154,7 +163,7 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding
             "all nodes now use {timeout_ms} ms instead of {} ms; a failed node is detected \
              after {}",
             before.timeout_ms,
-            seconds(token::detection_ms(timeout_ms))
+            seconds(Timeouts::of_token(timeout_ms).detection)
         ),
     )];
     let removed = token::overridden_keys(facts).join(", ");
@@ -197,6 +206,10 @@ mod tests {
 
         fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
             self.set.push(timeout_ms);
+            Ok(())
+        }
+
+        fn adapt_fencing(&mut self) -> Result<(), String> {
             Ok(())
         }
     }
@@ -246,11 +259,11 @@ mod tests {
     }
 
     #[test]
-    fn the_watchdog_blocks_only_a_longer_timeout() {
-        let facts = Facts { sbd_watchdog_s: Some(5), ..facts(&conf(2, "")) };
+    fn a_foreign_quorum_device_blocks_only_a_longer_timeout() {
+        let facts = facts(&conf(2, "quorum {\ndevice {\nmodel: net\nsync_timeout: 5000\n}\n}\n"));
         let second = NodeReport::Measured(measurements(3000, 10));
         assert_eq!(run(&facts, Some(2500), second).0, [2500]);
         let (set, _, text) = run(&facts, Some(4000), second);
-        assert!(set.is_empty() && text.contains("SBD_WATCHDOG_TIMEOUT"), "{text}");
+        assert!(set.is_empty() && text.contains("sync_timeout"), "{text}");
     }
 }

@@ -4,6 +4,7 @@
 mod clock;
 mod configuration;
 mod disk;
+mod failover;
 mod fencing;
 mod key;
 mod names;
@@ -39,6 +40,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         version::check,
         peers::check,
         fencing::check,
+        failover::check,
         remote::check,
         problems::check,
     ]

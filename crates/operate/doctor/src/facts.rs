@@ -10,6 +10,7 @@ use cib::settings::{
 use corosync_client::measurements::Measurements;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
+use corosync_conf::timeouts::Timeouts;
 use status::coverage::Coverage;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -40,8 +41,12 @@ pub struct Facts {
     pub clock_synchronised: Option<bool>,
     /// Whether the host is a virtual machine.
     pub is_virtual: bool,
-    /// `SBD_WATCHDOG_TIMEOUT` in seconds, if the cluster uses sbd.
-    pub sbd_watchdog_s: Option<u64>,
+    /// sbd's watchdog timeout, if the cluster uses sbd.
+    pub sbd_watchdog_s: Option<u32>,
+    /// `msgwait` in the header of sbd's disk.
+    pub sbd_msgwait_s: Option<u32>,
+    /// Whether the client of the quorum device is Quorate's.
+    pub is_own_witness: bool,
     pub disks: Vec<Disk>,
     /// `None` unless SELinux is enforcing.
     pub selinux: Option<SelinuxLabel>,
@@ -124,6 +129,10 @@ pub struct Cluster {
     /// The options and fence device parameters whose values do not parse.
     pub invalid_values: Vec<InvalidValue>,
     pub nodes: Vec<String>,
+    /// `stonith-watchdog-timeout`.
+    pub watchdog_wait_ms: i64,
+    /// The fence devices that write to sbd's disks.
+    pub sbd_devices: Vec<String>,
     /// The Pacemaker Remote connections that the resources require.
     pub connections: Vec<Connection>,
     /// Why the Pacemaker Remote key is unusable. Only set if `connections` is not empty.
@@ -219,6 +228,14 @@ impl Facts {
     /// The size of the ring when all nodes are up.
     pub fn node_count(&self) -> usize {
         self.listed().len().max(self.engine.as_ref().map_or(0, |engine| engine.members.len()))
+    }
+
+    pub fn timeouts(&self) -> Option<Timeouts> {
+        self.map().map(|map| Timeouts::of_map(map, self.listed().len()))
+    }
+
+    pub fn has_witness(&self) -> bool {
+        self.text("quorum.device.model").is_some()
     }
 
     /// `totem.transport`, or its default.

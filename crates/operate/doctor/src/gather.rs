@@ -35,6 +35,7 @@ pub(crate) fn facts(config: &Path) -> Facts {
         addresses: Machine.addresses(),
         clock_synchronised: sys::clock_synchronised(),
         is_virtual: is_virtual(),
+        is_own_witness: paths::WITNESS_CREDENTIALS.path().exists(),
         disks: disks(),
         firewall: firewall(),
         selinux: selinux(),
@@ -65,8 +66,10 @@ pub(crate) fn facts(config: &Path) -> Facts {
     }
     facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.options.watchdog) {
-        facts.sbd_watchdog_s =
-            Some(sbd::configured_timeout().ms_or_default().unsigned_abs() / 1000);
+        let disk = sbd::disk_timeouts();
+        let configured_s = sbd::configured_timeout().seconds();
+        facts.sbd_watchdog_s = Some(disk.map_or(configured_s, |it| it.watchdog_s));
+        facts.sbd_msgwait_s = disk.map(|it| it.msgwait_s);
     }
     facts
 }
@@ -318,6 +321,17 @@ pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -
             .into_iter()
             .flat_map(|section| section.children_named("node"))
             .filter_map(|node| node.get("uname").map(str::to_owned))
+            .collect(),
+        watchdog_wait_ms: Values::without_rules(document)
+            .get(&cib::settings::FENCING_WATCHDOG_TIMEOUT)
+            .0,
+        sbd_devices: document
+            .descendants()
+            .filter(|it| it.name() == "primitive")
+            .filter(|it| {
+                it.get("type").is_some_and(|agent| status::coverage::SBD_AGENTS.contains(&agent))
+            })
+            .filter_map(|it| it.id().map(str::to_owned))
             .collect(),
         connections,
         remote_key_error: key.and_then(Result::err).map(|error| error.to_string()),

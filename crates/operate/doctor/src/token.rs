@@ -2,6 +2,8 @@
 
 pub use corosync_client::measurements::Measurements;
 
+use corosync_conf::timeouts::Timeouts;
+
 use crate::facts::Facts;
 
 /// The timeout for a LAN, and the shortest that is recommended.
@@ -19,8 +21,6 @@ pub(crate) const SAFETY_FACTOR: u64 = 4;
 const STEP_MS: u64 = 500;
 /// A shorter timeout is recommended only after the token was observed for at least this time.
 pub(crate) const OBSERVED_MIN_MS: u64 = 60_000;
-/// The default of `quorum.device.sync_timeout`.
-const SYNC_TIMEOUT_MS: u32 = 30_000;
 
 /// Settings that override a timer which is otherwise derived from the token timeout.
 pub const DERIVED_KEYS: [&str; 5] = [
@@ -104,27 +104,19 @@ pub(crate) fn worst(a: Measurements, b: Measurements) -> Measurements {
     }
 }
 
-/// The time from a failure to the new membership: the timeout plus the default `consensus`, which
-/// is 1.2 times the timeout.
-pub(crate) fn detection_ms(timeout_ms: u32) -> u64 {
-    u64::from(timeout_ms) * 11 / 5
-}
-
-/// Advice to raise the sbd or quorum device timeout, if one is too short for this token timeout.
-/// Both get no reply while a membership forms, and must not time out before it has formed.
+/// Advice to raise the timeout of `corosync-qdevice`, if it would run out before a membership has
+/// formed. `--apply` cannot change it.
 pub(crate) fn blocking_limit(facts: &Facts, timeout_ms: u32) -> Option<String> {
-    let detection = detection_ms(timeout_ms);
-    let sbd = facts.sbd_watchdog_s.map(|s| ("SBD_WATCHDOG_TIMEOUT", s.saturating_mul(1000)));
-    let device = facts.text("quorum.device.model").and(facts.map()).map(|map| {
-        let key = "quorum.device.sync_timeout";
-        (key, u64::from(map.get_u32(key).unwrap_or(SYNC_TIMEOUT_MS)))
-    });
-    let (name, limit) = [sbd, device].into_iter().flatten().find(|(_, ms)| *ms <= detection)?;
-    Some(format!(
-        "first raise {name} from {} to more than {} on all nodes",
-        seconds(limit),
-        seconds(detection)
-    ))
+    let detection = Timeouts::of_token(timeout_ms).detection;
+    let limit =
+        facts.timeouts().filter(|_| facts.has_witness() && !facts.is_own_witness)?.witness_sync;
+    (limit <= detection).then(|| {
+        format!(
+            "first raise quorum.device.sync_timeout from {} to more than {} on all nodes",
+            seconds(limit),
+            seconds(detection)
+        )
+    })
 }
 
 /// The [`DERIVED_KEYS`] that the configuration sets.
@@ -139,7 +131,8 @@ pub(crate) fn overridden_keys(facts: &Facts) -> Vec<&'static str> {
 }
 
 /// Formats milliseconds as `2.2 s`.
-pub(crate) fn seconds(ms: u64) -> String {
+pub(crate) fn seconds(ms: impl Into<u64>) -> String {
+    let ms = ms.into();
     format!("{}.{} s", ms / 1000, ms % 1000 / 100)
 }
 
@@ -191,18 +184,12 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn sbd_and_the_quorum_device_limit_the_timeout() {
-        let mut sbd = facts(&conf(3, ""));
-        assert_eq!(blocking_limit(&sbd, 30_000), None);
-        sbd.sbd_watchdog_s = Some(5);
-        assert_eq!(blocking_limit(&sbd, 2000), None);
-        assert_eq!(
-            blocking_limit(&sbd, 2500).unwrap(),
-            "first raise SBD_WATCHDOG_TIMEOUT from 5.0 s to more than 5.5 s on all nodes"
-        );
+    fn only_a_foreign_quorum_device_limits_the_timeout() {
+        assert_eq!(blocking_limit(&facts(&conf(3, "")), 30_000), None);
         let device = facts(&conf(2, "quorum {\ndevice {\nmodel: net\n}\n}\n"));
         assert_eq!(blocking_limit(&device, 13_500), None);
         assert!(blocking_limit(&device, 14_000).unwrap().contains("sync_timeout from 30.0 s"));
+        assert_eq!(blocking_limit(&Facts { is_own_witness: true, ..device }, 14_000), None);
     }
 
     #[test]

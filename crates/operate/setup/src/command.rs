@@ -12,7 +12,8 @@ use crate::remove::Progress;
 use crate::rotate::{self, Ring};
 use crate::witness;
 use crate::{
-    create, fence, imported, join, join_listener, machine, member, remote, remove, rename, units,
+    create, fence, imported, join, join_listener, machine, member, remote, remove, rename, sbd,
+    units,
 };
 
 pub(crate) fn command() -> Command {
@@ -74,8 +75,8 @@ pub(crate) fn command() -> Command {
             "test a fence device and add it, or suggest devices for this host",
         )
         .args([
-            operand("AGENT", "the fence agent; without it, devices are suggested"),
-            operands("NAME=VALUE", "its parameters; the VALUE - prompts for it"),
+            operand("AGENT", "a fence agent, `watchdog`, or `sbd` with 1 to 3 shared disks; without it, devices are suggested"),
+            operands("NAME=VALUE", "its parameters; NODE:NAME=VALUE is for one node, and the VALUE - prompts for it"),
             value(
                 "node",
                 'n',
@@ -83,6 +84,8 @@ pub(crate) fn command() -> Command {
                 "a node that it can fence, and its name on the device; repeat for each",
             ),
             value("name", ' ', "ID", "the resource id of the device"),
+            value("timeout", ' ', "SECONDS", "the limit for each call of a slow agent (default 60)"),
+            value("watchdog", ' ', "DEVICE|DRIVER", "for `watchdog` and `sbd`, which restart one node at a time (default: a hardware watchdog)"),
         ]),
         cli::command("add-witness", "get a deciding vote from a witness").args([
             operand("ADDRESS", "the host on which `quorate witness setup` has run").required(true),
@@ -97,6 +100,8 @@ pub(crate) fn command() -> Command {
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("door", "").hide(true),
+        cli::command("sbd-start", "").hide(true),
+        cli::command("sbd-restart", "").hide(true).arg(operand("SETTINGS", "").required(true)),
     ];
     cli::command("cluster", "create a cluster, and add or remove nodes")
         .before_help("Hosts join over TLS on TCP port 5405; ssh is not needed.")
@@ -125,6 +130,8 @@ struct Args {
     quiet: bool,
     nodes: Vec<String>,
     name: Option<String>,
+    timeout: Option<String>,
+    watchdog: Option<String>,
     remote: bool,
     from: Option<String>,
     token: Option<String>,
@@ -152,6 +159,8 @@ fn read_args(parsed: &Parsed) -> Args {
         quiet: parsed.has("quiet"),
         nodes: parsed.values("node").map(str::to_owned).collect(),
         name: parsed.value("name").map(str::to_owned),
+        timeout: parsed.value("timeout").map(str::to_owned),
+        watchdog: parsed.value("watchdog").map(str::to_owned),
         remote: parsed.has("remote"),
         from: parsed.value("from").map(str::to_owned),
         token: parsed.value("token").map(str::to_owned),
@@ -191,6 +200,9 @@ fn check_and_perform(args: &Args) -> i32 {
     }
     if args.remote && args.command != "join" {
         return usage_error("`--remote` can only be used with `join`");
+    }
+    if let Some(reason) = fence_usage_error(args).filter(|_| args.command == "add-fence") {
+        return usage_error(reason);
     }
     if !rustix::process::geteuid().is_root() {
         eprintln!("quorate cluster: permission denied; run this command as root");
@@ -251,6 +263,8 @@ fn perform(args: &Args) -> Result<(), String> {
             witness::add(&request).map(|done| println!("{done}"))
         }
         "remove-witness" => witness::remove().map(|done| println!("{done}")),
+        "sbd-start" => sbd::restart::before_start(),
+        "sbd-restart" => sbd::restart::perform(first),
         "member" => member::run(),
         _ => join_listener::run(),
     }
@@ -452,13 +466,39 @@ fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> 
     Ok(())
 }
 
+fn fence_usage_error(args: &Args) -> Option<&'static str> {
+    let is_seconds = |text: &String| text.parse().is_ok_and(|it: u32| (1..=86_400).contains(&it));
+    let words = Vec::from_iter(args.words.iter().map(String::as_str));
+    match words[..] {
+        ["sbd"] => Some("`sbd` needs a shared disk; without one, use `add-fence watchdog`"),
+        ["watchdog", _, ..] => Some("`watchdog` takes no arguments; name a device with --watchdog"),
+        ["watchdog"] if args.name.is_some() => Some("`watchdog` has no resource to name"),
+        ["sbd" | "watchdog", ..] => (!args.nodes.is_empty() || args.timeout.is_some())
+            .then_some("`watchdog` and `sbd` apply to all nodes; omit --node and --timeout"),
+        _ if args.watchdog.is_some() => {
+            Some("--watchdog can only be used with `watchdog` or `sbd`")
+        }
+        _ => (!args.timeout.iter().all(is_seconds))
+            .then_some("invalid --timeout: expected seconds from 1 to 86400"),
+    }
+}
+
 fn add_fence(args: &Args) -> Result<(), String> {
     let Some((agent, words)) = args.words.split_first() else {
         print!("{}", fence::propose());
         return Ok(());
     };
     let progress = |what: &str| println!("{what}");
-    let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), &progress)?;
+    if matches!(agent.as_str(), "watchdog" | "sbd") {
+        let (watchdog, name) = (args.watchdog.clone(), args.name.clone());
+        let disks = sbd::Disks::Set(words.to_vec());
+        return sbd::change(
+            &sbd::Request { disks, watchdog, name, ..Default::default() },
+            &progress,
+        );
+    }
+    let timeout_s = args.timeout.as_deref().and_then(|it| it.parse().ok());
+    let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), timeout_s, &progress)?;
     print!("{added}");
     Ok(())
 }

@@ -19,6 +19,8 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
+use crate::sbd;
+
 /// The name of the corosync process group (CPG).
 pub const GROUP: &[u8] = b"quorate-setup";
 /// How long the coordinator waits for the replies of one phase.
@@ -77,6 +79,14 @@ pub enum CommitMessage {
     NewWitness(Vec<SealedKey>),
     /// The sender has made the engines load the new key.
     KeyLoaded,
+    /// Asks all nodes about their sbd.
+    InspectSbd(sbd::Question),
+    /// The reply to the `InspectSbd` of the process with this node id and pid.
+    SbdReport(u32, u32, Box<sbd::Report>),
+    /// Asks the node with this id to restart with these settings of sbd, or without sbd.
+    RestartSbd(u32, Option<sbd::Settings>),
+    /// The reply to `RestartSbd`: the restart has begun, or why not.
+    SbdRestarts(Result<(), String>),
 }
 
 /// A key that is encrypted for the public key `to`, with the public key `from`.

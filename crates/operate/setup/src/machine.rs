@@ -130,7 +130,7 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
 pub(crate) fn check(files: &Files) -> Result<(), String> {
     proxmox::check_change(Some(&files.conf))?;
     make_log_folder(&files.conf)?;
-    if files.sbd.is_some() && !sbd::is_installed() {
+    if files.sbd.is_some() && !sbd::local::is_installed() {
         return Err("the cluster uses sbd, which is not installed: install the package sbd".into());
     }
     let mut parsed = parse::Parsed::default();
@@ -153,8 +153,8 @@ pub(crate) fn files_for_remote() -> Result<Files, String> {
 /// Reads the files that a new node needs.
 pub(crate) fn files() -> Result<Files, String> {
     let remote_key = REMOTE_KEY.path().exists().then(|| read(&REMOTE_KEY)).transpose()?;
-    let runs_sbd = units::systemctl(&["is-enabled", "--quiet", sbd::UNIT]).is_ok();
-    let sbd = runs_sbd.then(|| read(sbd::settings())).transpose()?;
+    let runs_sbd = sbd::local::is_enabled();
+    let sbd = runs_sbd.then(|| read(sbd::settings_path())).transpose()?;
     let conf = file::read()?;
     let path = key_path(&conf);
     // An unencrypted ring has no key.
@@ -176,7 +176,7 @@ fn stage(files: &Files) -> Result<FileTransaction, String> {
     if !files.ring_key.is_empty() {
         new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
     }
-    new_files.extend(files.sbd.as_ref().map(|text| NewFile::new(sbd::settings(), text, 0o644)));
+    new_files.extend(files.sbd.iter().flat_map(|text| sbd::restart::files(text)));
     new_files.extend(files.witness.as_deref().map(witness_file));
     if let Some(key) = &files.remote_key {
         new_files.extend(remote_key_files(REMOTE_KEY.path(), key));
@@ -279,7 +279,10 @@ fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Resul
     }
 }
 
-fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
+pub(crate) fn wait_until_online(
+    conf: &[u8],
+    is_interrupted: &dyn Fn() -> bool,
+) -> Result<(), String> {
     let own = name();
     let has_others = crate::nodes::from_conf(conf)?.len() > 1;
     let started = Instant::now();
@@ -314,7 +317,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
 }
 
 /// Removes the file if it exists, and staged copies that a killed command left in the same folder.
-fn remove_file(path: &str) -> Result<(), String> {
+pub(crate) fn remove_file(path: &str) -> Result<(), String> {
     if let Some(dir) = Path::new(path).parent() {
         files::remove_leftovers(dir);
     }
@@ -341,7 +344,8 @@ pub(crate) fn leave(
     proxmox::check_change(None)?;
     units::stop()?;
     on_resources_stopped()?;
-    if sbd::is_installed() {
+    if sbd::local::is_installed() {
+        remove_file(&base::paths::SBD_UNIT_ADDITION)?;
         units::systemctl(&["disable", "--quiet", sbd::UNIT])?;
     }
     let backup = back_up_cib()?;

@@ -1,7 +1,7 @@
 //! `quorate cluster member`, which `quorate-member.service` runs on every node. Does the I/O for
 //! [`crate::conf_commit::Participant`] and carries out requests to leave, to remove a node or to
 //! send the corosync statistics from which a token timeout is chosen ("measurements"). It also
-//! runs the witness's client.
+//! runs the witness's client, and reports on and restarts sbd.
 
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -15,9 +15,9 @@ use crate::conf_commit::{CommitMessage, Input, Output, Participant, Peer, Sealed
 use crate::files::{FileTransaction, NewFile};
 use crate::group::{Group, GroupEvent};
 use crate::key_exchange::Share;
-use crate::machine;
 use crate::message::Files;
 use crate::witness::voter::Voter;
+use crate::{machine, sbd};
 
 /// How often to check for failed background removals.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -157,6 +157,9 @@ pub(crate) fn run() -> Result<(), String> {
     let mut rotation: Option<Rotation> = None;
     let (failed, failures) = channel();
     let mut voter = Voter::default();
+    // The commands that have inspected sbd since the last restart began. Any other command does not
+    // know of that restart, and must not start a second one.
+    let mut informed: Vec<Peer> = Vec::new();
     loop {
         voter.update();
         let group_event = group.next(Some(Instant::now() + POLL_INTERVAL))?;
@@ -175,6 +178,20 @@ pub(crate) fn run() -> Result<(), String> {
             }
             Some(GroupEvent::Message(_, CommitMessage::RequestMeasurements)) => {
                 group.send(&CommitMessage::Measurements(doctor::measurements_keys()))?;
+            }
+            Some(GroupEvent::Message(from, CommitMessage::InspectSbd(question))) => {
+                informed.push(from);
+                let report = Box::new(sbd::local::report(&question));
+                group.send(&CommitMessage::SbdReport(from.node.0, from.pid, report))?;
+            }
+            Some(GroupEvent::Message(from, CommitMessage::RestartSbd(node, wanted))) => {
+                let is_informed = std::mem::take(&mut informed).contains(&from);
+                if NodeId(node) == own {
+                    group.send(&CommitMessage::SbdRestarts(match is_informed {
+                        true => sbd::restart::spawn(wanted.as_ref()),
+                        false => Err("another command is restarting a node".into()),
+                    }))?;
+                }
             }
             // A second command gets no share until the first has ended, and so fails.
             Some(GroupEvent::Message(coordinator, CommitMessage::RequestShare))
@@ -201,6 +218,7 @@ pub(crate) fn run() -> Result<(), String> {
                 perform(&mut group, &mut participant, &mut staged, rotation.as_ref(), input)?;
             }
             Some(GroupEvent::PeersLeft(peers)) => {
+                informed.retain(|peer| !peers.contains(peer));
                 for peer in peers {
                     let input = Input::PeerLeft(peer);
                     perform(&mut group, &mut participant, &mut staged, None, input)?;

@@ -12,7 +12,7 @@ use doctor::apply::{NodeReport, Nodes};
 
 use crate::conf_commit::CommitMessage;
 use crate::group::{Group, GroupEvent};
-use crate::{layout, nodes, remove};
+use crate::{layout, nodes, remove, sbd, witness};
 
 /// How long to wait for measurements. A node with an earlier release ignores the request, so it
 /// always causes the full wait.
@@ -56,7 +56,28 @@ impl Nodes for LiveNodes {
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
         let old = file::read()?;
         let new = layout::with_token(&old, timeout_ms).map_err(|error| error.to_string())?;
-        remove::change_and_reload(self.group()?, &old, &new, &[], &mut |_| Ok(()))?;
+        let new = witness::with_timeouts(&new, timeout_ms)?;
+        if !sbd::is_used() {
+            return self.install(&old, &new, timeout_ms);
+        }
+        // The restarts end the connection, and `sbd` makes its own.
+        self.0 = None;
+        let mut install = || LiveNodes::default().install(&old, &new, timeout_ms);
+        sbd::follow(&new, &mut install, &|step| eprintln!("{step}"))
+    }
+
+    fn adapt_fencing(&mut self) -> Result<(), String> {
+        self.0 = None;
+        if !sbd::is_used() {
+            return Ok(());
+        }
+        sbd::follow(&file::read()?, &mut || Ok(()), &|step| eprintln!("{step}"))
+    }
+}
+
+impl LiveNodes {
+    fn install(&mut self, old: &[u8], new: &[u8], timeout_ms: u32) -> Result<(), String> {
+        remove::change_and_reload(self.group()?, old, new, &[], &mut |_| Ok(()))?;
         // A reload reports only the local engine's result, so poll until all nodes use the timeout.
         let until = Instant::now() + RELOAD_TIMEOUT;
         let uses_it = |report: &NodeReport| match report {

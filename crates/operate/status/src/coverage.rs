@@ -22,6 +22,7 @@ mod text;
 mod watchdog;
 
 use devices::Devices;
+pub use devices::SBD_AGENTS;
 use watchdog::Watchdog;
 
 /// Whether a node can be fenced. A better answer sorts later.

@@ -23,6 +23,7 @@ enum Stage {
     /// A crmsh stage that is not needed, because hosts join over TLS.
     NotNeeded,
     Corosync,
+    Sbd,
     Cluster,
     Admin,
     Qdevice,
@@ -32,13 +33,13 @@ fn stage(word: &str) -> Result<Stage, String> {
     Ok(match word {
         "ssh" | "csync2" | "firewalld" => Stage::NotNeeded,
         "corosync" => Stage::Corosync,
+        "sbd" => Stage::Sbd,
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
         "qdevice" => Stage::Qdevice,
-        "sbd" | "ocfs2" | "gfs2" | "vgfs" => {
+        "ocfs2" | "gfs2" | "vgfs" => {
             return Err(format!(
-                "the stage {word} is not supported. For sbd, omit the stage and use -s DISK or -S. \
-                 Configure cluster file systems \
+                "the stage {word} is not supported. Configure cluster file systems \
                  as resources"
             ));
         }
@@ -71,6 +72,11 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         Some(Stage::Corosync) => require_stopped("corosync")
             .and_then(|()| draft(args))
             .and_then(|draft| create::write(&draft)),
+        Some(Stage::Sbd) if !wants_sbd(args) => {
+            return Err("the sbd stage requires -s or -S".into());
+        }
+        Some(Stage::Sbd) if create::is_running() => sbd::change(&sbd_request(args), &console::info),
+        Some(Stage::Sbd) => sbd::write(&sbd_request(args)),
         Some(Stage::Cluster) => require_stopped("cluster")
             .and_then(|()| create::start())
             .and_then(|()| set_defaults(location, args)),
@@ -165,35 +171,31 @@ fn wants_sbd(args: &Args) -> bool {
     args.sbd_diskless || !args.sbd_devices.is_empty()
 }
 
+fn sbd_request(args: &Args) -> sbd::Request {
+    sbd::Request {
+        disks: sbd::Disks::Set(args.sbd_devices.clone()),
+        watchdog: args.watchdog.clone(),
+        name: Some("stonith-sbd".into()),
+        ..sbd::Request::default()
+    }
+}
+
 fn with_sbd(draft: Draft, args: &Args) -> Result<Draft, String> {
     if !wants_sbd(args) {
         return Ok(draft);
     }
-    let wanted =
-        sbd::SbdOptions { devices: args.sbd_devices.clone(), watchdog: args.watchdog.clone() };
-    let confirm = |device: &str| {
-        console::warning(&format!("All data on {device} will be destroyed!"));
-        args.yes || console::confirm("Are you sure you wish to use this device", false)
-    };
-    Ok(Draft { sbd: Some(sbd::prepare(&wanted, &confirm)?), ..draft })
+    Ok(Draft { sbd: Some(sbd::prepare(&sbd_request(args), draft.conf.as_bytes())?), ..draft })
 }
 
 fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
-    let devices = args.sbd_devices.join(",");
-    let device =
-        format!("configure primitive stonith-sbd stonith:fence_sbd params devices={devices}");
-    let watchdog = format!(
-        "configure property stonith-enabled=true stonith-watchdog-timeout={}",
-        2 * sbd::WATCHDOG_TIMEOUT
-    );
     // Configure fencing first. While it is enabled without a device, a configuration that has
     // resources cannot be committed.
     let mut lines = Vec::new();
-    if !devices.is_empty() {
-        lines.extend([&device[..], "configure property stonith-enabled=true"]);
-    } else if args.sbd_diskless {
+    if args.sbd_diskless {
         console::warning("Without a disk, sbd requires at least three nodes or a quorum device");
-        lines.extend([&watchdog[..], "configure property stonith-timeout=60"]);
+    }
+    if wants_sbd(args) {
+        sbd::enable(&sbd_request(args))?;
     } else {
         console::warning(
             "Fencing is off (stonith-enabled=false), so a split network can destroy data: set up \

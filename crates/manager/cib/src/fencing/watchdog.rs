@@ -13,6 +13,20 @@ pub const ATTRIBUTE: &str = "#sbd";
 /// What sbd uses if `SBD_WATCHDOG_TIMEOUT` is not set.
 const DEFAULT_MS: i64 = 5000;
 
+/// A value in the text of sbd's configuration file. The last assignment wins.
+pub fn setting<'a>(settings: &'a str, name: &str) -> Option<&'a str> {
+    settings.trim_start_matches('\u{feff}').lines().rev().find_map(|line| {
+        let value = line.trim().strip_prefix(name)?.strip_prefix('=')?.split('#').next()?;
+        Some(value.trim().trim_matches(['"', '\'']))
+    })
+}
+
+/// The disks in the text of sbd's configuration file.
+pub fn disks(settings: &str) -> Vec<String> {
+    let list = setting(settings, "SBD_DEVICE").unwrap_or_default().split(';').map(str::trim);
+    list.filter(|disk| !disk.is_empty()).map(str::to_owned).collect()
+}
+
 /// The watchdog timeout from sbd's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum SbdTimeout {
@@ -35,13 +49,9 @@ impl SbdTimeout {
         }
     }
 
-    /// Reads the text of sbd's configuration file. The last assignment wins.
+    /// Reads the text of sbd's configuration file.
     pub fn of_settings(settings: &str) -> SbdTimeout {
-        let value = settings.trim_start_matches('\u{feff}').lines().rev().find_map(|line| {
-            let value = line.trim().strip_prefix("SBD_WATCHDOG_TIMEOUT=")?.split('#').next()?;
-            Some(value.trim().trim_matches(['"', '\'']))
-        });
-        SbdTimeout::read(value)
+        SbdTimeout::read(setting(settings, "SBD_WATCHDOG_TIMEOUT"))
     }
 
     /// Reads the timeout from the environment, which is loaded from sbd's configuration file.
@@ -57,9 +67,9 @@ impl SbdTimeout {
         }
     }
 
-    /// The recommended `stonith-watchdog-timeout` in seconds: twice this timeout.
-    pub fn recommended_s(&self) -> u64 {
-        self.ms_or_default().unsigned_abs().div_ceil(1000).max(1) * 2
+    /// As [`SbdTimeout::ms_or_default`], rounded up to seconds.
+    pub fn seconds(&self) -> u32 {
+        u32::try_from(self.ms_or_default().unsigned_abs().div_ceil(1000)).unwrap_or(u32::MAX)
     }
 
     /// How long a node with this setting waits for another node's watchdog; 0 means not at all. A

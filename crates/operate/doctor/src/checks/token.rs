@@ -1,5 +1,7 @@
 //! Compares the token timeout with the delays that the engine has measured.
 
+use corosync_conf::timeouts::Timeouts;
+
 use crate::facts::Facts;
 use crate::finding::Finding;
 use crate::token::{self, Advice, Measurements, OBSERVED_MIN_MS, SAFETY_FACTOR, seconds};
@@ -43,7 +45,7 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
         Advice::Shorten(ms) => {
             let what = format!(
                 "{measured}; with {ms} ms, a failed node is detected after {} instead of {}",
-                seconds(token::detection_ms(ms)),
+                seconds(Timeouts::of_token(ms).detection),
                 seconds(measurements.timeout_ms.saturating_add(measurements.consensus_ms))
             );
             let first = match measurements.observed_ms < 24 * HOUR_MS {
@@ -183,11 +185,9 @@ mod tests {
               trip 0.4 ms); with 1000 ms, a failed node is detected after 2.2 s instead of 8.0 s"]
         );
         assert!(found[0].advice.starts_with("wait until"), "{found:?}");
-        let mut slow = running(Some(measurements(1000, 600)));
-        slow.sbd_watchdog_s = Some(5);
+        let slow = running(Some(measurements(1000, 600)));
         let found = check(&slow);
         assert!(messages(&found)[0].starts_with("warning: the timeout of 1000 ms is 1.6 times"));
-        assert!(found[0].advice.starts_with("first raise SBD_WATCHDOG_TIMEOUT"), "{found:?}");
         assert!(found[0].advice.ends_with("sets 2500 ms on all nodes"), "{found:?}");
     }
 

@@ -3,14 +3,12 @@
 use std::fmt;
 
 use base::value::parse_bool;
+use corosync_conf::timeouts::RACE_DELAY_S as DELAY_S;
 use status::View;
 use status::coverage::{Coverage, Known, Risk, Verdict, coverage};
 use xml::Element;
 
 use super::device::Device;
-
-/// The delay that lets one of two nodes fence the other first, in seconds.
-const DELAY_S: u32 = 5;
 
 /// The new devices and the state of fencing with them.
 #[derive(Clone, PartialEq, Eq, Debug)]

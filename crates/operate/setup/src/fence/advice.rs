@@ -1,16 +1,6 @@
 //! Suggests fence devices for the hardware that was detected on a host. No I/O.
 
-use cib::fencing::watchdog::SbdTimeout;
-
 use super::host::{Bmc, Disk, Host, Kind};
-
-/// sbd's configuration on this host.
-#[derive(Clone, Debug)]
-pub struct SbdSettings {
-    /// The path of the file, which depends on the distribution.
-    pub file: &'static str,
-    pub timeout: SbdTimeout,
-}
 
 /// A fencing method and how to set it up.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,12 +11,12 @@ pub struct Proposal {
 }
 
 /// Returns the suitable methods, best first. `node` is the local node, `count` the number of nodes.
-pub fn proposals(host: &Host, node: &str, count: usize, sbd: &SbdSettings) -> Vec<Proposal> {
+pub fn proposals(host: &Host, node: &str, count: usize) -> Vec<Proposal> {
     let mut found = Vec::new();
     found.extend(host.bmc.map(|bmc| by_bmc(bmc, node)));
     found.extend(by_hypervisor(host, node));
-    found.extend(by_disk(&host.disks, host, sbd));
-    found.extend(by_watchdog(host, count, sbd));
+    found.extend(by_disk(&host.disks));
+    found.extend(by_watchdog(host, count));
     found
 }
 
@@ -42,12 +32,12 @@ fn by_bmc(bmc: Bmc, node: &str) -> Proposal {
     Proposal {
         description: format!(
             "This host has a management controller ({name}) that can power it off even if the \
-             operating system hangs. Run this once per node, with the address of that node's \
+             operating system hangs. Run this once, with the address of each node's \
              controller:"
         ),
         lines: vec![add_fence_command(
             agent,
-            &format!("--node {node} ip=ADDRESS username=USER password=- {more}"),
+            &format!("{node}:ip=ADDRESS NODE:ip=ADDRESS … username=USER password=- {more}"),
         )],
     }
 }
@@ -81,31 +71,11 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
     })
 }
 
-fn by_disk(disks: &[Disk], host: &Host, sbd: &SbdSettings) -> Option<Proposal> {
+fn by_disk(disks: &[Disk]) -> Option<Proposal> {
     let mut disks: Vec<&Disk> = disks.iter().collect();
     // Prefer a disk that is initialized for sbd, then the smallest: sbd needs only a megabyte.
     disks.sort_by_key(|disk| (!disk.is_sbd, disk.size));
     let disk = disks.first()?;
-    let watchdog =
-        host.watchdogs.iter().find(|watchdog| !watchdog.is_in_use).or(host.watchdogs.first());
-    let watchdog = watchdog.map_or("/dev/watchdog", |watchdog| watchdog.device.as_str());
-    let mut lines = vec![
-        format!(
-            "on every node, set SBD_DEVICE={} and SBD_WATCHDOG_DEV={watchdog} in {}",
-            disk.device, sbd.file
-        ),
-        "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
-        add_fence_command("fence_sbd", &format!("--node NODE … devices={}", disk.device)),
-    ];
-    if !disk.is_sbd {
-        lines.insert(
-            0,
-            format!(
-                "sbd -d {} create      # on one node only; destroys the data on the disk",
-                disk.device
-            ),
-        );
-    }
     let state = if disk.is_sbd { "has an sbd header" } else { "appears to be unused" };
     Some(Proposal {
         description: format!(
@@ -115,11 +85,11 @@ fn by_disk(disks: &[Disk], host: &Host, sbd: &SbdSettings) -> Option<Proposal> {
             disk.bus,
             disk.size >> 20
         ),
-        lines,
+        lines: vec![add_fence_command("sbd", &disk.device)],
     })
 }
 
-fn by_watchdog(host: &Host, count: usize, sbd: &SbdSettings) -> Option<Proposal> {
+fn by_watchdog(host: &Host, count: usize) -> Option<Proposal> {
     let watchdog =
         host.watchdogs.iter().find(|watchdog| !watchdog.is_software).or(host.watchdogs.first())?;
     let weak = if watchdog.is_software {
@@ -127,26 +97,15 @@ fn by_watchdog(host: &Host, count: usize, sbd: &SbdSettings) -> Option<Proposal>
     } else {
         ""
     };
-    let votes = if count < 3 { " It needs three nodes or a quorum device." } else { "" };
-    let wait_s = sbd.timeout.recommended_s();
+    let votes = if count < 3 { " It needs three nodes or a witness." } else { "" };
+    let option = if watchdog.is_software { " --watchdog softdog" } else { "" };
     Some(Proposal {
         description: format!(
             "A watchdog alone ({}, {}{weak}) can reset a node that has lost quorum, without any \
              other device.{votes}",
             watchdog.device, watchdog.identity
         ),
-        lines: vec![
-            format!(
-                "on every node, set SBD_WATCHDOG_DEV={} and SBD_WATCHDOG_TIMEOUT={} in {}",
-                watchdog.device,
-                wait_s / 2,
-                sbd.file
-            ),
-            "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
-            format!(
-                "crm configure property stonith-enabled=true stonith-watchdog-timeout={wait_s}"
-            ),
-        ],
+        lines: vec![format!("quorate cluster add-fence watchdog{option}")],
     })
 }
 
@@ -174,16 +133,13 @@ mod tests {
         Host { kind, instance: None, bmc: None, watchdogs: vec![], disks: vec![] }
     }
 
-    const SBD: SbdSettings =
-        SbdSettings { file: "/etc/sysconfig/sbd", timeout: SbdTimeout::Ms(15_000) };
-
     /// The agent in each proposal's last line, `quorate cluster add-fence AGENT …`.
     fn agents(host: &Host) -> Vec<String> {
         let last = |proposal: Proposal| {
             let words = proposal.lines.last()?.split(' ').map(str::to_owned).collect::<Vec<_>>();
             words.get(3).cloned()
         };
-        proposals(host, "m1", 3, &SBD).into_iter().filter_map(last).collect()
+        proposals(host, "m1", 3).into_iter().filter_map(last).collect()
     }
 
     #[test]
@@ -198,9 +154,9 @@ mod tests {
             |device: &str, size, is_sbd| Disk { device: device.into(), bus: "SAS", size, is_sbd };
         let disks = vec![disk("/dev/a", 1 << 40, false), disk("/dev/b", 1 << 30, true)];
         let shared = Host { disks, ..host(Kind::HyperV) };
-        assert_eq!(agents(&shared), ["fence_sbd"]);
+        assert_eq!(agents(&shared), ["sbd"]);
         assert!(
-            proposals(&shared, "m1", 2, &SBD)[0]
+            proposals(&shared, "m1", 2)[0]
                 .description
                 .starts_with("The disk /dev/b (SAS, 1024 MB) has")
         );
@@ -217,10 +173,9 @@ mod tests {
         };
         let host =
             Host { instance: Some("i-5".into()), watchdogs: vec![watchdog], ..host(Kind::Ec2) };
-        let found = proposals(&host, "m1", 2, &SBD);
+        let found = proposals(&host, "m1", 2);
         assert!(found[0].lines[0].contains("--node m1=i-5"), "{found:?}");
-        assert!(found[1].lines[0].ends_with("SBD_WATCHDOG_TIMEOUT=15 in /etc/sysconfig/sbd"));
-        assert!(found[1].lines[2].ends_with("stonith-watchdog-timeout=30"), "{found:?}");
+        assert_eq!(found[1].lines, ["quorate cluster add-fence watchdog --watchdog softdog"]);
         assert!(
             found[1].description.contains("if the kernel hangs")
                 && found[1].description.contains("three nodes")

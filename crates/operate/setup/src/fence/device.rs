@@ -45,7 +45,10 @@ pub struct Request {
     agent: String,
     /// The nodes that it fences, each with its name on the device if that differs.
     nodes: Vec<(String, Option<String>)>,
+    /// A name of the form `NODE:NAME` applies only to that node, which then gets its own resource.
     pub params: BTreeMap<String, String>,
+    /// The limit for each call of a slow agent.
+    pub timeout_s: Option<u32>,
 }
 
 /// A resource, as it is stored.
@@ -59,7 +62,7 @@ pub struct Device {
 }
 
 impl Request {
-    /// Parses the `NAME=VALUE` parameters in `words` and the `NODE[=ALIAS]` targets in `nodes`.
+    /// Parses the `[NODE:]NAME=VALUE` parameters in `words` and the `NODE[=ALIAS]` targets in `nodes`.
     /// `name` overrides the default resource id.
     pub fn read(
         agent: &str,
@@ -73,13 +76,18 @@ impl Request {
             Ok((name.to_owned(), value.to_owned()))
         };
         let params = words.iter().map(pair).collect::<Result<BTreeMap<_, _>, DeviceError>>()?;
-        let nodes: Vec<(String, Option<String>)> = nodes
+        let mut nodes: Vec<(String, Option<String>)> = nodes
             .iter()
             .map(|word| match word.split_once('=') {
                 Some((node, alias)) => (node.to_owned(), Some(alias.to_owned())),
                 None => (word.clone(), None),
             })
             .collect();
+        for (node, _) in words.iter().filter_map(|word| word.split('=').next()?.rsplit_once(':')) {
+            if nodes.iter().all(|(known, _)| known != node) {
+                nodes.push((node.to_owned(), None));
+            }
+        }
         if nodes.is_empty() {
             return Err(DeviceError::NoTargets);
         }
@@ -93,20 +101,22 @@ impl Request {
         let id = match (name, &nodes[..]) {
             (Some(name), _) => name.to_owned(),
             (None, [(node, None)]) => format!("fence-{node}"),
+            (None, [_, _, ..]) if params.keys().any(|name| name.contains(':')) => "fence".into(),
             _ => format!("fence-{short}"),
         };
-        Ok(Request { id, agent: agent.to_owned(), nodes, params })
+        Ok(Request { id, agent: agent.to_owned(), nodes, params, timeout_s: None })
     }
 
     /// Checks that the parameters and nodes exist.
     fn check(&self, meta: &Metadata, cib: &Element) -> Result<(), DeviceError> {
         let known = |name: &str| name.starts_with("pcmk_") || meta.parameter(name).is_some();
-        if let Some(name) = self.params.keys().find(|name| !known(name)) {
+        let mut given = self.params.keys().filter_map(|name| name.rsplit(':').next());
+        if let Some(name) = given.find(|name| !known(name)) {
             let names = meta.parameters.iter().map(|parameter| parameter.name.as_str());
             let near = base::spelling::nearest(name, names);
             return Err(DeviceError::UnknownParameter {
                 agent: self.agent.clone(),
-                name: name.clone(),
+                name: name.to_owned(),
                 hint: near.map_or(String::new(), |near| format!("; did you mean `{near}`?")),
             });
         }
@@ -117,10 +127,27 @@ impl Request {
         Ok(())
     }
 
-    /// The resources to add: one, or one for each node if a host map cannot hold a node's name on
-    /// the device.
+    /// The request for one node, with its own parameters.
+    fn only_for(&self, node: &(String, Option<String>)) -> Request {
+        let mut params = self.params.clone();
+        params.retain(|name, _| !name.contains(':'));
+        let own = self.params.iter().filter_map(|(name, value)| {
+            Some((name.strip_prefix(&node.0)?.strip_prefix(':')?.to_owned(), value.clone()))
+        });
+        params.extend(own);
+        let id =
+            if self.nodes.len() == 1 { self.id.clone() } else { format!("{}-{}", self.id, node.0) };
+        Request { id, nodes: vec![node.clone()], params, ..self.clone() }
+    }
+
+    /// The resources to add: one, or one for each node if nodes have their own parameters or a host
+    /// map cannot hold a node's name on the device.
     pub fn devices(&self, meta: &Metadata, cib: &Element) -> Result<Vec<Device>, DeviceError> {
         self.check(meta, cib)?;
+        if self.params.keys().any(|name| name.contains(':')) {
+            let each = self.nodes.iter().map(|node| self.only_for(node).devices(meta, cib));
+            return Ok(each.collect::<Result<Vec<_>, _>>()?.concat());
+        }
         let mut common = Device {
             id: self.id.clone(),
             agent: self.agent.clone(),
@@ -129,6 +156,10 @@ impl Request {
             capabilities: Capabilities::of(meta),
         };
         common.add_timeouts(meta, Values::without_rules(cib).get(&FENCING_TIMEOUT).as_secs());
+        let actions = ["monitor", "status", "list", "reboot", "off", "on"];
+        for (action, seconds) in actions.into_iter().zip(self.timeout_s.into_iter().cycle()) {
+            common.params.entry(format!("pcmk_{action}_timeout")).or_insert(seconds.to_string());
+        }
         let names =
             || self.nodes.iter().map(|(node, alias)| (node, alias.as_ref().unwrap_or(node)));
         let devices = if !names().all(|(_, name)| is_map_value(name)) {
@@ -218,11 +249,12 @@ impl Device {
                 set.with_child(pair.with("name", name).with("value", value))
             })
         };
+        let limit_s = self.parameters().timeout_s("monitor").unwrap_or(0).max(60);
         let monitor = Element::new("op")
             .with("id", format!("{}-monitor-60s", self.id))
             .with("name", "monitor")
             .with("interval", "60s")
-            .with("timeout", "60s");
+            .with("timeout", format!("{limit_s}s"));
         let mut params = self.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let mut primitive = Element::new("primitive")
             .with("id", &self.id)
@@ -233,7 +265,14 @@ impl Device {
         if self.capabilities.automatic {
             primitive.push(set("meta_attributes", &mut [("provides", "unfencing")].into_iter()));
         }
-        primitive.with_child(Element::new("operations").with_child(monitor))
+        let mut operations = Element::new("operations").with_child(monitor);
+        // A start calls the agent's `monitor`, and the default limit for it is 20 s.
+        if self.params.contains_key("pcmk_monitor_timeout") {
+            let start = Element::new("op").with("id", format!("{}-start-0", self.id));
+            let start = start.with("name", "start").with("interval", "0");
+            operations.push(start.with("timeout", format!("{limit_s}s")));
+        }
+        primitive.with_child(operations)
     }
 }
 
@@ -325,6 +364,17 @@ pub(super) mod tests {
             assert!(devices[1].parameters().lists("m2") && !devices[1].parameters().lists("m1"));
             assert_eq!(inputs(&devices)[3], format!("action=status\nnodename=m2\nplug={name}\n"));
         }
+    }
+
+    #[test]
+    fn nodes_with_their_own_parameters_get_their_own_devices() {
+        let mut wanted = request("m2:ip=b m1:ip=fe80::1 ip=c username=u", &[]).unwrap();
+        wanted.timeout_s = Some(90);
+        let devices = wanted.devices(&meta("", 20), &cib()).unwrap();
+        assert_eq!([&*devices[0].id, &*devices[1].id], ["fence-m2", "fence-m1"]);
+        assert!(devices[1].parameters().lists("m1") && !devices[1].parameters().lists("m2"));
+        assert_eq!(inputs(&devices)[2], "action=monitor\nip=fe80::1\nusername=u\n");
+        assert_eq!(devices[0].parameters().timeout_s("status"), Some(90));
     }
 
     #[test]

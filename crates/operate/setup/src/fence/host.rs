@@ -78,6 +78,11 @@ fn names(dir: &Path) -> Vec<String> {
 }
 
 impl Host {
+    /// Only the watchdogs, without reading any disk.
+    pub fn watchdogs(root: &Path) -> Vec<Watchdog> {
+        watchdogs(root)
+    }
+
     pub fn detect(root: &Path) -> Host {
         let dmi = |name: &str| read_text(&root.join("sys/class/dmi/id").join(name));
         let kind = kind(root, &dmi);
@@ -150,18 +155,26 @@ fn bus(root: &Path, name: &str) -> Option<&'static str> {
     }
     let place = dir.canonicalize().ok()?;
     let mut parts = place.iter().filter_map(|part| part.to_str());
-    parts.find_map(|part| {
-        let begins = |head: &str| {
-            let rest = part.strip_prefix(head);
-            rest.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
-        };
-        match () {
-            () if begins("session") => Some("iSCSI"),
-            () if begins("rport-") => Some("Fibre Channel"),
-            () if begins("end_device-") => Some("SAS"),
-            () => None,
-        }
-    })
+    parts
+        .find_map(|part| {
+            let begins = |head: &str| {
+                let rest = part.strip_prefix(head);
+                rest.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
+            };
+            match () {
+                () if begins("session") => Some("iSCSI"),
+                () if begins("rport-") => Some("Fibre Channel"),
+                () if begins("end_device-") => Some("SAS"),
+                () => None,
+            }
+        })
+        .or_else(|| {
+            // A guest cannot determine whether its hypervisor shares a disk with other guests.
+            let vendor = read_text(&dir.join("device/vendor"));
+            let is_virtual = ["vd", "xvd"].iter().any(|start| name.starts_with(start))
+                || ["QEMU", "VMware", "Msft", "VBOX"].contains(&vendor.as_str());
+            is_virtual.then_some("virtual")
+        })
 }
 
 fn disks(root: &Path) -> Vec<Disk> {

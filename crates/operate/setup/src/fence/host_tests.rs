@@ -68,6 +68,24 @@ fn the_firmware_names_the_hypervisor() {
 }
 
 #[test]
+fn blank_disks_of_a_hypervisor_are_detected() {
+    let tree = Tree::new(
+        "guest",
+        &[
+            ("sys/block/vda/size", "2"),
+            ("dev/vda", "XFSB"),
+            ("sys/block/vdb/size", "2"),
+            ("dev/vdb", "\0"),
+            ("sys/block/sda/size", "2"),
+            ("sys/block/sda/device/vendor", "VMware  \n"),
+            ("dev/sda", "\0"),
+        ],
+    );
+    let disks = Vec::from_iter(tree.detect().disks.into_iter().map(|disk| disk.device));
+    assert_eq!(disks, ["/dev/sda", "/dev/vdb"]);
+}
+
+#[test]
 fn a_servers_bmc_watchdogs_and_shared_disks_are_detected() {
     let remote = "sys/devices/pci0/host3/session1/target3/block";
     let tree = Tree::new(

@@ -31,7 +31,7 @@ const PROMPT_MARKER: &str = "-";
 /// The exit status of an agent's `status` action if the node is powered off.
 const OFF: i32 = 2;
 
-fn source() -> Result<Source, String> {
+pub(crate) fn source() -> Result<Source, String> {
     CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
         format!(
             "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on this host"
@@ -39,7 +39,7 @@ fn source() -> Result<Source, String> {
     })
 }
 
-fn read(source: &mut Source) -> Result<Element, String> {
+pub(crate) fn read(source: &mut Source) -> Result<Element, String> {
     source.document().map_err(|rc| {
         format!("cannot read the CIB: {rc}; check `systemctl status pacemaker` on this host")
     })
@@ -53,9 +53,7 @@ pub fn propose() -> String {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
     });
     let host = host::Host::detect(Path::new("/"));
-    let timeout = pacemaker_client::sbd::configured_timeout();
-    let sbd = advice::SbdSettings { file: crate::sbd::settings(), timeout };
-    let mut text = advice::text(&advice::proposals(&host, &machine::name(), count, &sbd));
+    let mut text = advice::text(&advice::proposals(&host, &machine::name(), count));
     let without = cib.as_ref().map(added::without_device).unwrap_or_default();
     if !without.is_empty() {
         text.push_str(&format!("Nodes without a fence device: {}\n", without.join(", ")));
@@ -79,13 +77,15 @@ fn prompt_secret(name: &str) -> Result<String, String> {
 }
 
 /// Tests a device and adds it to the cluster. The first four arguments are those of
-/// [`Request::read`]. `progress` is called for each test that passes. On failure, the configuration
+/// [`Request::read`]. `timeout_s` is the limit for each call of the agent.
+/// `progress` is called for each test that passes. On failure, the configuration
 /// is unchanged.
 pub fn add(
     agent: &str,
     words: &[String],
     nodes: &[String],
     name: Option<&str>,
+    timeout_s: Option<u32>,
     progress: &dyn Fn(&str),
 ) -> Result<Added, String> {
     let mut request =
@@ -94,8 +94,13 @@ pub fn add(
     let program = places.fence_agent(agent).ok_or_else(|| {
         format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
     })?;
-    let meta = run::metadata(&AgentName::new(Class::Stonith, None, agent), &places)
-        .map_err(|error| error.to_string())?;
+    request.timeout_s = timeout_s;
+    let limit = Duration::from_secs(timeout_s.unwrap_or(AGENT_TIMEOUT_S).into());
+    let meta = run::metadata_within(&AgentName::new(Class::Stonith, None, agent), &places, limit)
+        .map_err(|error| match error {
+        run::FetchError::TimedOut { .. } => format!("{error}; allow more with --timeout SECONDS"),
+        _ => error.to_string(),
+    })?;
     let mut source = source()?;
     let before = read(&mut source)?;
     // Report mistakes before asking for a password.
@@ -137,8 +142,7 @@ fn test(
         if matches!(ran.ended, Ended::TimedOut) {
             return Err(format!(
                 "{failure}: the agent did not finish within {limit_s} s; nothing was changed. Check \
-                 the device's address, or allow more time with pcmk_{}_timeout=SECONDS",
-                call.action
+                 the device's address, or allow more time with --timeout SECONDS"
             ));
         }
         if !passed {

@@ -14,7 +14,7 @@ use corosync_client::cmap::Cmap;
 use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QDEVICE_REGISTERED, Votequorum};
 use corosync_conf::file;
 use corosync_conf::text::{Conf, EditError};
-use witness::Timeouts;
+use corosync_conf::timeouts::Timeouts;
 use witness::wire::{Algorithm, Fault, Kind, Message, Tls};
 
 use super::settings::{Credentials, Device, is_configured, is_ours, last};
@@ -68,7 +68,7 @@ fn with_witness(old: &[u8], request: &Request, token_ms: u32) -> Result<(Vec<u8>
         return Err("a witness needs one vote for each node; remove quorum_votes".into());
     }
     edit(&mut conf, request, Timeouts::of_token(token_ms)).map_err(|error| error.to_string())?;
-    let device = Device::read(&conf)?.ok_or("corosync.conf has no section `quorum`")?;
+    let device = Device::read(&conf, 0)?.ok_or("corosync.conf has no section `quorum`")?;
     let count = conf.nodes().len();
     if device.client.algorithm == Algorithm::Ffsplit && count > 1 && count % 2 == 1 {
         return Err(format!(
@@ -106,6 +106,19 @@ fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), Ed
         conf.set(&format!("quorum.device.heuristics.exec_{number}"), command)?;
     }
     conf.update_two_node()
+}
+
+/// Gives the witness the timeouts for this token timeout. `corosync-qdevice` would not reload them.
+pub(crate) fn with_timeouts(text: &[u8], token_ms: u32) -> Result<Vec<u8>, String> {
+    let edit = || {
+        let (mut conf, timeouts) = (Conf::parse(text)?, Timeouts::of_token(token_ms));
+        if is_ours() && is_configured(text) {
+            conf.set("quorum.device.timeout", &timeouts.witness.to_string())?;
+            conf.set("quorum.device.sync_timeout", &timeouts.witness_sync.to_string())?;
+        }
+        Ok(conf.text())
+    };
+    edit().map_err(|error: EditError| error.to_string())
 }
 
 fn without_witness(old: &[u8]) -> Result<Vec<u8>, EditError> {

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use base::paths::WITNESS_CREDENTIALS;
 use corosync_conf::text::Conf;
+use corosync_conf::timeouts::{DEVICE_SYNC_TIMEOUT_MS, DEVICE_TIMEOUT_MS, Timeouts};
 use serde::{Deserialize, Serialize};
-use witness::Timeouts;
 use witness::client::{Settings, Tests};
 use witness::wire::{Algorithm, PORT, TieBreaker, Tls};
 
@@ -62,7 +62,8 @@ fn parsed<T>(
 
 impl Device {
     /// `None` if the file has no quorum device. The defaults are those of corosync-qdevice(8).
-    pub fn read(conf: &Conf) -> Result<Option<Device>, String> {
+    /// `watchdog_s` is the time that sbd needs to reset a node.
+    pub fn read(conf: &Conf, watchdog_s: u32) -> Result<Option<Device>, String> {
         if parsed(conf, "model", "net", |it| (it == "net").then_some(()))?.is_none() {
             return Ok(None);
         }
@@ -70,8 +71,9 @@ impl Device {
             let ms = |it: &str| it.parse().ok().filter(|ms| *ms > 0).map(Duration::from_millis);
             parsed(conf, key, "milliseconds", ms)
         };
-        let timeout = time("timeout")?.unwrap_or(Duration::from_secs(10));
-        let sync_timeout = time("sync_timeout")?.unwrap_or(Duration::from_secs(30));
+        let timeout = time("timeout")?.unwrap_or(Duration::from_millis(DEVICE_TIMEOUT_MS.into()));
+        let sync_timeout =
+            time("sync_timeout")?.unwrap_or(Duration::from_millis(DEVICE_SYNC_TIMEOUT_MS.into()));
         let algorithm = parsed(conf, "net.algorithm", "ffsplit or lms", |it| match it {
             "ffsplit" => Some(Algorithm::Ffsplit),
             "lms" => Some(Algorithm::Lms),
@@ -94,7 +96,6 @@ impl Device {
         let keeps_active =
             parsed(conf, "net.keep_active_partition_tie_breaker", "on or off", switch)?;
         let pairs = conf.pairs(&["quorum", "device", "heuristics"]).into_iter();
-        let token = last(conf, "totem.token").and_then(|it| it.parse().ok());
         let port = parsed(conf, "net.port", "a port", |it| it.parse().ok().filter(|it| *it > 0))?;
         Ok(Some(Device {
             host: last(conf, "quorum.device.net.host")
@@ -109,7 +110,7 @@ impl Device {
                 keeps_active: keeps_active.unwrap_or(true),
                 timeout,
                 settled: Duration::from_millis(
-                    Timeouts::of_token(token.unwrap_or(DEFAULT_TOKEN_MS)).settled_ms().into(),
+                    Timeouts::of_conf(conf).with_watchdog(watchdog_s).settled_ms().into(),
                 ),
                 tests: tests.unwrap_or(Tests::Services),
                 waits_for_all: last(conf, "quorum.wait_for_all").is_some_and(|it| it == "1"),
@@ -121,16 +122,13 @@ impl Device {
     }
 }
 
-/// Corosync's token timeout for two nodes.
-const DEFAULT_TOKEN_MS: u32 = 3000;
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn read(device: &str) -> Result<Option<Device>, String> {
         let text = format!("totem {{\ncluster_name: web\n}}\nquorum {{\n{device}}}\n");
-        Device::read(&Conf::parse(text.as_bytes()).unwrap())
+        Device::read(&Conf::parse(text.as_bytes()).unwrap(), 90)
     }
 
     #[test]
@@ -141,6 +139,7 @@ mod tests {
         let device = read(section).unwrap().unwrap();
         assert_eq!((device.port, &device.commands[..]), (5403, &["ping -c 1 gw".to_owned()][..]));
         let client = device.client;
+        assert_eq!(client.settled, Duration::from_secs(100));
         assert_eq!(
             (client.tie_breaker, client.tests),
             (TieBreaker::Node(2), Tests::Commands(None))

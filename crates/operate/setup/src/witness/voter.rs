@@ -81,7 +81,8 @@ fn read_wanted() -> Result<Option<Wanted>, String> {
     let names = crate::nodes::from_conf(&text)?.into_iter().map(|(id, name)| (id.0, name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
-    Ok(Device::read(&conf)?.map(|device| Wanted { device, credentials, nodes }))
+    let watchdog_s = crate::sbd::local::settings().reset_s();
+    Ok(Device::read(&conf, watchdog_s)?.map(|device| Wanted { device, credentials, nodes }))
 }
 
 fn run(first: Wanted, updates: &Receiver<Option<Wanted>>) -> Result<(), CsError> {

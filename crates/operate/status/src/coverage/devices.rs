@@ -17,7 +17,7 @@ use crate::problems::{Service, is_serving, services};
 /// they cut nothing off unless unfencing has registered it.
 const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
 /// Agents that leave a request on a disk, which only the target's sbd carries out.
-const SBD_AGENTS: [&str; 2] = ["fence_sbd", "external/sbd"];
+pub const SBD_AGENTS: [&str; 2] = ["fence_sbd", "external/sbd"];
 /// The agents, without `fence_`, of management controllers. They switch the host at `ip`, whichever
 /// node the target is.
 const CONTROLLER_AGENTS: &str = "alom amt amt_ws drac idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh \

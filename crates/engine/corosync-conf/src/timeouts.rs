@@ -1,0 +1,131 @@
+//! The timeouts that follow from the token timeout. Each must outlast the one before it.
+
+use totem::Config;
+
+use crate::cmap::{Map, Value};
+use crate::text::Conf;
+use crate::timing::Timing;
+
+/// The defaults of `quorum.device.timeout` and `quorum.device.sync_timeout`.
+pub const DEVICE_TIMEOUT_MS: u32 = 10_000;
+pub const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
+
+/// All are in milliseconds, except where the name says otherwise.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Timeouts {
+    pub token: u32,
+    /// From a failure to the new membership: the token timeout, and `consensus`.
+    pub detection: u32,
+    /// `quorum.device.timeout`. A client gives up its vote after this time without an answer. The
+    /// witness drops a silent client after 1.2 times as long.
+    pub witness: u32,
+    /// `quorum.device.sync_timeout`: how long a new membership waits for the witness.
+    pub witness_sync: u32,
+    /// sbd resets a node that has been blocked or without quorum for this long. A healthy node is
+    /// blocked during the detection and the wait for the witness.
+    pub watchdog_s: u32,
+}
+
+impl Timeouts {
+    /// The values to configure for this token timeout.
+    pub fn of_token(token: u32) -> Timeouts {
+        Timeouts::new(token, Config::default_consensus_ms(token), None)
+    }
+
+    /// The values that a configuration with `nodes` listed nodes has or needs. Without a witness,
+    /// the watchdog leaves room for one, so that adding it needs no restart.
+    pub fn of_map(map: &Map, nodes: usize) -> Timeouts {
+        let Timing { token, consensus, .. } = Timing::read(map, nodes);
+        let given = |key| map.get_u32(&format!("quorum.device.{key}")).filter(|ms| *ms > 0);
+        let device = map.get("quorum.device.model").map(|_| {
+            let sync = given("sync_timeout").unwrap_or(DEVICE_SYNC_TIMEOUT_MS);
+            (given("timeout").unwrap_or(DEVICE_TIMEOUT_MS), sync)
+        });
+        Timeouts::new(token, consensus, device)
+    }
+
+    /// As [`Timeouts::of_map`].
+    pub fn of_conf(conf: &Conf) -> Timeouts {
+        let totem = ["token", "token_coefficient", "consensus"].map(|key| format!("totem.{key}"));
+        let device = ["model", "timeout", "sync_timeout"].map(|key| format!("quorum.device.{key}"));
+        let mut map = Map::new();
+        for key in totem.iter().chain(&device) {
+            if let Some(text) = conf.get(key).ok().and_then(|mut all| all.pop()) {
+                map.put(key, text.parse().map_or_else(|_| Value::text(&text), Value::U32));
+            }
+        }
+        Timeouts::of_map(&map, conf.nodes().len())
+    }
+
+    fn new(token: u32, consensus: u32, device: Option<(u32, u32)>) -> Timeouts {
+        let detection = token.saturating_add(consensus);
+        // A busy witness must not lose its clients just because the ring is fast.
+        let derived = token.saturating_mul(2).clamp(3000, 150_000);
+        let (witness, witness_sync) = device.unwrap_or((derived, 2 * derived));
+        let watchdog_s = detection.saturating_add(witness_sync).div_ceil(1000) + 2;
+        Timeouts { token, detection, witness, witness_sync, watchdog_s }
+    }
+
+    /// With the timeout that sbd really uses, if that is longer.
+    pub fn with_watchdog(self, watchdog_s: u32) -> Timeouts {
+        Timeouts { watchdog_s: self.watchdog_s.max(watchdog_s), ..self }
+    }
+
+    /// After a partition has held the vote for this long, a watchdog has reset all other nodes.
+    pub fn settled_ms(&self) -> u32 {
+        self.watchdog_s.saturating_mul(1000).saturating_add(self.witness)
+    }
+}
+
+/// `stonith-watchdog-timeout` and sbd's `msgwait`: a lost node counts as reset after this time.
+pub fn reset_wait_s(watchdog_s: u32) -> u32 {
+    watchdog_s.saturating_mul(2)
+}
+
+/// The least `stonith-timeout`.
+pub fn fencing_s(reset_wait_s: u32) -> u32 {
+    (reset_wait_s.saturating_mul(3) / 2).max(60)
+}
+
+/// The fencing delay that lets one of two nodes fence the other first.
+pub const RACE_DELAY_S: u32 = 5;
+
+/// From a crash to the end of its fencing, at most. A node that rejoined earlier would be reported
+/// as fenced while it runs.
+pub fn rejoin_s(watchdog_s: u32) -> u32 {
+    reset_wait_s(watchdog_s).saturating_add(watchdog_s).saturating_add(RACE_DELAY_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_timeout_outlasts_the_one_before() {
+        for token in [100, 1000, 3650, 10_000, 60_000] {
+            let it = Timeouts::of_token(token);
+            let wait_s = reset_wait_s(it.watchdog_s);
+            assert!(it.witness_sync > it.witness * 6 / 5, "{it:?}");
+            assert!(it.watchdog_s * 1000 > it.detection + it.witness_sync, "{it:?}");
+            assert!(wait_s * 1000 > it.settled_ms() && fencing_s(wait_s) > wait_s, "{it:?}");
+        }
+        let lan = Timeouts::of_token(1000);
+        assert_eq!((lan.detection, lan.witness, lan.watchdog_s), (2200, 3000, 11));
+    }
+
+    #[test]
+    fn the_configured_values_count() {
+        let of = |totem: &str, device: &str| {
+            let nodes = "node {\n}\n".repeat(4);
+            let text =
+                format!("totem {{\n{totem}}}\nnodelist {{\n{nodes}}}\nquorum {{\n{device}}}\n");
+            Timeouts::of_conf(&Conf::parse(text.as_bytes()).unwrap())
+        };
+        assert_eq!(of("", ""), Timeouts::of_token(4300));
+        assert_eq!(of("token: 1000\ntoken_coefficient: 0\n", ""), Timeouts::of_token(1000));
+        let upstream = of("token: 1000\nconsensus: 5700\n", "device {\nmodel: net\n}\n");
+        assert_eq!((upstream.detection, upstream.watchdog_s), (8000, 40));
+        assert_eq!(upstream.with_watchdog(5).settled_ms(), 50_000);
+        assert_eq!(upstream.with_watchdog(60).settled_ms(), 70_000);
+    }
+}

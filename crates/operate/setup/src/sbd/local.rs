@@ -1,0 +1,276 @@
+//! Inspects this node's sbd, watchdog and disks, and initializes disks.
+
+use std::fs::{self, OpenOptions};
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
+use std::path::Path;
+
+use base::paths::{self, HostPath};
+use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run};
+use serde::{Deserialize, Serialize};
+
+use super::settings::{Settings, Watchdog};
+use super::{UNIT, options, restart};
+use crate::fence::host::{self, Host, has_sbd_header};
+use crate::units;
+
+/// The settings file's location depends on the distribution.
+static SETTINGS: [&HostPath; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
+pub(super) const SOFTDOG: &str = "softdog";
+/// sbd overwrites 511 sectors, which have up to 4 KB.
+const OVERWRITTEN: u64 = 4 << 20;
+
+/// What a node is asked to check.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Question {
+    pub disks: Vec<String>,
+    /// A device or a driver. By default, the one that sbd uses, or else a hardware watchdog.
+    pub watchdog: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum State {
+    NotInstalled,
+    Stopped,
+    /// It runs, but its settings have changed since its start, or it is not enabled.
+    Outdated,
+    Running,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Header {
+    pub uuid: String,
+    #[serde(with = "TimeoutsFields")]
+    pub timeouts: DiskTimeouts,
+    /// The nodes that have a slot.
+    pub nodes: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "DiskTimeouts")]
+struct TimeoutsFields {
+    watchdog_s: u32,
+    allocate_s: u32,
+    loop_s: u32,
+    msgwait_s: u32,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Report {
+    pub state: State,
+    pub settings: Settings,
+    pub has_agent: bool,
+    /// The watchdog that the question selects.
+    pub watchdog: Result<Watchdog, String>,
+    /// For each disk of the question, its header, or `None` if it is blank.
+    pub disks: Vec<Result<Option<Header>, String>>,
+    pub is_restarting: bool,
+    /// Why the last restart was taken back.
+    pub failure: Option<String>,
+    /// Whether the node has the votes of all nodes and of the witness.
+    pub has_all_votes: bool,
+}
+
+impl Report {
+    pub fn runs(&self) -> bool {
+        matches!(self.state, State::Running | State::Outdated)
+    }
+}
+
+/// The path of the settings file on this host. If none exists yet, it is in `/etc/default` if that
+/// folder exists, otherwise in `/etc/sysconfig`.
+pub fn settings_path() -> &'static str {
+    let existing = SETTINGS.into_iter().find(|place| place.path().exists());
+    let has_default = SETTINGS[0].path().parent().is_some_and(Path::exists);
+    existing.unwrap_or(SETTINGS[usize::from(!has_default)])
+}
+
+pub(crate) fn settings() -> Settings {
+    Settings::read(&fs::read(settings_path()).unwrap_or_default())
+}
+
+pub(crate) fn is_installed() -> bool {
+    Path::new(PROGRAM).exists()
+}
+
+pub(crate) fn is_enabled() -> bool {
+    units::systemctl(&["is-enabled", "--quiet", UNIT]).is_ok()
+}
+
+fn state() -> State {
+    let changed = |path: &str| fs::metadata(path).and_then(|it| it.modified()).ok();
+    match sbd::pid() {
+        None if is_installed() => State::Stopped,
+        None => State::NotInstalled,
+        Some(_) if changed(settings_path()) > changed(&paths::SBD_PID) || !is_enabled() => {
+            State::Outdated
+        }
+        Some(_) => State::Running,
+    }
+}
+
+pub(crate) fn report(question: &Question) -> Report {
+    // In this order, a restart that has just ended is reported with its result.
+    let is_restarting = restart::is_running();
+    let (state, settings) = (state(), settings());
+    let used = sbd::pid().map(|_| &settings.watchdog);
+    Report {
+        has_agent: agents::find::AgentDirs::system().fence_agent(options::AGENT).is_some(),
+        watchdog: watchdog(question.watchdog.as_deref(), used),
+        disks: question.disks.iter().map(|it| disk(it)).collect(),
+        is_restarting,
+        failure: restart::failure(),
+        has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
+        state,
+        settings,
+    }
+}
+
+pub(super) fn load(driver: &str) -> Result<(), String> {
+    run("modprobe", &["--", driver]).map(drop)
+}
+
+/// The device is never opened, because that would start its timer.
+fn watchdog(named: Option<&str>, used: Option<&Watchdog>) -> Result<Watchdog, String> {
+    if let Some(driver) = named.filter(|it| !it.starts_with('/')) {
+        load(driver)?;
+    }
+    let chosen = choose(&Host::watchdogs(Path::new("/")), named, used)?;
+    let device = Path::new(&chosen.device);
+    let name = device.canonicalize().ok().and_then(|it| Some(it.file_name()?.to_owned()));
+    let is_watchdog = name.is_some_and(|it| it.to_string_lossy().starts_with("watchdog"))
+        && fs::metadata(device).is_ok_and(|it| it.file_type().is_char_device());
+    is_watchdog.then(|| chosen.clone()).ok_or_else(|| {
+        format!("{} is not a watchdog; `ls /dev/watchdog*` lists them", chosen.device)
+    })
+}
+
+fn choose(
+    all: &[host::Watchdog],
+    named: Option<&str>,
+    used: Option<&Watchdog>,
+) -> Result<Watchdog, String> {
+    let find = |device: &str| {
+        let device = if device == "/dev/watchdog" { "/dev/watchdog0" } else { device };
+        all.iter().find(|it| it.device == device)
+    };
+    let is_taken =
+        |it: &host::Watchdog| it.is_in_use && used.and_then(|used| find(&used.device)) != Some(it);
+    let (device, driver) = match (named, used) {
+        (Some(device), _) if device.starts_with('/') => {
+            (device, used.filter(|it| it.device == device).and_then(|it| it.driver.as_deref()))
+        }
+        (None, Some(used)) => (&used.device[..], used.driver.as_deref()),
+        (driver, _) => {
+            let fitting = all.iter().filter(|it| it.is_software == (driver == Some(SOFTDOG)));
+            let found = fitting.min_by_key(|it| is_taken(it)).ok_or(
+                "no hardware watchdog was found. Name a device or a driver with --watchdog (crm: \
+                 -w). The driver softdog needs no hardware, but fails if the kernel hangs",
+            )?;
+            (&found.device[..], driver)
+        }
+    };
+    if find(device).is_some_and(is_taken) {
+        return Err(format!(
+            "another program uses the watchdog {device}. Stop it; for systemd, remove \
+             RuntimeWatchdogSec from /etc/systemd/system.conf"
+        ));
+    }
+    // No hardware makes the kernel load softdog at the next boot.
+    let driver = driver.or(find(device).filter(|it| it.is_software).map(|_| SOFTDOG));
+    Ok(Watchdog { device: device.into(), driver: driver.map(str::to_owned) })
+}
+
+fn disk(path: &str) -> Result<Option<Header>, String> {
+    let meta = fs::metadata(path).map_err(|error| {
+        format!("cannot use {path} for sbd: {error}; `ls /dev/disk/by-id` lists the disks")
+    })?;
+    if !meta.file_type().is_block_device() {
+        return Err(format!(
+            "{path} is not a block device; sbd needs a shared disk, such as /dev/disk/by-id/ID"
+        ));
+    }
+    if !has_sbd_header(Path::new(path)) {
+        return require_blank(path).map(|()| None);
+    }
+    let (uuid, timeouts) = sbd::header(path)?;
+    let slots = run(PROGRAM, &["-d", path, "list"])?;
+    let nodes = slots.lines().filter_map(|line| line.split_whitespace().nth(1));
+    Ok(Some(Header { uuid, timeouts, nodes: nodes.map(str::to_owned).collect() }))
+}
+
+/// The headers of this node's disks, as sbd prints them.
+pub fn dump_headers() -> Result<String, String> {
+    settings().disks.iter().map(|disk| run(PROGRAM, &["-d", disk, "dump"])).collect()
+}
+
+/// Some RAID and partition formats have their signature at the end of the disk.
+fn require_blank(path: &str) -> Result<(), String> {
+    let is_blank = || {
+        // The kernel refuses this for a disk that is mounted or part of another device.
+        let mut file = OpenOptions::new().read(true).custom_flags(libc::O_EXCL).open(path)?;
+        let size = file.seek(SeekFrom::End(0))?;
+        let mut bytes = Vec::new();
+        for start in [0, size.saturating_sub(OVERWRITTEN)] {
+            file.seek(SeekFrom::Start(start))?;
+            (&file).take(OVERWRITTEN).read_to_end(&mut bytes)?;
+        }
+        std::io::Result::Ok(bytes.iter().all(|byte| *byte == 0))
+    };
+    match is_blank() {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(format!(
+            "{path} holds data, which sbd would overwrite. Use a blank disk, or erase this one with \
+             `blkdiscard --force --zeroout {path}`"
+        )),
+        Err(error) => Err(format!("cannot check that {path} is unused: {error}")),
+    }
+}
+
+/// Writes a new header. This also removes all slots, which each running sbd then allocates again.
+pub(super) fn initialize(path: &str, timeouts: DiskTimeouts) -> Result<(), String> {
+    disk(path)?;
+    let DiskTimeouts { watchdog_s, allocate_s, loop_s, msgwait_s } = timeouts;
+    let [one, two, three, four] =
+        [watchdog_s, allocate_s, loop_s, msgwait_s].map(|s| s.to_string());
+    let args = ["-1", &one, "-2", &two, "-3", &three, "-4", &four, "-d", path, "create"];
+    run(PROGRAM, &args).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unused_hardware_watchdog_is_chosen_and_softdog_is_recorded() {
+        let watchdog = |number: u8, is_software, is_in_use| host::Watchdog {
+            device: format!("/dev/watchdog{number}"),
+            identity: String::new(),
+            is_software,
+            is_in_use,
+        };
+        let all = [watchdog(0, false, true), watchdog(1, true, false), watchdog(2, false, false)];
+        let chosen = |device: &str, driver: Option<&str>| {
+            Ok(Watchdog { device: device.into(), driver: driver.map(str::to_owned) })
+        };
+        assert_eq!(choose(&all, None, None), chosen("/dev/watchdog2", None));
+        for named in [SOFTDOG, "/dev/watchdog1"] {
+            assert_eq!(choose(&all, Some(named), None), chosen("/dev/watchdog1", Some(SOFTDOG)));
+        }
+        assert!(choose(&all[..2], None, None).unwrap_err().starts_with("another program"));
+        assert!(choose(&all[1..2], None, None).unwrap_err().starts_with("no hardware"));
+        let used = chosen("/dev/watchdog", None);
+        assert_eq!(choose(&all, None, used.as_ref().ok()), used);
+    }
+
+    #[test]
+    fn data_at_either_end_of_a_disk_is_found() {
+        use std::os::unix::fs::FileExt as _;
+        for (at, is_blank) in [(0, false), (3 << 20, false), (8 << 20, true), (15 << 20, false)] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            file.as_file().set_len(16 << 20).unwrap();
+            file.as_file().write_all_at(b"x", at).unwrap();
+            assert_eq!(require_blank(file.path().to_str().unwrap()).is_ok(), is_blank, "{at}");
+        }
+    }
+}

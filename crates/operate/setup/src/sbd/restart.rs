@@ -1,0 +1,128 @@
+//! Restarts this node's cluster services with other sbd settings. sbd starts and stops only
+//! together with corosync, and so does `quorate-member`. The work therefore has its own unit.
+
+use std::fs;
+use std::time::Duration;
+
+use base::paths::{SBD_FAILURE, SBD_UNIT_ADDITION};
+use corosync_conf::{file, timeouts};
+use pacemaker_client::sbd::run;
+
+use super::UNIT;
+use super::local::{self, settings_path};
+use super::settings::Settings;
+use crate::files::{FileTransaction, NewFile};
+use crate::{machine, units};
+
+const JOB: &str = "quorate-sbd-restart.service";
+const QUORATE: &str = "/usr/bin/quorate";
+const COROSYNC: &str = "corosync.service";
+const PACEMAKER: &str = "pacemaker.service";
+/// systemd's default limit for the start of a unit.
+const START_TIMEOUT_S: u32 = 90;
+
+pub(super) fn is_running() -> bool {
+    units::is_active(JOB)
+}
+
+pub(super) fn failure() -> Option<String> {
+    fs::read_to_string(SBD_FAILURE.path()).ok()
+}
+
+/// Starts the unit that runs [`perform`]. `None` disables sbd.
+pub(crate) fn spawn(wanted: Option<&Settings>) -> Result<(), String> {
+    machine::remove_file(&SBD_FAILURE)?;
+    let text = serde_json::to_string(&wanted).map_err(|error| error.to_string())?;
+    let args = ["--quiet", "--collect", "--unit", JOB, QUORATE, "cluster", "sbd-restart", &text];
+    run("systemd-run", &args).map(drop)
+}
+
+/// `quorate cluster sbd-restart SETTINGS`.
+pub(crate) fn perform(text: &str) -> Result<(), String> {
+    let wanted: Option<Settings> = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    restart(wanted.as_ref()).or_else(|why| {
+        let file = NewFile::new(SBD_FAILURE.path(), why.as_bytes(), 0o644);
+        FileTransaction::stage(&[file])?.apply()?.commit();
+        Err(why)
+    })
+}
+
+fn restart(wanted: Option<&Settings>) -> Result<(), String> {
+    let old = fs::read(settings_path()).unwrap_or_default();
+    let new_files = match wanted {
+        Some(settings) => files(&settings.written_to(&old)),
+        None => vec![NewFile::new(format!("{}.bak", settings_path()), &old, 0o644)],
+    };
+    let change = FileTransaction::stage(&new_files)?;
+    let (ran, others) = (pacemaker_client::sbd::pid().is_some(), dependents()?);
+    let started = stop().and_then(|()| {
+        let change = change.apply()?;
+        // The files are restored only after sbd has stopped again.
+        start(wanted.is_some(), &others).inspect_err(|_| drop(stop()))?;
+        change.commit();
+        Ok(())
+    });
+    if let Err(why) = started {
+        return Err(match start(ran, &others) {
+            Ok(()) => format!("{why}. The node runs with its previous settings"),
+            Err(second) => format!("{why}. The previous settings failed, too: {second}"),
+        });
+    }
+    if wanted.is_none() {
+        machine::remove_file(settings_path())?;
+        machine::remove_file(&SBD_UNIT_ADDITION)?;
+    }
+    Ok(())
+}
+
+/// The other running units that systemd stops together with corosync.
+fn dependents() -> Result<Vec<String>, String> {
+    let args = ["show", "--value", "--property=RequiredBy,BoundBy,ConsistsOf", COROSYNC];
+    let names = run("systemctl", &args)?;
+    let is_other = |unit: &&str| ![UNIT, PACEMAKER].contains(unit) && units::is_active(unit);
+    Ok(names.split_whitespace().filter(is_other).map(str::to_owned).collect())
+}
+
+fn stop() -> Result<(), String> {
+    units::systemctl(&["stop", PACEMAKER])?;
+    units::systemctl(&["stop", COROSYNC])
+}
+
+fn start(with_sbd: bool, others: &[String]) -> Result<(), String> {
+    // This also makes systemd read the addition to the unit.
+    units::systemctl(&[if with_sbd { "enable" } else { "disable" }, "--quiet", UNIT])?;
+    // Clear systemd's start rate limit after earlier failures.
+    let _ = units::systemctl(&["reset-failed", UNIT, COROSYNC, PACEMAKER]);
+    let all = [COROSYNC, PACEMAKER].into_iter().chain(others.iter().map(String::as_str));
+    units::systemctl(&Vec::from_iter(["start"].into_iter().chain(all)))
+        .map_err(|why| format!("{why} `journalctl -u sbd -u corosync` there says why"))?;
+    machine::wait_until_online(&file::read()?, &|| false)
+}
+
+/// The settings file with this text, and the addition to sbd's unit that runs [`before_start`].
+pub(crate) fn files(text: &[u8]) -> Vec<NewFile> {
+    let limit_s =
+        timeouts::rejoin_s(Settings::read(text).reset_s()).saturating_add(START_TIMEOUT_S);
+    let addition = format!(
+        "# Written by Quorate: loads the watchdog's driver, and delays the start after a boot until\n\
+         # the other nodes have finished fencing this one.\n\
+         [Service]\nExecStartPre=-{QUORATE} cluster sbd-start\nTimeoutStartSec={limit_s}\n"
+    );
+    vec![
+        NewFile::new(settings_path(), text, 0o644),
+        NewFile::new(SBD_UNIT_ADDITION.path(), addition.as_bytes(), 0o644),
+    ]
+}
+
+/// `quorate cluster sbd-start`. Unlike `SBD_DELAY_START`, it does not delay an orderly restart.
+pub(crate) fn before_start() -> Result<(), String> {
+    let settings = local::settings();
+    let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec;
+    let left_s = u64::from(timeouts::rejoin_s(settings.reset_s()));
+    let left_s = left_s.saturating_sub(uptime.unsigned_abs());
+    if left_s > 0 {
+        println!("waiting {left_s} s, in case the other nodes are still fencing this one");
+        std::thread::sleep(Duration::from_secs(left_s));
+    }
+    settings.watchdog.driver.as_deref().map_or(Ok(()), local::load)
+}
