@@ -23,6 +23,7 @@ pub(crate) enum Action {
     Ra(RaCmd),
     Resource(ResourceCmd),
     Root(RootCmd),
+    Sbd(SbdCmd),
     Script(ScriptCmd),
     Services(ServicesCmd),
     Site(SiteCmd),
@@ -246,6 +247,14 @@ pub(crate) enum RootCmd {
     Report,
     Status,
     Verify,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SbdCmd {
+    Configure,
+    Device,
+    Purge,
+    Status,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
