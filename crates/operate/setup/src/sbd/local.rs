@@ -208,7 +208,14 @@ pub fn dump_headers() -> Result<String, String> {
 fn require_blank(path: &str) -> Result<(), String> {
     let is_blank = || {
         // The kernel refuses this for a disk that is mounted or part of another device.
-        let mut file = OpenOptions::new().read(true).custom_flags(libc::O_EXCL).open(path)?;
+        let claim =
+            || OpenOptions::new().read(true).custom_flags(libc::O_EXCL).open(path).map(drop);
+        claim().or_else(|_| {
+            // Another program may have been making the same check.
+            std::thread::sleep(std::time::Duration::from_millis(200));
+            claim()
+        })?;
+        let mut file = fs::File::open(path)?;
         let size = file.seek(SeekFrom::End(0))?;
         let mut bytes = Vec::new();
         for start in [0, size.saturating_sub(OVERWRITTEN)] {
