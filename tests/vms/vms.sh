@@ -9,7 +9,7 @@
 #   events v1             prints "TIME EVENT": power on, power off, reset, watchdog
 #
 # The IPMI controller of vN is at 10.98.0.20N, with the user ha and the password secret.
-# In /dev/disk/by-id, each machine has a disk virtio-own, and all have the same virtio-shared.
+# In /dev/disk/by-id, each machine has a disk virtio-own, and all have the same virtio-shared and virtio-sbd.
 
 vms_scripts=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 export VMS_ACCEL=${ACCEL:--accel tcg -cpu Westmere}
@@ -44,7 +44,7 @@ vms_begin() {
     ip link set lo up
     ip link add lan address 52:54:00:98:00:fe up type bridge &&
         ip address add 10.98.0.254/24 dev lan &&
-        truncate -s 512M "$vms/shared" || return
+        truncate -s 512M "$vms/shared" && truncate -s 8M "$vms/sbd" || return
     for n in $(seq "$2"); do
         mkdir "$vms/v$n" &&
             qemu-img create -q -f qcow2 -F raw -b "$VMS_IMAGE/disk" "$vms/v$n/root" &&
