@@ -130,7 +130,7 @@ mod tests {
                       id='i'><nvpair id='p' name='pcmk_delay_base' value='n1:5s'/>\
                       </instance_attributes></primitive>";
         let found = findings("", "", device, (21, Some(20)));
-        assert!(found[0].starts_with("problem: sbd's msgwait of 20 s"), "{found:?}");
+        assert!(found[0].starts_with("PROBLEM: sbd's msgwait of 20 s"), "{found:?}");
         assert!(found[1].contains("delay 5.0 s + wait for the reset 20.0 s = 31.6 s"), "{found:?}");
     }
 }

@@ -215,15 +215,27 @@ fn write_headers(disks: &[String], wanted: DiskTimeouts, progress: Progress) -> 
     Ok(())
 }
 
-fn plan(request: &Request, derived: &Timeouts) -> Result<(Plan, Vec<(String, Report)>), String> {
-    let mut first = reports(&Question::default())?;
-    if first.iter().any(|(_, it)| it.is_restarting) {
-        first = retry(READY_TIMEOUT, || {
-            let all = reports(&Question::default())?;
-            let busy = all.iter().find(|(_, it)| it.is_restarting).map(|(name, _)| name.clone());
-            busy.map_or(Ok(all), |name| Err(format!("{name} is still restarting")))
-        })?;
-    }
+/// The reports, once a restart that an interrupted command began has ended.
+fn settled_reports(progress: Progress) -> Result<Vec<(String, Report)>, String> {
+    let attempt = || {
+        let all = reports(&Question::default())?;
+        let busy = all.iter().find(|(_, it)| it.is_restarting).map(|(name, _)| name.clone());
+        busy.map_or(Ok(all), |name| Err(format!("{name} is still restarting")))
+    };
+    // Without corosync on this node, there is nothing to wait for.
+    Group::join()?;
+    attempt().or_else(|_| {
+        progress(&format!("waiting up to {} s for all nodes", READY_TIMEOUT.as_secs()));
+        retry(READY_TIMEOUT, attempt)
+    })
+}
+
+fn plan(
+    request: &Request,
+    derived: &Timeouts,
+    progress: Progress,
+) -> Result<(Plan, Vec<(String, Report)>), String> {
+    let first = settled_reports(progress)?;
     let (disks, cib) = (request.disks(&first)?, read_cib()?);
     if request.disks == Disks::Set(Vec::new()) {
         let policy = Values::without_rules(&cib).get(&NO_QUORUM_POLICY);
@@ -271,7 +283,7 @@ fn perform(plan: &Plan, reports: &Reports, progress: Progress) -> Result<(), Str
 
 /// Sets sbd up, or changes it. Nodes whose settings change restart, one at a time.
 pub fn change(request: &Request, progress: Progress) -> Result<(), String> {
-    let (plan, reports) = plan(request, &timeouts_of(&file::read()?)?)?;
+    let (plan, reports) = plan(request, &timeouts_of(&file::read()?)?, progress)?;
     for (node, settings) in &plan.restarts {
         let is_software = settings.watchdog.driver.as_deref() == Some(SOFTDOG);
         let weak = if is_software { ", which fails if the kernel hangs" } else { "" };
@@ -299,18 +311,17 @@ pub(crate) fn follow(
     progress: Progress,
 ) -> Result<(), String> {
     let (request, new) = (Request::default(), timeouts_of(conf)?);
+    let (plan, reports) = plan(&request, &new, progress)?;
     if new.watchdog_s > timeouts_of(&file::read()?)?.watchdog_s {
-        let (plan, reports) = plan(&request, &new)?;
         return perform(&plan, &reports, progress).and_then(|()| install().map_err(unfinished));
     }
-    let (plan, reports) = plan(&request, &new)?;
     install()?;
     perform(&plan, &reports, progress)
 }
 
 /// Stops using sbd.
 pub fn purge(progress: Progress) -> Result<(), String> {
-    let reports = reports(&Question::default())?;
+    let reports = settled_reports(progress)?;
     let running = Vec::from_iter(reports.iter().filter(|(_, it)| it.runs()).map(|(name, _)| name));
     let (before, mut after) = (read_cib()?, read_cib()?);
     options::remove(&mut after)?;

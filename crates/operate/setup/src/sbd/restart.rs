@@ -95,7 +95,7 @@ fn start(with_sbd: bool, others: &[String]) -> Result<(), String> {
     let _ = units::systemctl(&["reset-failed", UNIT, COROSYNC, PACEMAKER]);
     let all = [COROSYNC, PACEMAKER].into_iter().chain(others.iter().map(String::as_str));
     units::systemctl(&Vec::from_iter(["start"].into_iter().chain(all)))
-        .map_err(|why| format!("{why} `journalctl -u sbd -u corosync` there says why"))?;
+        .map_err(|why| format!("{why} (`journalctl -u sbd -u corosync` says why)"))?;
     machine::wait_until_online(&file::read()?, &|| false)
 }
 
