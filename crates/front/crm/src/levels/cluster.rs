@@ -62,7 +62,7 @@ pub(crate) const CLUSTER: Level = Level {
             "init",
             Action::Cluster(ClusterCmd::Init),
             "[-y] [-n NAME] [-i INTERFACE]... [-M] [-t TRANSPORT] [-I] [-A ADMIN-IP] [-s DISK]... [-S] [-w WATCHDOG] [-N NODE]... [-g DISK | -o DISK]... [-C] [-m FOLDER] [STAGE]",
-            "Initializes a new HA cluster (stages: corosync, cluster, admin, qdevice, gfs2, ocfs2)",
+            "Initializes a new HA cluster (stages: corosync, sbd, cluster, admin, qdevice, gfs2, ocfs2)",
             &[Nothing],
         ),
         command(
