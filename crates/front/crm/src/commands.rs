@@ -16,12 +16,14 @@ pub(crate) enum Action {
     Configure(ConfigureCmd),
     Corosync(CorosyncCmd),
     History(HistoryCmd),
+    Link(LinkCmd),
     Maintenance(MaintenanceCmd),
     Node(NodeCmd),
     Options(OptionsCmd),
     Ra(RaCmd),
     Resource(ResourceCmd),
     Root(RootCmd),
+    Sbd(SbdCmd),
     Script(ScriptCmd),
     Services(ServicesCmd),
     Site(SiteCmd),
@@ -131,6 +133,14 @@ pub(crate) enum CorosyncCmd {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LinkCmd {
+    Add,
+    Remove,
+    Show,
+    Update,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HistoryCmd {
     Detail,
     Events,
@@ -237,6 +247,14 @@ pub(crate) enum RootCmd {
     Report,
     Status,
     Verify,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SbdCmd {
+    Configure,
+    Device,
+    Purge,
+    Status,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -98,6 +98,10 @@ const EXAMPLES: &[&str] = &[
     "corosync diff",
     "corosync edit",
     "corosync get totem.token",
+    "corosync link add node1=10.0.1.11 node2=10.0.1.12",
+    "corosync link remove 1",
+    "corosync link show",
+    "corosync link update 1 options knet_link_priority=10",
     "corosync log",
     "corosync pull node1",
     "corosync push",
@@ -193,6 +197,11 @@ const EXAMPLES: &[&str] = &[
     "resource unmanage web",
     "resource untrace web",
     "resource utilization web set memory 1024",
+    // sbd
+    "sbd configure watchdog-timeout=30",
+    "sbd device add /dev/disk/by-id/wwn-0x5001",
+    "sbd purge",
+    "sbd status",
     // script
     "script json '[\"list\"]'",
     "script list",

@@ -12,17 +12,19 @@ mod maintenance;
 mod node;
 mod ra;
 mod resource;
+mod sbd;
 mod shadow;
 mod small;
 
 pub(crate) use cluster::CLUSTER;
 use configure::CONFIGURE;
-use corosync::COROSYNC;
+use corosync::{COROSYNC, LINK};
 use history::HISTORY;
 use maintenance::MAINTENANCE;
 use node::NODE;
 use ra::RA;
 use resource::RESOURCE;
+use sbd::SBD;
 use shadow::{CIB, CIBSTATUS};
 use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
 
@@ -155,6 +157,7 @@ pub const ROOT: Level = Level {
         "options",
         "ra",
         "resource",
+        "sbd",
         "script",
         "site",
     ],
@@ -163,7 +166,7 @@ pub const ROOT: Level = Level {
 /// The level that prints the last incident when it is entered.
 pub const HISTORY_NAME: &str = HISTORY.name;
 
-pub const ALL: [&Level; 16] = [
+pub const ALL: [&Level; 18] = [
     &ASSIST,
     &CIB,
     &CIBSTATUS,
@@ -171,11 +174,13 @@ pub const ALL: [&Level; 16] = [
     &CONFIGURE,
     &COROSYNC,
     &HISTORY,
+    &LINK,
     &MAINTENANCE,
     &NODE,
     &OPTIONS,
     &RA,
     &RESOURCE,
+    &SBD,
     &SCRIPT,
     &SITE,
     &TEMPLATE,

@@ -7,6 +7,7 @@ use setup::create::{self, Draft};
 use setup::finding::{self, Level};
 use setup::sbd;
 
+use super::file_system::Kind;
 use super::options::Args;
 use crate::console;
 use crate::nodes;
@@ -23,25 +24,23 @@ enum Stage {
     /// A crmsh stage that is not needed, because hosts join over TLS.
     NotNeeded,
     Corosync,
+    Sbd,
     Cluster,
     Admin,
     Qdevice,
+    FileSystem(Kind),
 }
 
 fn stage(word: &str) -> Result<Stage, String> {
     Ok(match word {
         "ssh" | "csync2" | "firewalld" => Stage::NotNeeded,
         "corosync" => Stage::Corosync,
+        "sbd" => Stage::Sbd,
         "cluster" => Stage::Cluster,
         "admin" => Stage::Admin,
         "qdevice" => Stage::Qdevice,
-        "sbd" | "ocfs2" | "gfs2" | "vgfs" => {
-            return Err(format!(
-                "the stage {word} is not supported. For sbd, omit the stage and use -s DISK or -S. \
-                 Configure cluster file systems \
-                 as resources"
-            ));
-        }
+        "gfs2" => Stage::FileSystem(Kind::Gfs2),
+        "ocfs2" | "vgfs" => Stage::FileSystem(Kind::Ocfs2),
         _ => return Err(format!("Invalid stage ({word})")),
     })
 }
@@ -71,11 +70,21 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         Some(Stage::Corosync) => require_stopped("corosync")
             .and_then(|()| draft(args))
             .and_then(|draft| create::write(&draft)),
+        Some(Stage::Sbd) if !wants_sbd(args) => {
+            return Err("the sbd stage requires -s or -S".into());
+        }
+        Some(Stage::Sbd) if create::is_running() => sbd::change(&sbd_request(args), &console::info),
+        Some(Stage::Sbd) => sbd::write(&sbd_request(args)),
         Some(Stage::Cluster) => require_stopped("cluster")
             .and_then(|()| create::start())
             .and_then(|()| set_defaults(location, args)),
         Some(Stage::Qdevice) => {
             args.witness.as_ref().ok_or("the qdevice stage requires --qnetd-hostname")?.add()
+        }
+        Some(Stage::FileSystem(kind)) => {
+            let wanted = args.file_system.as_ref().filter(|it| it.kind == kind);
+            let name = kind.name();
+            wanted.ok_or(format!("the {name} stage requires --{name}-device"))?.create(location)
         }
         Some(Stage::Admin) if !create::is_running() => {
             Err("Cluster is inactive - can't run admin stage".into())
@@ -131,6 +140,12 @@ fn draft(args: &Args) -> Result<Draft, String> {
 }
 
 fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
+    if let Some(wanted) = &args.file_system {
+        if !wants_sbd(args) {
+            return Err("a cluster file system needs fencing; add -s DISK or -S".into());
+        }
+        wanted.check_host(&args.sbd_devices)?;
+    }
     let draft = draft(args)?;
     check_host(&draft.conf, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
@@ -145,6 +160,7 @@ fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
         join_over_ssh(node)?;
     }
     args.witness.iter().try_for_each(|witness| witness.add())?;
+    args.file_system.iter().try_for_each(|wanted| wanted.create(location))?;
     let own = create::own_address();
     console::info(&format!("Done; to add another host, run `crm cluster join -c {own}` on it"));
     Ok(())
@@ -165,35 +181,31 @@ fn wants_sbd(args: &Args) -> bool {
     args.sbd_diskless || !args.sbd_devices.is_empty()
 }
 
+fn sbd_request(args: &Args) -> sbd::Request {
+    sbd::Request {
+        disks: sbd::Disks::Set(args.sbd_devices.clone()),
+        watchdog: args.watchdog.clone(),
+        name: Some("stonith-sbd".into()),
+        ..sbd::Request::default()
+    }
+}
+
 fn with_sbd(draft: Draft, args: &Args) -> Result<Draft, String> {
     if !wants_sbd(args) {
         return Ok(draft);
     }
-    let wanted =
-        sbd::SbdOptions { devices: args.sbd_devices.clone(), watchdog: args.watchdog.clone() };
-    let confirm = |device: &str| {
-        console::warning(&format!("All data on {device} will be destroyed!"));
-        args.yes || console::confirm("Are you sure you wish to use this device", false)
-    };
-    Ok(Draft { sbd: Some(sbd::prepare(&wanted, &confirm)?), ..draft })
+    Ok(Draft { sbd: Some(sbd::prepare(&sbd_request(args), draft.conf.as_bytes())?), ..draft })
 }
 
 fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
-    let devices = args.sbd_devices.join(",");
-    let device =
-        format!("configure primitive stonith-sbd stonith:fence_sbd params devices={devices}");
-    let watchdog = format!(
-        "configure property stonith-enabled=true stonith-watchdog-timeout={}",
-        2 * sbd::WATCHDOG_TIMEOUT
-    );
     // Configure fencing first. While it is enabled without a device, a configuration that has
     // resources cannot be committed.
     let mut lines = Vec::new();
-    if !devices.is_empty() {
-        lines.extend([&device[..], "configure property stonith-enabled=true"]);
-    } else if args.sbd_diskless {
+    if args.sbd_diskless {
         console::warning("Without a disk, sbd requires at least three nodes or a quorum device");
-        lines.extend([&watchdog[..], "configure property stonith-timeout=60"]);
+    }
+    if wants_sbd(args) {
+        sbd::enable(&sbd_request(args))?;
     } else {
         console::warning(
             "Fencing is off (stonith-enabled=false), so a split network can destroy data: set up \
