@@ -172,7 +172,9 @@ host_paths! {
     /// What Quorate adds to sbd's unit.
     SBD_UNIT_ADDITION = "/etc/systemd/system/sbd.service.d/quorate.conf";
     /// Why the last restart with new settings of sbd was taken back.
-    SBD_FAILURE = "/run/quorate/sbd-failure";
+    SBD_FAILURE = "/run/quorate-sbd/failure";
+    /// Exists if sbd was configured after the last boot, which therefore did not come from fencing.
+    SBD_CONFIGURED = "/run/quorate-sbd/configured";
     /// Booth's configuration.
     BOOTH_CONF = "/etc/booth/booth.conf";
     /// Booth's key.

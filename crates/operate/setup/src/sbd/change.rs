@@ -159,7 +159,7 @@ fn restart(node: &str, wanted: Option<&Settings>, progress: Progress) -> Result<
     progress(&format!("{node}: moving its resources away, and restarting the cluster services"));
     let report = retry(RESTART_TIMEOUT, || {
         // The node's own corosync may be the one that is down.
-        if let Some(why) = super::restart::failure().filter(|_| node == machine::name()) {
+        if let Some(why) = local::failure().filter(|_| node == machine::name()) {
             return Ok(Err(why));
         }
         let found =

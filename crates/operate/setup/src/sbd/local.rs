@@ -10,12 +10,14 @@ use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run};
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Settings, Watchdog};
-use super::{UNIT, options, restart};
+use super::{UNIT, options};
 use crate::fence::host::{self, Host, has_sbd_header};
 use crate::units;
 
 /// The settings file's location depends on the distribution.
 static SETTINGS: [&HostPath; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
+/// The unit that restarts this node's cluster services.
+pub(super) const JOB: &str = "quorate-sbd-restart.service";
 pub(super) const SOFTDOG: &str = "softdog";
 /// sbd overwrites 511 sectors, which have up to 4 KB.
 const OVERWRITTEN: u64 = 4 << 20;
@@ -97,6 +99,10 @@ pub(crate) fn is_enabled() -> bool {
     units::systemctl(&["is-enabled", "--quiet", UNIT]).is_ok()
 }
 
+pub(super) fn failure() -> Option<String> {
+    fs::read_to_string(paths::SBD_FAILURE.path()).ok()
+}
+
 fn state() -> State {
     let changed = |path: &str| fs::metadata(path).and_then(|it| it.modified()).ok();
     match sbd::pid() {
@@ -111,7 +117,7 @@ fn state() -> State {
 
 pub(crate) fn report(question: &Question) -> Report {
     // In this order, a restart that has just ended is reported with its result.
-    let is_restarting = restart::is_running();
+    let is_restarting = units::is_active(JOB);
     let (state, settings) = (state(), settings());
     let used = sbd::pid().map(|_| &settings.watchdog);
     Report {
@@ -119,7 +125,7 @@ pub(crate) fn report(question: &Question) -> Report {
         watchdog: watchdog(question.watchdog.as_deref(), used),
         disks: question.disks.iter().map(|it| disk(it)).collect(),
         is_restarting,
-        failure: restart::failure(),
+        failure: failure(),
         has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
         state,
         settings,

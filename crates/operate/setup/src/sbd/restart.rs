@@ -4,30 +4,21 @@
 use std::fs;
 use std::time::Duration;
 
-use base::paths::{SBD_FAILURE, SBD_UNIT_ADDITION};
+use base::paths::{SBD_CONFIGURED, SBD_FAILURE, SBD_UNIT_ADDITION};
 use corosync_conf::{file, timeouts};
 use pacemaker_client::sbd::run;
 
 use super::UNIT;
-use super::local::{self, settings_path};
+use super::local::{self, JOB, settings_path};
 use super::settings::Settings;
 use crate::files::{FileTransaction, NewFile};
 use crate::{machine, units};
 
-const JOB: &str = "quorate-sbd-restart.service";
 const QUORATE: &str = "/usr/bin/quorate";
 const COROSYNC: &str = "corosync.service";
 const PACEMAKER: &str = "pacemaker.service";
 /// systemd's default limit for the start of a unit.
 const START_TIMEOUT_S: u32 = 90;
-
-pub(super) fn is_running() -> bool {
-    units::is_active(JOB)
-}
-
-pub(super) fn failure() -> Option<String> {
-    fs::read_to_string(SBD_FAILURE.path()).ok()
-}
 
 /// Starts the unit that runs [`perform`]. `None` disables sbd.
 pub(crate) fn spawn(wanted: Option<&Settings>) -> Result<(), String> {
@@ -111,6 +102,7 @@ pub(crate) fn files(text: &[u8]) -> Vec<NewFile> {
     vec![
         NewFile::new(settings_path(), text, 0o644),
         NewFile::new(SBD_UNIT_ADDITION.path(), addition.as_bytes(), 0o644),
+        NewFile::new(SBD_CONFIGURED.path(), b"", 0o644),
     ]
 }
 
@@ -120,7 +112,7 @@ pub(crate) fn before_start() -> Result<(), String> {
     let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec;
     let left_s = u64::from(timeouts::rejoin_s(settings.reset_s()));
     let left_s = left_s.saturating_sub(uptime.unsigned_abs());
-    if left_s > 0 {
+    if left_s > 0 && !SBD_CONFIGURED.path().exists() {
         println!("waiting {left_s} s, in case the other nodes are still fencing this one");
         std::thread::sleep(Duration::from_secs(left_s));
     }
