@@ -266,6 +266,9 @@ fn stalled(runner: &mut Runner) -> io::Result<()> {
         .has(&["read *, out of order 0, then CS_ERR_LIBRARY"])
         .within(45)
         .check();
+    let is_small =
+        "awk '/^RssAnon/ {print; exit $2 > 10000}' /proc/$(cat /run/corosync.pid)/status";
+    runner.step("the engine returns that memory", 1, is_small).within(20).check();
     Ok(())
 }
 

@@ -11,7 +11,7 @@ use totem::{ConfigKind, QueueLevel};
 use super::event_loop::{Daemon, members};
 use super::ipc::Flow;
 use super::stats::addresses;
-use super::{logs, status, watchdog};
+use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
 use crate::config::host::Running;
 use crate::config::logging;
@@ -57,7 +57,7 @@ impl Daemon {
         self.srp.set_token_delay(self.ipc.token_delay(now));
         // Under load the memory would be needed again immediately; see `totem::Output::Idle`.
         if self.ipc.take_spare_memory() && self.srp.is_idle() {
-            qb::heap::trim();
+            process::release_memory();
         }
         self.apply_changes(now);
         let is_full = !self.overflow.is_empty() || self.srp.queue_level() == QueueLevel::Critical;
@@ -109,7 +109,7 @@ impl Daemon {
                 totem::Output::Config(change) => self.membership(now, change),
                 totem::Output::Idle => {
                     self.request.shrink_to(REQUEST_KEPT);
-                    qb::heap::trim();
+                    process::release_memory();
                 }
                 totem::Output::Processors(count) => self.is_alone = count <= 1,
                 totem::Output::CheckInterface => self.check_interface(now),

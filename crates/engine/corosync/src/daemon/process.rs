@@ -6,6 +6,7 @@
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::command_line::Scheduling;
 use crate::cmap::Map;
@@ -175,9 +176,27 @@ pub(super) fn lock_memory() -> bool {
     true
 }
 
+/// Whether [`lock_all`] has succeeded in this process.
+static IS_LOCKED: AtomicBool = AtomicBool::new(false);
+
 fn lock_all() -> rustix::io::Result<()> {
     use rustix::mm::MlockAllFlags;
-    rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)
+    rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)?;
+    IS_LOCKED.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
+/// Returns free heap memory to the kernel, which takes no pages back while they are locked.
+pub(super) fn release_memory() {
+    let was_locked = IS_LOCKED.load(Ordering::Relaxed) && rustix::mm::munlockall().is_ok();
+    qb::heap::trim();
+    if was_locked && let Err(error) = lock_all() {
+        IS_LOCKED.store(false, Ordering::Relaxed);
+        base::warning!(
+            "Cannot lock the memory again: {error}. Swapping may now delay the token; restart \
+             corosync on this node"
+        );
+    }
 }
 
 /// Locks the memory if `CAP_IPC_LOCK` exempts this process from `RLIMIT_MEMLOCK`, as in containers
@@ -204,7 +223,7 @@ pub(super) fn raise_file_limit() {
 }
 
 /// Makes malloc keep freed memory. Otherwise every large message needs a new mapping and a fault
-/// for each page. [`qb::heap::trim`] returns it when the ring is idle.
+/// for each page. [`release_memory`] returns it when the ring is idle.
 pub(super) fn keep_memory() {
     // SAFETY: this only sets tuning parameters of malloc and free.
     #[cfg(target_env = "gnu")]
