@@ -30,6 +30,8 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
        quorate bench services [ETCD] [ROUNDS]
                                            locks and the key-value store, compared with the etcd
                                            executable at the path ETCD
+       quorate bench table [FILE...]       run the main benchmarks, print one table, and update its
+                                           rows in these Markdown files
        quorate bench cib [ROUNDS]          CIB operations and commands
        quorate bench tools [ROUNDS]        startup time of each command
        quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
@@ -41,6 +43,16 @@ pub(crate) fn main(args: &[String]) -> i32 {
         Some("--help" | "-h" | "help") => {
             print!("{USAGE}");
             return 0;
+        }
+        Some("table") => {
+            let done = super::summary::run(&args[2..]);
+            return done.map_or_else(
+                |error| {
+                    eprintln!("quorate bench table: {error}");
+                    base::CrmExit::Error.code()
+                },
+                |()| 0,
+            );
         }
         Some("cib" | "scheduler" | "services" | "tools") => {}
         Some("gray") => {

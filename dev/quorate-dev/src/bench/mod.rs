@@ -10,6 +10,7 @@ mod engine;
 mod gray;
 mod scheduler;
 pub(crate) mod services;
+mod summary;
 mod tools;
 
 use std::io;

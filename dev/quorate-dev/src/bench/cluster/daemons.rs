@@ -103,7 +103,7 @@ impl Daemons {
     }
 
     /// Memory used by a host's engine and by its other daemons, in MB.
-    pub(super) fn memory_of(&self, host: usize) -> [(&'static str, f64); 2] {
+    pub(super) fn memory_of(&self, host: usize) -> [(&'static str, f64); 3] {
         let (mut engine, mut others) = (0, 0);
         for (pid, daemon) in self.0.iter().filter(|(_, daemon)| daemon.host == host) {
             let text = fs::read_to_string(format!("/proc/{pid}/smaps_rollup")).unwrap_or_default();
@@ -113,7 +113,11 @@ impl Daemons {
             *(if daemon.kind == 0 { &mut engine } else { &mut others }) += kib;
         }
         let megabytes = |kib: u64| kib as f64 * 1024.0 / 1e6;
-        [("corosync", megabytes(engine)), ("Pacemaker's daemons", megabytes(others))]
+        [
+            ("corosync", megabytes(engine)),
+            ("Pacemaker's daemons", megabytes(others)),
+            ("all", megabytes(engine + others)),
+        ]
     }
 }
 
