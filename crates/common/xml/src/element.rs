@@ -1,12 +1,14 @@
 //! The element tree and its accessors.
 
+mod id_index;
+
 use std::borrow::Cow;
 use std::sync::Arc;
 
 use ecow::EcoString;
 
+use self::id_index::IdIndex;
 use crate::attrs::Attrs;
-use crate::id_index::IdIndex;
 use crate::plain::name_for_xml;
 
 /// A child of an element.

@@ -13,7 +13,6 @@
 
 mod attrs;
 mod element;
-mod id_index;
 mod input;
 mod parse;
 mod path;

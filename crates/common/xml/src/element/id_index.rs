@@ -3,11 +3,11 @@
 //! A node's history has one child for each resource, and each result changes one of them. Reading
 //! every sibling's id costs two cache misses each. The index is one array of hashes instead.
 
-use crate::element::Node;
+use super::Node;
 
 /// The hash of each child's id, by position.
 #[derive(Clone, Debug)]
-pub(crate) struct IdIndex {
+pub(super) struct IdIndex {
     hashes: Vec<u32>,
     /// The child that was last lent for editing. Its id may have changed since.
     lent: Option<usize>,
@@ -27,32 +27,32 @@ fn hash_of(node: &Node) -> u32 {
 
 impl IdIndex {
     /// Fewer children are searched without an index.
-    pub(crate) const CHILDREN_MIN: usize = 32;
+    pub(super) const CHILDREN_MIN: usize = 32;
 
-    pub(crate) fn new(nodes: &[Node]) -> IdIndex {
+    pub(super) fn new(nodes: &[Node]) -> IdIndex {
         IdIndex { hashes: nodes.iter().map(hash_of).collect(), lent: None }
     }
 
-    pub(crate) fn push(&mut self, node: &Node) {
+    pub(super) fn push(&mut self, node: &Node) {
         self.hashes.push(hash_of(node));
     }
 
     /// Call before the child at `at` is edited.
-    pub(crate) fn lend(&mut self, nodes: &[Node], at: usize) {
+    pub(super) fn lend(&mut self, nodes: &[Node], at: usize) {
         if let Some(before) = self.lent.replace(at) {
             self.hashes[before] = hash_of(&nodes[before]);
         }
     }
 
     /// Call before the child at `at` is removed.
-    pub(crate) fn remove(&mut self, nodes: &[Node], at: usize) {
+    pub(super) fn remove(&mut self, nodes: &[Node], at: usize) {
         self.lend(nodes, at);
         self.lent = None;
         self.hashes.remove(at);
     }
 
     /// The first position from `from` on at which a child may have this id.
-    pub(crate) fn candidate(&self, id: &str, from: usize) -> Option<usize> {
+    pub(super) fn candidate(&self, id: &str, from: usize) -> Option<usize> {
         // Without an early exit, the compiler compares a whole chunk at once.
         const CHUNK: usize = 32;
         let wanted = hash(id);
