@@ -30,6 +30,7 @@ enum Fault {
     Loss([u32; 2]),
     /// The mean delay each way and its jitter, in ms.
     Delay(u64, u64),
+    /// Large packets are dropped. The sick node sends a large message, too.
     Mtu,
     /// The sick node and one other do not reach each other.
     Pair,
@@ -132,6 +133,9 @@ pub fn run_gray(seed: u64, nodes: Option<usize>, verbose: bool) -> Outcome {
     let sick = SickLink { node, peer, link: links - 1, ..SickLink::default() };
     let seen: Vec<usize> = world.nodes.iter().map(|it| it.seen().len()).collect();
     let begin = world.now();
+    // Such a node goes on sending large packets until the others make it measure the MTU.
+    let is_slow = matches!(fault, Fault::Mtu) && world.nodes[node].policy == Policy::None;
+    let limit = if is_slow { Limit::Write(token.as_millis() as u64 * 3) } else { limit };
     let mut run = Run { world, fault, token, sick, observer, writes: Vec::new() };
     run.suffer();
     let rings = run.rings(observer, &seen).count();
@@ -234,7 +238,12 @@ impl Run {
                 let delay = ((mean - jitter) * 1000, (mean + jitter) * 1000);
                 world.network.sick = Some(SickLink { delay, ..sick });
             }
-            Fault::Mtu => world.network.sick = Some(SickLink { payload_max: Some(1172), ..sick }),
+            Fault::Mtu => {
+                world.network.sick = Some(SickLink { payload_max: Some(1172), ..sick });
+                if after == STEP * 300 {
+                    world.send(sick.node, 2000);
+                }
+            }
             Fault::Pair => world.network.sick = Some(cut),
             Fault::Flap(share, ms) => world.network.sick = is_bad(share, ms).then_some(cut),
             Fault::Pause(share, ms) if is_bad(share, ms) => world.freeze(sick.node),

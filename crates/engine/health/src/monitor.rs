@@ -89,6 +89,13 @@ impl Monitor {
     /// Call this with each output of the ring.
     pub fn handle_input(&mut self, now: Time, output: &totem::Output, links: Option<&mut Knet>) {
         match (output, links) {
+            (totem::Output::Suspect(Suspicion::SizeOfPeer), Some(links)) => {
+                // A member that reports sends smaller packets by itself.
+                let others = self.members.iter().filter(|it| !self.reports.contains_key(it));
+                for host in others.filter_map(|it| u16::try_from(*it).ok()) {
+                    links.reset_mtu_of_peer(now, host);
+                }
+            }
             (totem::Output::Suspect(suspicion), Some(links)) => {
                 links.suspect_loss(now);
                 if *suspicion == Suspicion::Size {

@@ -21,6 +21,9 @@ const BACKOFF_STEP: Duration = Duration::from_secs(1);
 /// the number of nodes. In a large cluster, every node would otherwise elect itself DC before its
 /// links are up.
 const FIRST_INTERVAL_MAX: Duration = Duration::from_secs(1);
+/// The peer's pong timeout is longer for ten seconds after a link went down, so an earlier second
+/// attempt to take it down would fail.
+const MUTE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The link's heartbeat settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -117,6 +120,9 @@ pub(crate) struct Link {
     pub(crate) stats: LinkStats,
     pub(crate) quality: Quality,
     pub(crate) hold_down: HoldDown,
+    /// When the peer's last ping was answered, and until when its pings are not.
+    answered_at: Time,
+    mute_until: Option<Time>,
     has_been_up: bool,
     pinged_at: Option<Time>,
     ponged_at: Option<Time>,
@@ -154,6 +160,8 @@ impl Link {
             stats: LinkStats::default(),
             quality: Quality::default(),
             hold_down: HoldDown::default(),
+            answered_at: Time::ZERO,
+            mute_until: None,
             has_been_up: false,
             pinged_at: None,
             ponged_at: None,
@@ -221,6 +229,24 @@ impl Link {
         let mtu_limit = self.mtu_limit.filter(|(_, is_sure)| *is_sure).map(|(size, _)| size);
         let interval = watch_interval(self.heartbeat.interval);
         Evidence { mtu_limit, ..self.quality.evidence(now, interval, pause_min) }
+    }
+
+    /// If the link drops large packets, stops answering pings until the peer has taken it down.
+    pub(crate) fn mute_if_too_small(&mut self, now: Time) {
+        let is_due = self.mute_until.is_none_or(|end| now.since(end) >= MUTE_INTERVAL);
+        if is_due && matches!(self.mtu_limit, Some((_, true))) {
+            let Heartbeat { timeout, interval, .. } = self.heartbeat;
+            self.mute_until = Some(self.answered_at + timeout + interval / 2);
+        }
+    }
+
+    /// Notes a ping of the peer. Returns whether to answer it.
+    pub(crate) fn answers(&mut self, now: Time) -> bool {
+        let answers = self.mute_until.is_none_or(|end| now >= end);
+        if answers {
+            self.answered_at = now;
+        }
+        answers
     }
 
     /// If this node has not run for a while, the peer could not answer and gets more time.

@@ -104,8 +104,9 @@ impl Knet {
         if !link.quality.is_watched(now) {
             link.hurry(now);
         }
+        let answers = link.answers(now);
         peer.note_seq(beat);
-        let Some(to) = self.remote(host, number) else { return };
+        let Some(to) = self.remote(host, number).filter(|_| answers) else { return };
         let mut packet = Vec::with_capacity(96);
         wire::put_pong(&mut packet, self.config.me, beat);
         let packet = self.encrypt(packet);
@@ -250,6 +251,14 @@ impl Knet {
         }
         self.update_data_mtu();
         self.schedule_pmtud_on_all_links(now);
+    }
+
+    /// A peer goes on sending packets that a link drops, because it measures the MTU only every
+    /// 30 s. Makes it take that link down for a moment: it then uses another link, and starts again
+    /// with the smallest packets when this one is up.
+    pub fn reset_mtu_of_peer(&mut self, now: Time, host: u16) {
+        let links = self.peers.get_mut(&host).into_iter().flat_map(|peer| &mut peer.links);
+        links.flatten().for_each(|link| link.mute_if_too_small(now));
     }
 
     /// Notes the missed answers of a peer, and keeps data off its poor links.

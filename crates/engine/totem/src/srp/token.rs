@@ -14,6 +14,8 @@ use std::time::Duration;
 /// Spare buffers are released after this much time without messages. Under load they are kept,
 /// because getting memory from the kernel for each large message costs more than sending it.
 const IDLE_AFTER: Duration = Duration::from_millis(500);
+/// A frame that this node can repeat in smaller packets has arrived after this time.
+const OWN_SIZE_TIME: Duration = Duration::from_secs(1);
 
 impl Srp {
     pub(super) fn on_token(&mut self, now: Time, token: Token) {
@@ -88,6 +90,9 @@ impl Srp {
         }
         if self.rotation.is_stuck(now, &self.config) {
             self.outputs.push_back(Output::Suspect(Suspicion::Size));
+            if self.rotation.has_waited_for_transport(now, OWN_SIZE_TIME) {
+                self.outputs.push_back(Output::Suspect(Suspicion::SizeOfPeer));
+            }
             // The member that answers the request may be one whose packets stay too large.
             let missing = self.store.queue(self.state).get(token.aru.wrapping_add(1));
             self.outputs.extend(missing.cloned().map(Output::Multicast));
