@@ -43,6 +43,8 @@ struct Net {
     client_messages: Vec<(String, String, Element)>,
     /// Runs of agents: node, agent's input.
     runs: Vec<(String, String)>,
+    /// The timeout of the last run.
+    timeout: Duration,
     /// The agents' exit status.
     exit: i32,
     /// The counter for operation ids.
@@ -64,7 +66,14 @@ impl Net {
                 Input::Connected { client: 1, uuid, pid: 42, privileged: true },
             );
         }
-        Net { nodes, client_messages: Vec::new(), runs: Vec::new(), exit: 0, fresh: 0 }
+        Net {
+            nodes,
+            client_messages: Vec::new(),
+            runs: Vec::new(),
+            timeout: Duration::ZERO,
+            exit: 0,
+            fresh: 0,
+        }
     }
 
     fn ask(&mut self, now: Now, node: &str, text: &str) {
@@ -117,7 +126,8 @@ impl Net {
                     Output::Notify { client, message } => {
                         self.client_messages.push((from, format!("client {client}"), message));
                     }
-                    Output::Run { job, call, .. } => {
+                    Output::Run { job, call, timeout, .. } => {
+                        self.timeout = timeout;
                         self.runs.push((from.clone(), call.input()));
                         let ended = Ended::Exited(self.exit);
                         let (stdout, stderr) = ("n2\n".to_owned(), String::new());
@@ -261,6 +271,7 @@ fn dynamic_lists_are_asked_for_once_a_minute() {
         assert_eq!(super::wire::attr(reply, "st-available-devices"), Some("1"));
     }
     assert_eq!(net.runs.len(), 1);
+    assert_eq!(net.timeout.as_secs(), 60, "the default of pcmk_list_timeout");
     net.ask(at(70), "n1", query);
     assert_eq!(net.runs.len(), 2);
 }

@@ -123,8 +123,8 @@ impl Core {
         };
         let target = target.filter(|_| action == "status");
         let id = id.to_owned();
-        // A timeout of 20 s, and no delay.
-        self.enqueue(now, &id, action, target, Purpose::Check { search: number }, 20, -1);
+        // The default timeout, and no delay.
+        self.enqueue(now, &id, action, target, Purpose::Check { search: number }, 0, -1);
     }
 
     /// Repeats the checks that were waiting for an agent's metadata.
