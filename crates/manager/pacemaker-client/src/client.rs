@@ -210,7 +210,8 @@ impl Client {
 
     fn send_text(&mut self, text: &str, flags: u32, timeout: Duration) -> Result<i32, ClientError> {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
-        let mut letter = Letter::new(id, flags, text);
+        let own = if self.ipc.is_own_server() { flags::READS_PARTS } else { 0 };
+        let mut letter = Letter::new(id, flags | own, text);
         let max_size = self.ipc.max_msg_size() as usize;
         let deadline = Instant::now() + timeout;
         for bytes in letter.fit(self.responses.layout(), max_size)? {

@@ -2,7 +2,8 @@
 //!
 //! A pure codec: bytes in, text out, and back. There are two [`Layout`]s. Up to Pacemaker 3.0.0 a
 //! message that does not fit into the connection's buffer is compressed; later releases send it in
-//! parts, which an [`Inbox`] joins. Both sides of a connection use the layout of its first message.
+//! parts, which an [`Inbox`] joins. Both sides of a connection use the layout of its first message,
+//! unless the client sets [`flags::READS_PARTS`].
 //!
 //! Source: `spec/pacemaker-ipc.md` §1.
 
@@ -87,6 +88,9 @@ pub mod flags {
     pub const PART: u32 = 0x0008_0000;
     /// The last part. Set in addition to [`PART`].
     pub const LAST_PART: u32 = 0x0010_0000;
+    /// Quorate's own: the client of a [`Layout::Whole`](super::Layout::Whole) connection also reads
+    /// parts, so the server need not compress a long message.
+    pub const READS_PARTS: u32 = 0x4000_0000;
 }
 
 /// A receive buffer for the next message. One that has held a large message is given up, because

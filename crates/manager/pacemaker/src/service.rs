@@ -36,6 +36,10 @@ const DOCUMENT_BUFFER: usize = 512 * 1024;
 /// sized for compressed documents.
 const DOCUMENT_MEMORY_MAX: usize = 1 << 30;
 
+/// A message is compressed instead of split if more parts than this would wait for the client,
+/// because the queue has a limit.
+const QUEUED_PARTS_MAX: usize = 256;
+
 /// The identity of a connected client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
@@ -54,6 +58,8 @@ struct Connection {
     client: Client,
     /// `None` until the first request, which determines the layout.
     inbox: Option<Inbox>,
+    /// See [`flags::READS_PARTS`].
+    reads_parts: bool,
     /// The number of unread events at the last warning; 0 if the client is keeping up.
     backlog: usize,
     /// How many events the client may leave unread.
@@ -247,6 +253,8 @@ impl Service {
                     let request = match connection.take(&self.buffer) {
                         Ok(None) => continue,
                         Ok(Some(Frame { id, flags, text })) => {
+                            connection.reads_parts |= flags & flags::READS_PARTS != 0;
+                            let flags = flags & !flags::READS_PARTS;
                             Request { id, flags, xml: xml::parse(&text).ok() }
                         }
                         Err(error) => {
@@ -304,7 +312,8 @@ impl Service {
             uid,
             privileged: role.is_privileged(),
         };
-        let new = Connection { client, inbox: None, backlog: 0, limit: BACKLOG_MAX };
+        let new =
+            Connection { client, inbox: None, reads_parts: false, backlog: 0, limit: BACKLOG_MAX };
         self.connections.insert(conn.0, new);
         if self.document > 0 {
             // Each connection has three buffers: requests, responses and events.
@@ -332,13 +341,13 @@ impl Service {
     /// Returns false if the answer was not sent because it is too long for the client, even
     /// compressed.
     pub fn respond(&mut self, client: u64, id: i32, request_flags: u32, message: &Element) -> bool {
-        let Some((layout, capacity)) = self.framing_of(client) else { return true };
         if request_flags & flags::PROXIED != 0 {
             // A proxy for a remote tool does not block, so it receives responses as events.
             return self.send_event(&[client], flags::PROXIED_RELAY_RESPONSE, message).is_empty();
         }
         let flags = (request_flags & !flags::COMPRESSED) | flags::SERVER_FREE;
         let text = message.to_text();
+        let Some((layout, capacity)) = self.framing_of(client, &text) else { return true };
         match Letter::new(id, flags, &text).fit(layout, capacity) {
             Ok(messages) => {
                 for bytes in messages {
@@ -357,10 +366,16 @@ impl Service {
         }
     }
 
-    /// The layout of a client's messages, and how long one may be; `None` if the client is gone.
-    fn framing_of(&self, client: u64) -> Option<(Layout, usize)> {
-        let size = self.server.max_msg_size(ConnId(client))?;
-        Some((self.connections.get(&client)?.layout(), size as usize))
+    /// The layout in which a client gets `text`, and how long a frame may be; `None` if the client
+    /// is gone.
+    fn framing_of(&self, client: u64, text: &str) -> Option<(Layout, usize)> {
+        let size = self.server.max_msg_size(ConnId(client))? as usize;
+        let connection = self.connections.get(&client)?;
+        let parts = self.server.queued(ConnId(client)) + text.len() / frame::DEFAULT_BUFFER;
+        let splits = connection.reads_parts
+            && (frame::DEFAULT_BUFFER..=text.len() + frame::HEADER_LEN).contains(&size)
+            && parts < QUEUED_PARTS_MAX;
+        Some((if splits { Layout::Parts } else { connection.layout() }, size))
     }
 
     fn describe(&self, client: u64) -> String {
@@ -393,7 +408,7 @@ impl Service {
         let mut letter = Letter::new(self.last_event, flags, &text);
         let mut skipped = Vec::new();
         for client in clients {
-            let Some((layout, capacity)) = self.framing_of(*client) else { continue };
+            let Some((layout, capacity)) = self.framing_of(*client, &text) else { continue };
             match letter.fit(layout, capacity) {
                 Ok(messages) => {
                     for bytes in messages {
@@ -524,6 +539,33 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn a_client_that_reads_parts_gets_long_messages_uncompressed() {
+        let name = format!("quorate-parts-{}", std::process::id());
+        let mut service = Service::listen(&name).unwrap();
+        let id = rustix::process::geteuid().as_raw();
+        service.cluster = ClusterIds { uid: id, gid: rustix::process::getegid().as_raw() };
+        let server = std::thread::spawn(move || echo(service));
+        let mut caller = Caller::connect(&name, Layout::Whole);
+        let text = Element::new("cib").with("text", "long ".repeat(100_000)).to_text();
+        let wishes = flags::CLIENT_RESPONSE | flags::READS_PARTS;
+        caller
+            .ipc
+            .send(&[&frame::encode(1, wishes, &text, frame::DEFAULT_BUFFER).unwrap()])
+            .unwrap();
+        let mut bytes = Vec::new();
+        let answer = loop {
+            caller.ipc.recv(&mut bytes, Some(Duration::from_secs(20))).unwrap();
+            assert_eq!(Layout::of(&bytes), Some(Layout::Parts));
+            if let Some(frame) = caller.responses.take(&bytes).unwrap() {
+                break frame;
+            }
+        };
+        assert!(answer.text == text && answer.flags & flags::READS_PARTS == 0);
+        drop(caller);
+        server.join().unwrap();
     }
 
     #[test]

@@ -43,18 +43,18 @@ impl Inbox {
         self.layout
     }
 
-    /// Decodes the next frame. Returns `None` if the message has more parts.
+    /// Decodes the next frame, of either layout. Returns `None` if the message has more parts.
     ///
     /// # Errors
     /// The frame is invalid. A multipart message is then dropped entirely, with a single error.
     pub fn take(&mut self, bytes: &[u8]) -> Result<Option<Frame>, FrameError> {
-        if self.layout == Layout::Whole {
+        if Layout::of(bytes).unwrap_or(self.layout) == Layout::Whole {
             return decode(bytes).map(Some);
         }
         let joined = part_of(bytes).and_then(|part| self.join(&part));
         if joined.is_err() {
             self.partial = None;
-            self.rejected = Some(self.layout.id_and_flags(bytes).0);
+            self.rejected = Some(Layout::Parts.id_and_flags(bytes).0);
         }
         joined
     }
