@@ -28,7 +28,8 @@ pub(crate) fn in_document(
     is_selected: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Pair>, AttributeError> {
     let quote = if node.id.contains('\'') { '"' } else { '\'' };
-    let xpath = format!("//node_state[@id={quote}{}{quote}]/transient_attributes", node.id);
+    let xpath =
+        format!("/cib/status/node_state[@id={quote}{}{quote}]/transient_attributes", node.id);
     let answer = source
         .call(&Call {
             op: "cib_query",

@@ -93,7 +93,7 @@ fn connect_cib() -> Option<Live> {
 
 /// The XPath of a node's attributes.
 fn transient_attributes(node: &str) -> String {
-    format!("//node_state[@uname='{node}']/transient_attributes")
+    format!("/cib/status/node_state[@uname='{node}']/transient_attributes")
 }
 
 /// Queries this node's attributes.
