@@ -15,10 +15,11 @@ PORT = 7000
 
 
 def append(ledger: int, record: bytes) -> bool:
-    # On GFS2, two nodes that append at the same time can write at the same offset.
+    # With O_APPEND, GFS2 and OCFS2 let two nodes write at the same offset. Only a lock and a new
+    # look at the size prevent that.
     fcntl.lockf(ledger, fcntl.LOCK_EX)
     try:
-        written = os.write(ledger, record)
+        written = os.pwrite(ledger, record, os.fstat(ledger).st_size)
         os.fsync(ledger)
         return written == len(record)
     finally:
@@ -26,7 +27,7 @@ def append(ledger: int, record: bytes) -> bool:
 
 
 def serve(path: str) -> None:
-    ledger = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+    ledger = os.open(path, os.O_WRONLY | os.O_CREAT, 0o644)
     server = socket.create_server(("", PORT))
     while True:
         client, _ = server.accept()
