@@ -46,6 +46,8 @@ const FIGURES: [Figure; 18] = [
     figure("… memory for that plan, MB", PLAN, "1000 × 16 | first", 6),
 ];
 
+const DEBIAN: [&str; 3] = ["/usr/sbin/corosync", "/usr/sbin/pacemakerd", "/usr/sbin/crm"];
+
 /// The start of the line that names version and hardware.
 const MEASURED: &str = "Measured with ";
 
@@ -92,7 +94,12 @@ fn measured() -> io::Result<String> {
 }
 
 pub(crate) fn run(pages: &[String]) -> io::Result<()> {
-    // A wrong name must not show only after all measurements.
+    // A wrong name or a missing package must not show only after all measurements.
+    if let Some(path) = DEBIAN.iter().find(|path| !std::path::Path::new(path).exists()) {
+        return Err(io::Error::other(format!(
+            "{path} is missing. Install Debian's corosync, pacemaker and crmsh for the comparison"
+        )));
+    }
     pages.iter().try_for_each(|page| fs_err::read_to_string(page).map(drop))?;
     let mut outputs = HashMap::new();
     let mut rows = Vec::new();
@@ -108,8 +115,7 @@ pub(crate) fn run(pages: &[String]) -> io::Result<()> {
         let row = figure.read(&outputs[figure.bench]).ok_or_else(|| {
             io::Error::other(format!(
                 "`quorate bench {}` did not measure \"{}\" for both stacks, so no file was \
-                 changed. See its output above; Debian's corosync, pacemaker and crmsh must be \
-                 installed",
+                 changed. See its output above",
                 figure.bench, figure.what
             ))
         })?;
@@ -126,6 +132,19 @@ pub(crate) fn run(pages: &[String]) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_manual_has_each_figure_and_the_readme_repeats_four() {
+        let rows = |page: &'static str| -> Vec<Vec<&str>> {
+            let is_figure =
+                |row: &Vec<&str>| FIGURES.iter().any(|it| row.first() == Some(&it.what));
+            page.lines().map(cells).filter(is_figure).collect()
+        };
+        let manual = rows(include_str!("../../../../docs/performance.md"));
+        let readme = rows(include_str!("../../../../README.md"));
+        assert_eq!((manual.len(), readme.len()), (FIGURES.len(), 4));
+        assert!(readme.iter().all(|row| manual.iter().any(|it| it.starts_with(row))));
+    }
 
     #[test]
     fn figures_replace_their_rows() {
