@@ -46,7 +46,7 @@ pub enum Suspicion {
     Loss,
     /// A member does not get a frame although tokens reach it. It may be too large for the path.
     Size,
-    /// That has lasted so long that smaller packets of this node have evidently not helped.
+    /// That has lasted for a second, so smaller packets of this node have not helped.
     SizeOfPeer,
 }
 
