@@ -10,6 +10,7 @@ mod operations;
 mod random;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use agents::exit_status::Ended;
 use agents::fence::Capabilities;
