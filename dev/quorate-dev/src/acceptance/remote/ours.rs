@@ -268,11 +268,7 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
         .step("tools in the guest report the guest node's name", REMOTE_HOST, "crm_node -n")
         .has(&["inside"])
         .check();
-    runner
-        .step("the guest's daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
-        .check();
-    start_remoted(runner, DAEMON)?;
-    let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
+    // During the restart, no host runs it.
     let Some(place) = runner.host_of(1, "vm") else {
         runner.verdict(
             "the virtual machine runs",
@@ -280,6 +276,11 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
         );
         return Ok(());
     };
+    runner
+        .step("the guest's daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
+        .check();
+    start_remoted(runner, DAEMON)?;
+    let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
     runner.step("the virtual machine is restarted", place, line).within(60).check();
     runner
         .step("the application on the guest node is restarted", 1, "crm_mon -1r")
