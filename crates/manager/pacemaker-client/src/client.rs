@@ -15,11 +15,14 @@ use ::cib::ResultCode;
 use xml::Element;
 
 use crate::account;
-use crate::frame::{self, Frame, FrameError, Inbox, Letter, flags};
+use crate::frame::{self, Frame, FrameError, Inbox, Layout, Letter, flags};
 use crate::release;
 
 /// The default timeout for sending a request and for receiving its response.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a request without a response may wait for space. A busy daemon slows its client down.
+pub(crate) const SEND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The initial and maximum retry delay when the request buffer is full.
 const PAUSE_MIN: Duration = Duration::from_micros(100);
@@ -108,6 +111,9 @@ pub struct Client {
     buffer: Vec<u8>,
     responses: Inbox,
     events: Inbox,
+    /// Whether a request must fit the negotiated buffer when compressed, although it travels in
+    /// parts. The daemon passes requests on to nodes that may run Pacemaker 2.
+    limits_requests: bool,
 }
 
 impl Client {
@@ -125,13 +131,14 @@ impl Client {
     /// Same as [`connect`](Self::connect).
     pub fn connect_with(service: &str, buffer: usize) -> Result<Client, ClientError> {
         let size = u32::try_from(buffer.max(default_buffer())).unwrap_or(u32::MAX);
-        let ipc = qb::ipc::Client::connect(service, size)?;
+        let ipc = qb::ipc::Client::connect_splitting(service, size)?;
         let server = ipc.server();
         if !account::is_trusted_server(server.uid, server.gid) {
             return Err(ClientError::Untrusted { service: service.to_owned(), uid: server.uid });
         }
         let layout = release::layout(&ipc, &program_name());
         Ok(Client {
+            limits_requests: ipc.is_own_server(),
             ipc,
             service: service.to_owned(),
             buffer: Vec::new(),
@@ -185,6 +192,11 @@ impl Client {
         self.ipc.fd()
     }
 
+    /// Allows requests of any length where the daemon can read them.
+    pub fn lift_request_limit(&mut self) {
+        self.limits_requests = false;
+    }
+
     /// The service's name.
     pub fn service(&self) -> &str {
         &self.service
@@ -203,16 +215,18 @@ impl Client {
     /// Sends a request with these flags ([`flags`]) and returns its id.
     ///
     /// # Errors
-    /// The daemon disconnected, sending blocked for five seconds, or the request is too large.
+    /// The daemon disconnected, sending blocked for a minute, or the request is too large.
     pub fn send(&mut self, request: &Element, flags: u32) -> Result<i32, ClientError> {
-        self.send_text(&request.to_text(), flags, DEFAULT_TIMEOUT)
+        self.send_text(&request.to_text(), flags, SEND_TIMEOUT)
     }
 
     fn send_text(&mut self, text: &str, flags: u32, timeout: Duration) -> Result<i32, ClientError> {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
-        let own = if self.ipc.is_own_server() { flags::READS_PARTS } else { 0 };
-        let mut letter = Letter::new(id, flags | own, text);
+        let mut letter = Letter::new(id, flags, text);
         let max_size = self.ipc.max_msg_size() as usize;
+        if self.limits_requests && frame::HEADER_LEN + text.len() >= max_size {
+            letter.fit(Layout::Whole, max_size)?;
+        }
         let deadline = Instant::now() + timeout;
         for bytes in letter.fit(self.responses.layout(), max_size)? {
             let mut pause = PAUSE_MIN;
@@ -223,6 +237,7 @@ impl Client {
                         if error.kind() == io::ErrorKind::WouldBlock
                             && Instant::now() < deadline =>
                     {
+                        qb::progress::step();
                         std::thread::sleep(pause);
                         pause = PAUSE_MAX.min(pause * 2);
                     }

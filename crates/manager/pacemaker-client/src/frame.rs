@@ -2,8 +2,7 @@
 //!
 //! A pure codec: bytes in, text out, and back. There are two [`Layout`]s. Up to Pacemaker 3.0.0 a
 //! message that does not fit into the connection's buffer is compressed; later releases send it in
-//! parts, which an [`Inbox`] joins. Both sides of a connection use the layout of its first message,
-//! unless the client sets [`flags::READS_PARTS`].
+//! parts, which an [`Inbox`] joins. Both sides of a connection use the layout of its first message.
 //!
 //! Source: `spec/pacemaker-ipc.md` §1.
 
@@ -20,7 +19,7 @@ pub use inbox::Inbox;
 pub const HEADER_LEN: usize = 40;
 
 /// The default buffer of servers and clients (`PCMK_ipc_buffer`).
-pub const DEFAULT_BUFFER: usize = 131_072;
+pub const DEFAULT_BUFFER: usize = qb::ipc::wire::PART_MAX as usize;
 
 /// The smallest buffer that `PCMK_ipc_buffer` may ask for: libqb's own handshake must fit.
 pub const MIN_BUFFER: usize = 12_336;
@@ -88,9 +87,6 @@ pub mod flags {
     pub const PART: u32 = 0x0008_0000;
     /// The last part. Set in addition to [`PART`].
     pub const LAST_PART: u32 = 0x0010_0000;
-    /// Quorate's own: the client of a [`Layout::Whole`](super::Layout::Whole) connection also reads
-    /// parts, so the server need not compress a long message.
-    pub const READS_PARTS: u32 = 0x4000_0000;
 }
 
 /// A receive buffer for the next message. One that has held a large message is given up, because

@@ -14,8 +14,8 @@ const PING_TIMEOUT: Duration = Duration::from_secs(2);
 /// ignore the other, so the layout must be known before the first message.
 pub(crate) fn layout(server: &qb::ipc::Client, program: &str) -> Layout {
     if server.is_own_server() {
-        // In this layout a request has a size limit, which protects the nodes that run Pacemaker 2.
-        return Layout::Whole;
+        let holds_a_part = server.max_msg_size() as usize >= DEFAULT_BUFFER;
+        return if holds_a_part { Layout::Parts } else { Layout::Whole };
     }
     probe_pacemakerd(program).unwrap_or_default()
 }

@@ -36,10 +36,6 @@ const DOCUMENT_BUFFER: usize = 512 * 1024;
 /// sized for compressed documents.
 const DOCUMENT_MEMORY_MAX: usize = 1 << 30;
 
-/// A message is compressed instead of split if more parts than this would wait for the client,
-/// because the queue has a limit.
-const QUEUED_PARTS_MAX: usize = 256;
-
 /// The identity of a connected client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
@@ -58,8 +54,8 @@ struct Connection {
     client: Client,
     /// `None` until the first request, which determines the layout.
     inbox: Option<Inbox>,
-    /// See [`flags::READS_PARTS`].
-    reads_parts: bool,
+    /// The length of the longest text sent to the client.
+    longest: usize,
     /// The number of unread events at the last warning; 0 if the client is keeping up.
     backlog: usize,
     /// How many events the client may leave unread.
@@ -253,8 +249,6 @@ impl Service {
                     let request = match connection.take(&self.buffer) {
                         Ok(None) => continue,
                         Ok(Some(Frame { id, flags, text })) => {
-                            connection.reads_parts |= flags & flags::READS_PARTS != 0;
-                            let flags = flags & !flags::READS_PARTS;
                             Request { id, flags, xml: xml::parse(&text).ok() }
                         }
                         Err(error) => {
@@ -312,8 +306,7 @@ impl Service {
             uid,
             privileged: role.is_privileged(),
         };
-        let new =
-            Connection { client, inbox: None, reads_parts: false, backlog: 0, limit: BACKLOG_MAX };
+        let new = Connection { client, inbox: None, longest: 0, backlog: 0, limit: BACKLOG_MAX };
         self.connections.insert(conn.0, new);
         if self.document > 0 {
             // Each connection has three buffers: requests, responses and events.
@@ -347,7 +340,7 @@ impl Service {
         }
         let flags = (request_flags & !flags::COMPRESSED) | flags::SERVER_FREE;
         let text = message.to_text();
-        let Some((layout, capacity)) = self.framing_of(client, &text) else { return true };
+        let Some((layout, capacity)) = self.prepare(client, &text) else { return true };
         match Letter::new(id, flags, &text).fit(layout, capacity) {
             Ok(messages) => {
                 for bytes in messages {
@@ -367,15 +360,15 @@ impl Service {
     }
 
     /// The layout in which a client gets `text`, and how long a frame may be; `None` if the client
-    /// is gone.
-    fn framing_of(&self, client: u64, text: &str) -> Option<(Layout, usize)> {
+    /// is gone. A long text does not count against the limit of the client's queue.
+    fn prepare(&mut self, client: u64, text: &str) -> Option<(Layout, usize)> {
         let size = self.server.max_msg_size(ConnId(client))? as usize;
-        let connection = self.connections.get(&client)?;
-        let parts = self.server.queued(ConnId(client)) + text.len() / frame::DEFAULT_BUFFER;
-        let splits = connection.reads_parts
-            && (frame::DEFAULT_BUFFER..=text.len() + frame::HEADER_LEN).contains(&size)
-            && parts < QUEUED_PARTS_MAX;
-        Some((if splits { Layout::Parts } else { connection.layout() }, size))
+        let connection = self.connections.get_mut(&client)?;
+        if text.len() > connection.longest {
+            connection.longest = text.len();
+            self.server.extend_queue_limit(ConnId(client), text.len());
+        }
+        Some((connection.layout(), size))
     }
 
     fn describe(&self, client: u64) -> String {
@@ -408,7 +401,7 @@ impl Service {
         let mut letter = Letter::new(self.last_event, flags, &text);
         let mut skipped = Vec::new();
         for client in clients {
-            let Some((layout, capacity)) = self.framing_of(*client, &text) else { continue };
+            let Some((layout, capacity)) = self.prepare(*client, &text) else { continue };
             match letter.fit(layout, capacity) {
                 Ok(messages) => {
                     for bytes in messages {
@@ -437,9 +430,12 @@ impl Service {
     /// doubles without first falling back to the limit.
     fn check_backlog(&mut self, number: u64) {
         let queued = self.server.queued(ConnId(number));
+        // A client with small rings may fall as far behind as the buffer that it asked for allows.
+        let size = self.server.max_msg_size(ConnId(number)).unwrap_or(0) as usize;
+        let fits_buffer = self.server.queued_bytes(ConnId(number)) + frame::DEFAULT_BUFFER < size;
         let Some(connection) = self.connections.get_mut(&number) else { return };
         let Client { uuid, pid, .. } = &connection.client;
-        if queued <= connection.limit {
+        if queued <= connection.limit || fits_buffer {
             connection.backlog = 0;
         } else if connection.backlog == 0 {
             base::warning!(
@@ -541,40 +537,41 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_client_that_reads_parts_gets_long_messages_uncompressed() {
-        let name = format!("quorate-parts-{}", std::process::id());
+    /// Runs [`echo`] for documents of 100 MB, and returns the service's name.
+    fn start_echo(test: &str) -> (String, std::thread::JoinHandle<()>) {
+        let name = format!("quorate-{test}-{}", std::process::id());
         let mut service = Service::listen(&name).unwrap();
         let id = rustix::process::geteuid().as_raw();
         service.cluster = ClusterIds { uid: id, gid: rustix::process::getegid().as_raw() };
-        let server = std::thread::spawn(move || echo(service));
-        let mut caller = Caller::connect(&name, Layout::Whole);
-        let text = Element::new("cib").with("text", "long ".repeat(100_000)).to_text();
-        let wishes = flags::CLIENT_RESPONSE | flags::READS_PARTS;
-        caller
-            .ipc
-            .send(&[&frame::encode(1, wishes, &text, frame::DEFAULT_BUFFER).unwrap()])
-            .unwrap();
-        let mut bytes = Vec::new();
-        let answer = loop {
-            caller.ipc.recv(&mut bytes, Some(Duration::from_secs(20))).unwrap();
-            assert_eq!(Layout::of(&bytes), Some(Layout::Parts));
-            if let Some(frame) = caller.responses.take(&bytes).unwrap() {
-                break frame;
-            }
-        };
-        assert!(answer.text == text && answer.flags & flags::READS_PARTS == 0);
+        service.expect_documents(100 << 20);
+        (name, std::thread::spawn(move || echo(service)))
+    }
+
+    #[test]
+    fn a_client_that_splits_gets_small_buffers_and_messages_of_any_length() {
+        let (name, server) = start_echo("parts");
+        let mut caller = Caller::connect(&name, Layout::Parts);
+        let other = qb::ipc::Client::connect_splitting(&name, DOCUMENT_BUFFER as u32);
+        caller.ipc = other.unwrap();
+        let rings: Vec<u64> = (std::fs::read_dir(base::paths::SHARED_MEMORY.path()).unwrap())
+            .filter_map(|folder| std::fs::read_dir(folder.ok()?.path()).ok())
+            .flatten()
+            .filter_map(Result::ok)
+            .filter(|file| file.file_name().to_string_lossy().ends_with(&format!("{name}-data")))
+            .filter_map(|file| Some(file.metadata().ok()?.len()))
+            .collect();
+        assert!(rings.len() >= 3 && rings.iter().all(|ring| *ring <= 192 << 10), "{rings:?}");
+        // Longer than the queue of a client may be.
+        let long = Element::new("cib").with("text", "long ".repeat(14 << 20));
+        assert!(caller.call(1, &long).text == long.to_text());
+        assert!(caller.event() == long.to_text());
         drop(caller);
         server.join().unwrap();
     }
 
     #[test]
     fn clients_of_all_releases_are_served_at_once_with_long_messages() {
-        let name = format!("quorate-service-{}", std::process::id());
-        let mut service = Service::listen(&name).unwrap();
-        let id = rustix::process::geteuid().as_raw();
-        service.cluster = ClusterIds { uid: id, gid: rustix::process::getegid().as_raw() };
-        let server = std::thread::spawn(move || echo(service));
+        let (name, server) = start_echo("service");
         let mut callers = [Layout::Whole, Layout::Parts].map(|layout| {
             let mut caller = Caller::connect(&name, layout);
             // The server learns the layout from the client's first message.

@@ -315,7 +315,7 @@ impl Cluster<'_> {
             Ok(Instant::now())
         })?;
         let daemons = Daemons::of(self.lab)?;
-        for (what, megabytes) in daemons.memory_of(1) {
+        for (what, megabytes) in daemons.memory_of(self.find_dc()?) {
             self.table.note(&format!("memory of a node (PSS), MB: {what}"), self.side, megabytes);
         }
         Ok(())

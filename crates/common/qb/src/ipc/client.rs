@@ -11,7 +11,7 @@ use super::datagram::Datagrams;
 use super::peer;
 use super::ring::{Ring, RingError};
 use super::server::Credentials;
-use super::wire::{self, ConnectResponse};
+use super::wire::{self, ConnectRequest, ConnectResponse};
 use crate::access;
 use rustix::event::{PollFd, PollFlags};
 use rustix::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
@@ -74,21 +74,31 @@ impl Client {
     /// Connects to a service. `max_msg_size` is the requested message size limit; the server
     /// decides the [actual one](Self::max_msg_size).
     pub fn connect(service: &str, max_msg_size: u32) -> io::Result<Client> {
+        Client::request(service, ConnectRequest { max_msg_size, splits: false })
+    }
+
+    /// Like [`connect`](Self::connect), for a client that exchanges long messages with Quorate's
+    /// servers in parts of at most [`wire::PART_MAX`] bytes. Those give it small buffers.
+    pub fn connect_splitting(service: &str, max_msg_size: u32) -> io::Result<Client> {
+        Client::request(service, ConnectRequest { max_msg_size, splits: true })
+    }
+
+    fn request(service: &str, request: ConnectRequest) -> io::Result<Client> {
         // Upstream's daemons may accept the handshake and deny access through file permissions.
-        Client::open(service, max_msg_size).inspect_err(|error| {
+        Client::open(service, request).inspect_err(|error| {
             if error.kind() == io::ErrorKind::PermissionDenied {
                 access::note_refusal(service);
             }
         })
     }
 
-    fn open(service: &str, max_msg_size: u32) -> io::Result<Client> {
+    fn open(service: &str, mut request: ConnectRequest) -> io::Result<Client> {
         let dir = address::forced_socket_dir();
         let address = address::service_address(service, dir.as_deref())?;
         let stream = connect_stream(&address)?;
         sockopt::set_socket_passcred(&stream, true)?;
-        let wanted = max_msg_size.max(wire::CONNECT_RESPONSE as u32);
-        rustix::net::send(&stream, &wire::connect_request(wanted), SendFlags::NOSIGNAL)?;
+        request.max_msg_size = request.max_msg_size.max(wire::CONNECT_RESPONSE as u32);
+        rustix::net::send(&stream, &request.encode(), SendFlags::NOSIGNAL)?;
         let answer = receive_handshake(&stream)?;
         sockopt::set_socket_passcred(&stream, false)?;
         let answer = ConnectResponse::parse(&answer).map_err(io::Error::from_raw_os_error)?;

@@ -9,7 +9,7 @@ use super::datagram::{CONTROL_FILE, Datagrams};
 use super::ring::{Ring, RingError};
 use super::server::{Credentials, Transport};
 use super::shm::{self, ConnectionDir};
-use super::wire::{self, ConnectResponse};
+use super::wire::{self, ConnectRequest, ConnectResponse};
 use rustix::fd::{AsFd, OwnedFd};
 use rustix::io::Errno;
 use rustix::net::SendFlags;
@@ -116,12 +116,13 @@ impl Open {
         transport: Transport,
         service: &str,
         stream_fd: i32,
-        max_msg_size: u32,
+        ConnectRequest { max_msg_size, splits }: ConnectRequest,
         credentials: Credentials,
         owner: &FileOwner,
         id: u64,
         queued_bytes_max: usize,
     ) -> Result<(Open, Vec<u8>), Errno> {
+        let ring_size = if splits { max_msg_size.min(wire::PART_MAX) } else { max_msg_size };
         let mut dir = ConnectionDir::create(credentials.pid, stream_fd)?;
         let prepare = |file: &File| shm::set_owner(file, owner);
         let bytes = |path: &Path| path.as_os_str().as_bytes().to_vec();
@@ -130,7 +131,7 @@ impl Open {
                 let mut ring = |direction: &str| -> Result<(Ring, PathBuf), Errno> {
                     let base = dir.object(&format!("qb-{direction}-{service}"))?;
                     dir.remove_on_drop(Ring::files(&base));
-                    Ok((Ring::create(&base, max_msg_size, &prepare)?, base))
+                    Ok((Ring::create(&base, ring_size, &prepare)?, base))
                 };
                 let (request, request_base) = ring("request")?;
                 let (response, response_base) = ring("response")?;
@@ -176,8 +177,8 @@ impl Open {
 
     /// Roughly how many bytes of events the transport holds.
     pub(crate) fn event_capacity(&self) -> usize {
-        match self.channels {
-            Channels::Shm { .. } => super::ring::data_length(self.max_msg_size),
+        match &self.channels {
+            Channels::Shm { event, .. } => event.capacity(),
             Channels::Socket(_) => SOCKET_CAPACITY,
         }
     }

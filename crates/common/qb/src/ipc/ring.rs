@@ -41,7 +41,7 @@ const PATH_MAX: usize = 4096;
 const CHUNK_MARGIN: usize = 12;
 
 /// Length of the data file for a message limit. Both sides compute it.
-pub(crate) fn data_length(max_msg_size: u32) -> usize {
+fn data_length(max_msg_size: u32) -> usize {
     (max_msg_size as usize + CHUNK_MARGIN + 1).next_multiple_of(rustix::param::page_size())
 }
 
@@ -140,6 +140,11 @@ impl Ring {
     /// The flow-control word (of a request ring).
     pub(crate) fn flow_control(&self) -> &AtomicU32 {
         self.header.u32_at(USER_DATA)
+    }
+
+    /// The length of the data file.
+    pub(crate) fn capacity(&self) -> usize {
+        self.words as usize * 4
     }
 
     /// Chunks written and not read yet.

@@ -24,6 +24,11 @@ const PATH_FIELD: usize = 4096;
 /// Marks Quorate's servers: "QUOR" in the upper half of the connection id. Upstream's servers send
 /// a pointer there, which never has these bits.
 const OWN_SERVER: u64 = 0x5155_4f52 << 32;
+/// "PART" in the padding of the handshake's request, which upstream's servers ignore: the client
+/// exchanges long messages in parts.
+const SPLITS: u32 = 0x5041_5254;
+/// The longest message on the connection of a client that splits long ones.
+pub const PART_MAX: u32 = 128 * 1024;
 
 /// Reads an i32 at an offset.
 pub fn get_i32(bytes: &[u8], at: usize) -> Option<i32> {
@@ -101,16 +106,36 @@ pub fn set_size(message: &mut Vec<u8>) {
     put_i32(message, 8, size);
 }
 
-/// Returns the requested message size limit, or `None` if this is not a handshake.
-pub(crate) fn parse_connect_request(message: &[u8]) -> Option<u32> {
-    (message.len() == CONNECT_REQUEST && id(message)? == ID_AUTHENTICATE)
-        .then(|| get_u32(message, 16))?
+/// The request of a handshake.
+#[derive(Debug, PartialEq, Eq, Clone, Copy)]
+pub(crate) struct ConnectRequest {
+    pub(crate) max_msg_size: u32,
+    /// The client sends and expects nothing longer than [`PART_MAX`] at once, so its rings need not
+    /// hold a message of `max_msg_size`.
+    pub(crate) splits: bool,
 }
 
+impl ConnectRequest {
+    /// Returns `None` if this is not a handshake.
+    pub(crate) fn parse(message: &[u8]) -> Option<ConnectRequest> {
+        if message.len() != CONNECT_REQUEST || id(message)? != ID_AUTHENTICATE {
+            return None;
+        }
+        let splits = get_u32(message, 20)? == SPLITS;
+        Some(ConnectRequest { max_msg_size: get_u32(message, 16)?, splits })
+    }
+
+    pub(crate) fn encode(self) -> Vec<u8> {
+        let mut message = request(ID_AUTHENTICATE, CONNECT_REQUEST);
+        put_u32(&mut message, 16, self.max_msg_size);
+        put_u32(&mut message, 20, if self.splits { SPLITS } else { 0 });
+        message
+    }
+}
+
+#[cfg(test)]
 pub(crate) fn connect_request(max_msg_size: u32) -> Vec<u8> {
-    let mut message = request(ID_AUTHENTICATE, CONNECT_REQUEST);
-    put_u32(&mut message, 16, max_msg_size);
-    message
+    ConnectRequest { max_msg_size, splits: false }.encode()
 }
 
 /// The response to an accepted handshake.
@@ -196,7 +221,8 @@ mod tests {
             .flat_map(|word| word.to_le_bytes())
             .collect();
         assert_eq!(connect_request(0x10_0000), request);
-        assert_eq!(parse_connect_request(&request), Some(0x10_0000));
+        let asked = ConnectRequest { max_msg_size: 0x10_0000, splits: false };
+        assert_eq!(ConnectRequest::parse(&request), Some(asked));
         let answer = ConnectResponse {
             connection_type: 1,
             max_msg_size: 0x10_0000,
@@ -222,7 +248,7 @@ mod tests {
     fn reads_beyond_the_end_are_none() {
         assert_eq!(get_u64(&[0; 8], 1), None);
         assert_eq!(get_u32(&[], usize::MAX), None);
-        assert_eq!(parse_connect_request(&[0xff; 23]), None);
+        assert_eq!(ConnectRequest::parse(&[0xff; 23]), None);
         assert_eq!(ConnectResponse::parse(&[0xff; 12]), Err(libc::EBADMSG));
     }
 }

@@ -12,14 +12,11 @@ use super::calls::{self, Calls, Event, read_event, read_reply};
 use super::copy::Copy;
 use super::remote::{Remote, Target};
 use super::{CALL_TIMEOUT, Failure, Op, Request, call};
-use crate::client::{self, Client, ClientError};
+use crate::client::{self, Client, ClientError, SEND_TIMEOUT};
 use crate::envelope;
 
 /// The requested buffer size, large enough for whole documents.
 const BUFFER: usize = 512 * 1024;
-
-/// How long sending to a remote manager may block.
-const SEND_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 enum Link {
@@ -99,6 +96,13 @@ impl Live {
         }
     }
 
+    /// See [`Client::lift_request_limit`].
+    pub fn lift_request_limit(&mut self) {
+        if let Link::Local(client) = &mut self.link {
+            client.lift_request_limit();
+        }
+    }
+
     /// Whether the manager is still connected.
     pub fn is_connected(&self) -> bool {
         match &self.link {
@@ -164,7 +168,7 @@ impl Live {
     /// unless [`call::DISCARD_REPLY`] is set.
     ///
     /// # Errors
-    /// The manager disconnected, or sending blocked for 5 seconds (60 for a remote manager).
+    /// The manager disconnected, or sending blocked for a minute.
     pub fn send(&mut self, op: Op, request: &Request<'_>) -> Result<u32, ClientError> {
         let is_whole = op == Op::Query
             && request.section.is_none_or(str::is_empty)

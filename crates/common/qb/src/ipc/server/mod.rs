@@ -24,6 +24,7 @@ use super::conn::{Channel, ConnStats, FileOwner, Message, Open};
 use super::peer;
 use super::ring::RingError;
 use super::wire;
+use super::wire::ConnectRequest;
 use crate::mainloop::{Event, Interest, Loop, Token};
 use base::log::Priority;
 use rustix::event::EventfdFlags;
@@ -57,8 +58,8 @@ const FIRST_CONN: u64 = 2;
 enum State {
     /// The part of the 24-byte handshake received so far.
     Handshake(Vec<u8>),
-    /// Waiting for the daemon to accept or reject. Holds the requested message size limit.
-    AwaitingAccept(u32),
+    /// Waiting for the daemon to accept or reject.
+    AwaitingAccept(ConnectRequest),
     Open(Box<Open>),
 }
 
@@ -243,12 +244,12 @@ impl Server {
     pub fn accept_as(&mut self, conn: ConnId, owner: FileOwner) {
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         let State::AwaitingAccept(wanted) = client.state else { return };
-        let max = wanted.max(self.config.min_msg_size).min(self.config.max_msg_size);
+        let max = wanted.max_msg_size.max(self.config.min_msg_size).min(self.config.max_msg_size);
         let made = Open::create(
             self.config.transport,
             &self.config.name,
             client.stream.as_raw_fd(),
-            max,
+            ConnectRequest { max_msg_size: max, ..wanted },
             client.credentials,
             &owner,
             conn.0,
@@ -291,9 +292,10 @@ impl Server {
     pub fn raise_msg_size(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
         if let Some(State::AwaitingAccept(wanted)) =
             self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
-            && *wanted as usize >= from
+            && wanted.max_msg_size as usize >= from
         {
-            *wanted = (*wanted).max(u32::try_from(max_msg_size).unwrap_or(u32::MAX));
+            let raised = u32::try_from(max_msg_size).unwrap_or(u32::MAX);
+            wanted.max_msg_size = wanted.max_msg_size.max(raised);
         }
     }
 

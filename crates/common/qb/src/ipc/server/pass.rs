@@ -155,7 +155,7 @@ impl Server {
         if so_far.len() < wire::CONNECT_REQUEST {
             return;
         }
-        match wire::parse_connect_request(so_far) {
+        match wire::ConnectRequest::parse(so_far) {
             Some(wanted) => {
                 conn.state = State::AwaitingAccept(wanted);
                 let credentials = conn.credentials;

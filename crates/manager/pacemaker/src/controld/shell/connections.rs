@@ -22,6 +22,8 @@ impl Shell {
 
     pub(super) fn connect_cib(&mut self) -> Result<(), ClientError> {
         let mut cib = Live::connect("cib_shm", "crmd")?;
+        // The node's whole history must reach the CIB, however long it is.
+        cib.lift_request_limit();
         cib.keep_copy()?;
         if let Err(error) = cib.notify("cib_refresh_notify", true) {
             base::debug!("Could not subscribe to CIB refresh notifications: {error}");
@@ -65,7 +67,8 @@ impl Shell {
     }
 
     pub(super) fn connect_scheduler(&mut self) -> Result<(), ClientError> {
-        let client = Client::connect_with("pengine", SCHEDULER_BUFFER)?;
+        let mut client = Client::connect_with("pengine", SCHEDULER_BUFFER)?;
+        client.lift_request_limit();
         self.watch(client.fd(), SCHEDULER);
         self.scheduler = Some(client);
         Ok(())
