@@ -1,13 +1,14 @@
 //! The element tree and its accessors.
 
 mod id_index;
+mod nodes;
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
 use ecow::EcoString;
 
-use self::id_index::IdIndex;
+pub use self::nodes::Nodes;
 use crate::attrs::Attrs;
 use crate::plain::name_for_xml;
 
@@ -31,9 +32,7 @@ pub enum Node {
 pub struct Element {
     name: EcoString,
     attrs: Attrs,
-    children: Vec<Node>,
-    /// See [`Element::index_children`].
-    index: Option<Box<IdIndex>>,
+    children: Nodes,
     /// Where the start tag was in the text it was parsed from.
     location: Location,
 }
@@ -154,31 +153,25 @@ impl Element {
     // --- children ---------------------------------------------------------------------------
 
     /// All children, with text and comments.
-    pub fn nodes(&self) -> &[Node] {
+    pub fn nodes(&self) -> &Nodes {
         &self.children
     }
 
     /// Mutable access to all children. Elements are shared: use [`Arc::make_mut`]. Add text with
     /// [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which sanitize it.
     pub fn nodes_mut(&mut self) -> &mut Vec<Node> {
-        self.index = None;
-        &mut self.children
+        self.children.flat()
     }
 
-    /// Makes searches by id fast, if there are many children. Clones and edits of single children
-    /// keep the index. Access to all children, such as [`nodes_mut`](Self::nodes_mut), drops it.
+    /// Makes clones and searches by id fast, if there are many children. Clones and edits of single
+    /// children keep the index. Access to all, such as [`nodes_mut`](Self::nodes_mut), drops it.
     pub fn index_children(&mut self) {
-        if self.index.is_none() && self.children.len() >= IdIndex::CHILDREN_MIN {
-            self.index = Some(Box::new(IdIndex::new(&self.children)));
-        }
+        self.children.build_index();
     }
 
     /// The positions of the child elements with that name and `id`, in order.
     pub fn positions_of<'a>(&'a self, name: &'a str, id: &'a str) -> impl Iterator<Item = usize> {
-        let candidate = move |from: usize| match &self.index {
-            Some(index) => index.candidate(id, from),
-            None => (from < self.children.len()).then_some(from),
-        };
+        let candidate = move |from: usize| self.children.candidate(id, from);
         let candidates = std::iter::successors(candidate(0), move |at| candidate(at + 1));
         candidates.filter(move |at| {
             self.child_at(*at).is_some_and(|child| child.name == name && child.id() == Some(id))
@@ -195,9 +188,6 @@ impl Element {
 
     /// The child element at that position, to edit.
     pub fn child_at_mut(&mut self, at: usize) -> Option<&mut Element> {
-        if let Some(index) = self.index.as_mut().filter(|_| at < self.children.len()) {
-            index.lend(&self.children, at);
-        }
         match self.children.get_mut(at)? {
             Node::Element(child) => Some(Arc::make_mut(child)),
             Node::Text(_) | Node::Comment(_) => None,
@@ -206,22 +196,11 @@ impl Element {
 
     /// Removes the child at that position.
     pub fn remove_node(&mut self, at: usize) -> Option<Node> {
-        self.children.get(at)?;
-        if let Some(index) = &mut self.index {
-            index.remove(&self.children, at);
-        }
-        Some(self.children.remove(at))
+        self.children.remove(at)
     }
 
     /// Appends a child of any kind.
     pub fn push_node(&mut self, node: Node) {
-        if self.children.is_empty() {
-            // Most elements never get a second child.
-            self.children.reserve_exact(1);
-        }
-        if let Some(index) = &mut self.index {
-            index.push(&node);
-        }
         self.children.push(node);
     }
 
@@ -349,7 +328,7 @@ impl Element {
 
     /// Removes all children of every kind.
     pub fn clear_children(&mut self) {
-        *self.nodes_mut() = Vec::new();
+        self.children = Nodes::default();
     }
 
     /// The text directly inside this element, joined.

@@ -20,7 +20,7 @@ mod plain;
 mod write;
 pub mod xpath;
 
-pub use element::{Element, Node};
+pub use element::{Element, Node, Nodes};
 pub use input::{InputError, decode, read, read_bytes};
 pub use parse::{ParseError, Parsed, parse, parse_counting_escapes, parse_unsanitized};
 pub use path::NodePath;

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use xml::{Element, Node};
+use xml::{Element, Node, Nodes};
 
 use crate::version::{COUNTERS, CibVersion};
 
@@ -67,14 +67,18 @@ pub fn same(a: &Element, b: &Element) -> bool {
         || a.name() == b.name()
             && a.attrs().eq(b.attrs())
             && a.nodes().len() == b.nodes().len()
-            && a.nodes().iter().zip(b.nodes()).all(|(a, b)| same_node(a, b))
+            && same_children(a.nodes(), b.nodes())
 }
 
-fn same_node(a: &Node, b: &Node) -> bool {
-    match (a, b) {
-        (Node::Element(a), Node::Element(b)) => Arc::ptr_eq(a, b) || same(a, b),
-        (Node::Text(a), Node::Text(b)) | (Node::Comment(a), Node::Comment(b)) => a == b,
-        _ => false,
+/// For lists of the same length.
+fn same_children(a: &Nodes, b: &Nodes) -> bool {
+    let mut at = 0;
+    loop {
+        at += a.unchanged_from(at, b, at);
+        match (a.get(at), b.get(at)) {
+            (Some(Node::Element(a)), Some(Node::Element(b))) if same(a, b) => at += 1,
+            (node, _) => return node.is_none(),
+        }
     }
 }
 
@@ -105,12 +109,8 @@ impl Changes {
         {
             self.rest.push(change);
         }
-        let shared = old.nodes().len() == new.nodes().len()
-            && old.nodes().iter().zip(new.nodes()).all(|(a, b)| match (a, b) {
-                (Node::Element(a), Node::Element(b)) => Arc::ptr_eq(a, b),
-                (a, b) => a == b,
-            });
-        if !shared {
+        let longer = old.nodes().len().max(new.nodes().len());
+        if old.nodes().unchanged_from(0, new.nodes(), 0) < longer {
             self.compare_children(old, new, path);
         }
         path.truncate(parent_len);
@@ -314,25 +314,24 @@ fn few_edits<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<Edit<'a>>> {
         None => parent.children_named(child.name()).take(2).count(),
     };
     let mut edits = Vec::new();
-    let mut at = 0;
-    for (old_at, node) in old.nodes().iter().enumerate() {
+    let (mut old_at, mut at) = (0, 0);
+    loop {
+        let unchanged = old.nodes().unchanged_from(old_at, new.nodes(), at);
+        (old_at, at) = (old_at + unchanged, at + unchanged);
+        let Some(node) = old.nodes().get(old_at) else { break };
         match (node, new.nodes().get(at)) {
-            (Node::Element(before), Some(Node::Element(after))) if Arc::ptr_eq(before, after) => {}
             _ if edits.len() == FEW => return None,
             (Node::Element(before), Some(Node::Element(after)))
                 if (before.name(), before.id()) == (after.name(), after.id()) =>
             {
                 edits.push(Edit::Modified(before, after));
+                at += 1;
             }
-            (Node::Element(before), _) => {
-                edits.push(Edit::Deleted(before));
-                continue;
-            }
+            (Node::Element(before), _) => edits.push(Edit::Deleted(before)),
             // A comment is identified by its position.
-            (before, Some(after)) if before == after && old_at == at => {}
             _ => return None,
         }
-        at += 1;
+        old_at += 1;
     }
     if edits.len() + new.nodes().len() - at > FEW {
         return None;

@@ -10,7 +10,7 @@ mod index;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use xml::{Element, Node, NodePath, XPath};
+use xml::{Element, Node, NodePath, Nodes, XPath};
 
 use self::index::{Index, MANY};
 use crate::document::{find_or_make_section, find_section};
@@ -373,19 +373,20 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
     // A changed child usually keeps its position, shifted by any removals, and new children are
     // usually appended. Search all old children only if that guess fails.
     let mut old_children: Option<OldChildren<'_>> = None;
-    let old_nodes = old.map_or(&[][..], Element::nodes);
+    let old_nodes = old.map_or(Nodes::NONE, Element::nodes);
     let (mut n_removed, mut all_found) = (0, true);
-    for at in 0..new.nodes().len() {
-        let Node::Element(child) = &new.nodes()[at] else { continue };
+    let mut next = 0;
+    loop {
+        let at = next + new.nodes().unchanged_from(next, old_nodes, next + n_removed);
+        next = at + 1;
+        let Some(node) = new.nodes().get(at) else { return };
+        let Node::Element(child) = node else { continue };
         let old_at = |at: usize| match old_nodes.get(at) {
             Some(Node::Element(before)) => Some(before),
             _ => None,
         };
         let is_match = |before: &Arc<Element>| Arc::ptr_eq(before, child);
         let in_place = old_at(at + n_removed);
-        if in_place.is_some_and(is_match) {
-            continue;
-        }
         if old_at(at + n_removed + 1).is_some_and(is_match) {
             n_removed += 1;
             continue;

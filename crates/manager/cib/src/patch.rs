@@ -134,7 +134,7 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
         match change.get("operation") {
             Some("create") => {
                 let parent = locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
-                let node = change.nodes().first().ok_or(ResultCode::DIFF_FAILED)?.clone();
+                let node = change.nodes().get(0).ok_or(ResultCode::DIFF_FAILED)?.clone();
                 placements.entry(parent).or_default().push(Placement::Create { position, node });
             }
             Some("move") => {

@@ -173,7 +173,7 @@ impl HistoryIndex {
                 if e.name() == "lrm_resource" && e.id() == Some(wanted))
         };
         let mut strays = MISPLACED.into_iter().flat_map(|place| {
-            let nodes = state.at(place).map_or(&[] as &[xml::Node], Element::nodes);
+            let nodes = state.at(place).map_or(xml::Nodes::NONE, Element::nodes);
             nodes.iter().enumerate().filter(|(_, n)| is_wanted(n)).map(move |(at, _)| (place, at))
         });
         let (stray, another) = (strays.next(), strays.next());

@@ -114,8 +114,8 @@ pub fn comments_in(element: &Element) -> Vec<String> {
 }
 
 /// The comment lines in a list of XML nodes.
-pub fn lines_of(nodes: &[Node]) -> Vec<String> {
-    let comments = nodes.iter().filter_map(|node| match node {
+pub fn lines_of<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Vec<String> {
+    let comments = nodes.into_iter().filter_map(|node| match node {
         Node::Comment(text) => Some(text.trim()),
         _ => None,
     });

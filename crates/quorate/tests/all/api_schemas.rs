@@ -356,6 +356,6 @@ fn tool_output_validates() {
 fn escapes_of_json_are_read() {
     assert_eq!(strings(r#" "a\"b", "\t\\", "\u0041" ], "x""#), ["a\"b", "\t\\", "A"]);
     assert!(
-        matches!(answer("x<pacemaker-result>t</pacemaker-result>y"), Some(e) if matches!(e.nodes(), [Node::Text(_)]))
+        matches!(answer("x<pacemaker-result>t</pacemaker-result>y"), Some(e) if matches!(Vec::from_iter(e.nodes())[..], [Node::Text(_)]))
     );
 }

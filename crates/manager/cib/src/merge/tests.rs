@@ -276,7 +276,7 @@ fn edit(cib: &mut Element, rng: &mut StdRng) {
         6 => {
             let comment = Node::Comment(format!("# {value}").into());
             let place = rng.random_range(0..resources.nodes().len());
-            if !resources.nodes().contains(&comment) {
+            if !resources.nodes().iter().any(|node| *node == comment) {
                 resources.nodes_mut().insert(place, comment);
             }
         }

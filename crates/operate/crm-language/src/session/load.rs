@@ -369,10 +369,8 @@ fn element_at(parent: &Element, at: usize) -> Option<Element> {
 
 /// The comments that precede an object in its section.
 pub fn outer_comments(section: &Element, at: usize) -> Vec<String> {
-    let before = section.nodes().get(..at).unwrap_or(&[]);
-    let from =
-        before.iter().rposition(|node| matches!(node, Node::Element(_))).map_or(0, |p| p + 1);
-    text::lines_of(&before[from..])
+    let from = (0..at).rfind(|at| section.child_at(*at).is_some()).map_or(0, |p| p + 1);
+    text::lines_of((from..at).filter_map(|at| section.nodes().get(at)))
 }
 
 /// Removes from a definition the comments in `outer`, which the section already stores before the

@@ -305,7 +305,7 @@ fn comments_attach_to_the_next_definition() {
     let mut session = Session::new(empty());
     load(&mut session, Scope::Update, &text.replace("- -", "--"));
     assert_eq!(render(&session, &[], &Heartbeat).unwrap(), text);
-    let first = session.object("p").unwrap().nodes().first().cloned();
+    let first = session.object("p").unwrap().nodes().get(0).cloned();
     assert_eq!(first, Some(Node::Comment("# the drbd device".into())));
     // Loading an object replaces its comments.
     load(&mut session, Scope::Update, "# new\nprimitive p Dummy\n");

@@ -241,8 +241,17 @@ fn queued_events_share_one_wakeup_call() {
     let credentials = Credentials { pid, uid: uid.as_raw(), gid: gid.as_raw() };
     let owner = FileOwner { uid: credentials.uid, gid: credentials.gid, mode: 0o600 };
     let name = format!("qb-waited-{pid}");
-    let (mut open, answer) =
-        Open::create(Transport::Shm, &name, 0, 12_328, credentials, &owner, 1, usize::MAX).unwrap();
+    let (mut open, answer) = Open::create(
+        Transport::Shm,
+        &name,
+        0,
+        wire::ConnectRequest { max_msg_size: 12_328, splits: false },
+        credentials,
+        &owner,
+        1,
+        usize::MAX,
+    )
+    .unwrap();
     let answer = ConnectResponse::parse(&answer).unwrap();
     let mut ring = Ring::open(address::path_of(&answer.event), true).unwrap();
 
