@@ -70,17 +70,15 @@ fn run(count: usize) -> Vec<(String, Duration)> {
 
 #[test]
 fn update_time_is_linear() {
-    // Take the minimum of several runs to reduce noise.
-    let least = |count: usize| {
-        let mut least = run(count);
-        for _ in 0..2 {
+    // Take the minimum of several runs. The sizes alternate, because a machine's speed varies.
+    let (mut small, mut large) = (run(500), run(4000));
+    for _ in 0..2 {
+        for (least, count) in [(&mut small, 500), (&mut large, 4000)] {
             for (least, next) in least.iter_mut().zip(run(count)) {
                 least.1 = least.1.min(next.1);
             }
         }
-        least
-    };
-    let (small, large) = (least(500), least(4000));
+    }
     for ((what, small), (_, large)) in small.iter().zip(&large) {
         println!("{what}: {small:?}, {large:?}");
         // Eight times as many nodes, with a factor of 3 for noise.

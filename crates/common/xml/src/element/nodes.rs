@@ -24,7 +24,7 @@ enum Form {
     Indexed(Box<Indexed>),
 }
 
-#[derive(Clone, Default)]
+#[derive(Clone)]
 struct Indexed {
     /// None of them is empty.
     chunks: Vec<Chunk>,
@@ -43,6 +43,13 @@ struct Chunk {
 }
 
 impl Indexed {
+    fn new(nodes: Vec<Node>) -> Indexed {
+        let ids = IdIndex::new(&nodes);
+        let mut list = Indexed { chunks: Vec::new(), ids, lent: None, is_mixed: false };
+        nodes.into_iter().for_each(|node| list.push_to_chunks(node));
+        list
+    }
+
     fn len(&self) -> usize {
         self.chunks.last().map_or(0, |last| last.start + last.nodes.len())
     }
@@ -56,6 +63,10 @@ impl Indexed {
 
     fn push(&mut self, node: Node) {
         self.ids.push(&node);
+        self.push_to_chunks(node);
+    }
+
+    fn push_to_chunks(&mut self, node: Node) {
         self.is_mixed |= !matches!(node, Node::Element(_));
         let start = self.len();
         match self.chunks.last_mut().filter(|last| last.nodes.len() < CHUNK) {
@@ -165,9 +176,7 @@ impl Nodes {
         if let Form::Flat(nodes) = &mut self.0
             && nodes.len() >= IdIndex::CHILDREN_MIN
         {
-            let mut list = Box::<Indexed>::default();
-            std::mem::take(nodes).into_iter().for_each(|node| list.push(node));
-            self.0 = Form::Indexed(list);
+            self.0 = Form::Indexed(Box::new(Indexed::new(std::mem::take(nodes))));
         }
     }
 
