@@ -55,11 +55,11 @@ fn rename_into_place(file: &tempfile::NamedTempFile, target: &Path, dir: &Path) 
     let handle = File::open(file.path())?;
     match std::fs::metadata(target) {
         Ok(old) => {
+            handle.set_permissions(old.permissions())?;
             let new = handle.metadata()?;
             if (old.uid(), old.gid()) != (new.uid(), new.gid()) {
                 fchown(&handle, Some(old.uid()), Some(old.gid()))?;
             }
-            handle.set_permissions(old.permissions())?;
         }
         Err(_) => handle.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?,
     }

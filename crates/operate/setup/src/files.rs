@@ -109,8 +109,8 @@ fn stage(file: &NewFile) -> io::Result<Item> {
     let handle = File::open(new.path())?;
     match fs::metadata(&target) {
         Ok(old) => {
-            fchown(&handle, Some(old.uid()), Some(old.gid()))?;
             handle.set_permissions(old.permissions())?;
+            fchown(&handle, Some(old.uid()), Some(old.gid()))?;
         }
         Err(_) => {
             fchown(&handle, None, Some(file.gid.unwrap_or(fs::metadata(dir)?.gid())))?;

@@ -51,12 +51,13 @@ impl ConnectionDir {
     /// files during set-up.
     pub(crate) fn hand_over(&self, client: u32, group: u32) -> Result<(), Errno> {
         let (uid, gid) = (Uid::from_raw(client), Gid::from_raw(group));
+        // Without CAP_FOWNER, even root can set the mode only while it is the owner.
+        rustix::fs::chmod(&self.path, Mode::RWXU | Mode::RWXG)?;
         // An unprivileged server cannot change the owner; then only its own user can connect.
         match rustix::fs::chown(&self.path, Some(uid), Some(gid)) {
-            Ok(()) | Err(Errno::PERM) => {}
-            Err(error) => return Err(error),
+            Err(Errno::PERM) => Ok(()),
+            result => result,
         }
-        rustix::fs::chmod(&self.path, Mode::RWXU | Mode::RWXG)
     }
 
     /// The connection's name in log lines.
@@ -75,14 +76,14 @@ impl Drop for ConnectionDir {
     }
 }
 
-/// Sets a file's owner and mode. Ignores EPERM, like [`ConnectionDir::hand_over`].
+/// Sets a file's mode and owner, in the same way as [`ConnectionDir::hand_over`].
 pub(crate) fn set_owner(file: &File, owner: &FileOwner) -> Result<(), Errno> {
     let (uid, gid) = (Uid::from_raw(owner.uid), Gid::from_raw(owner.gid));
+    rustix::fs::fchmod(file, Mode::from_raw_mode(owner.mode))?;
     match rustix::fs::fchown(file, Some(uid), Some(gid)) {
-        Ok(()) | Err(Errno::PERM) => {}
-        Err(error) => return Err(error),
+        Err(Errno::PERM) => Ok(()),
+        result => result,
     }
-    rustix::fs::fchmod(file, Mode::from_raw_mode(owner.mode))
 }
 
 /// Creates a fully allocated file, so that a full `/dev/shm` fails the connection now instead of

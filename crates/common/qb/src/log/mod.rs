@@ -337,11 +337,11 @@ fn open_file(path: &Path, config: &Config) -> io::Result<File> {
         .custom_flags(flags)
         .open(path)?;
     if let (true, Some((uid, gid))) = (is_new, config.file_owner) {
-        // An unprivileged process remains the owner.
-        let _ = std::os::unix::fs::fchown(&file, Some(uid), Some(gid));
         let mode = rustix::fs::Mode::from_raw_mode(config.file_mode);
         // Restore the bits that the umask cleared.
         let _ = rustix::fs::fchmod(&file, mode);
+        // An unprivileged process remains the owner.
+        let _ = std::os::unix::fs::fchown(&file, Some(uid), Some(gid));
     }
     Ok(file)
 }

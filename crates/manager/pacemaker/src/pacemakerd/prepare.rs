@@ -123,13 +123,12 @@ pub(super) fn prepare_dirs(user: Option<(u32, u32)>) {
 fn prepare_dir(dir: &Path, mode: u32, user: Option<(u32, u32)>) -> io::Result<()> {
     let is_new = !dir.is_dir();
     fs::DirBuilder::new().recursive(true).mode(mode).create(dir)?;
-    let (uid, gid) = user.unzip();
-    chown(dir, uid, gid)?;
     if is_new {
         // Restore the bits that the umask removed.
         fs::set_permissions(dir, fs::Permissions::from_mode(mode))?;
     }
-    Ok(())
+    let (uid, gid) = user.unzip();
+    chown(dir, uid, gid)
 }
 
 #[cfg(test)]
