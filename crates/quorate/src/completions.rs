@@ -1,8 +1,6 @@
 //! The shell completions of `quorate`. The scripts call `quorate --complete`, which takes
 //! subcommands and options from the commands' descriptions.
 
-use std::process::Command;
-
 use crate::own;
 
 /// Prints the candidates that may follow its arguments, which are the words before the cursor.
@@ -63,8 +61,8 @@ fn lines(words: impl Iterator<Item = String>) -> String {
 
 /// The options in a command's help, and the first word of each indented line, such as a scenario.
 fn of_quorate_dev(name: &str) -> Vec<String> {
-    let run = |program| Command::new(program).args([name, "--help"]).output();
-    let help = std::env::current_exe().and_then(run).map(|it| it.stdout).unwrap_or_default();
+    let help = base::program::command("quorate").args([name, "--help"]).output();
+    let help = help.map(|it| it.stdout).unwrap_or_default();
     let help = String::from_utf8_lossy(&help);
     // The second column can hold a mark.
     let listed = help

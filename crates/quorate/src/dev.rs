@@ -26,8 +26,7 @@ pub fn commands() -> Vec<cli::Command> {
 }
 
 fn run(args: &[String]) -> i32 {
-    let own = std::env::current_exe().unwrap_or_default();
-    let program = own.with_file_name(install::DEV_PROGRAM);
+    let program = base::program::path().with_file_name(install::DEV_PROGRAM);
     let error = Command::new(&program).args(args).exec();
     let (name, program) = (&args[0], program.display());
     if error.kind() == ErrorKind::NotFound {

@@ -63,6 +63,7 @@ fn main() {
     let name_of = |arg: &str| {
         Path::new(arg).file_name().and_then(|name| name.to_str()).unwrap_or("").to_owned()
     };
+    base::program::name_process(&name_of(&args[0]));
     if name_of(&args[0]) == "quorate" {
         match args.get(1).map(String::as_str) {
             // `quorate help COMMAND…` means `quorate COMMAND… --help`.

@@ -15,6 +15,7 @@ pub mod options;
 pub mod os_error;
 pub mod paths;
 pub mod processes;
+pub mod program;
 pub mod score;
 pub mod secrets;
 pub mod spelling;

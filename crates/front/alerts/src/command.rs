@@ -213,11 +213,7 @@ fn add(
     let is_signed = matches!(&alert.target, Target::Webhook(it) if it.format == Format::Quorate);
     let new_key = (is_signed && !parsed.has(PASSWORD_FILE)).then(new_key).transpose()?;
     entry.settings.extend(new_key.clone().map(|secret| (key::PASSWORD.into(), secret)));
-    let program = std::env::current_exe().map_err(|error| {
-        Error::Failed(format!(
-            "cannot find the folder of the alert programs: {error}; check that /proc is mounted"
-        ))
-    })?;
+    let program = base::program::path();
     change(location, |cib| {
         let entries = Entry::all(cib);
         let is_taken = |name: &String| {

@@ -3,7 +3,7 @@
 //! at shutdown.
 
 use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use base::{CrmExit, paths};
 
@@ -18,8 +18,8 @@ pub const SEND: &str = "--send";
 /// Starts the background process. It exits at once if another one is running.
 pub fn start(program: &str, trigger: &Trigger) -> std::io::Result<()> {
     trigger.set()?;
-    let mut sender = Command::new(std::env::current_exe()?);
-    sender.arg0(program).arg(SEND).process_group(0);
+    let mut sender = base::program::command(program);
+    sender.arg(SEND).process_group(0);
     sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
 }
 

@@ -12,7 +12,6 @@ mod peers;
 
 use std::fs;
 use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
 use admin::history::{archive, logs, times};
@@ -128,9 +127,7 @@ fn features() -> Result<(), Failure> {
     let failed = |error: &dyn std::fmt::Display| {
         (CrmExit::Oserr, format!("cannot get the features from `pacemakerd --features`: {error}"))
     };
-    let exe = std::env::current_exe().map_err(|error| failed(&error))?;
-    let mut command = std::process::Command::new(exe);
-    let output = command.arg0("pacemakerd").arg("--features").output();
+    let output = base::program::command("pacemakerd").arg("--features").output();
     let output = output.map_err(|error| failed(&error))?;
     let text = String::from_utf8_lossy(&output.stdout);
     let list = text.split_once(" Supporting ").and_then(|(_, list)| list.split_once(": "));

@@ -85,7 +85,7 @@ fn local_sbd(corosync_runs: bool) -> Sbd {
 
 fn selinux() -> Option<crate::facts::SelinuxLabel> {
     std::fs::read("/sys/fs/selinux/enforce").ok().filter(|mode| mode.starts_with(b"1"))?;
-    let program = std::env::current_exe().ok()?;
+    let program = base::program::path();
     let mut label = [0; 256];
     let length = rustix::fs::getxattr(&program, "security.selinux", &mut label[..]).unwrap_or(0);
     let context = String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned();

@@ -23,8 +23,8 @@ use rustix::thread::{ThreadNameSpaceType, UnshareFlags, move_into_thread_name_sp
 
 /// Builds a command that re-executes this program with a subcommand.
 pub fn reexec(word: &str) -> Command {
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("quorate").arg(word);
+    let mut command = base::program::command("quorate");
+    command.arg(word);
     command
 }
 

@@ -4,9 +4,8 @@
 use std::io::Write as _;
 use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use corosync_conf::scratch::temp_file;
 
@@ -126,9 +125,8 @@ fn try_loading(definitions: &str) -> Result<(), String> {
 
 /// Loads definitions into a CIB file, or into the running cluster.
 fn load(definitions: &str, file: Option<&Path>) -> Result<(), String> {
-    let exe = std::env::current_exe().map_err(|error| error.to_string())?;
-    let mut command = Command::new(exe);
-    command.arg0("crm").args(["configure", "load", "update", "-"]).stdin(Stdio::piped());
+    let mut command = base::program::command("crm");
+    command.args(["configure", "load", "update", "-"]).stdin(Stdio::piped());
     if let Some(file) = file {
         // The real load prints the same warnings again.
         command.env("CIB_file", file).stdout(Stdio::null()).stderr(Stdio::piped());

@@ -3,7 +3,7 @@
 //! send the corosync statistics from which a token timeout is chosen ("measurements"). It also
 //! runs the witness's client, and reports on and restarts sbd.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
@@ -119,12 +119,10 @@ fn perform(
 /// Runs `quorate cluster remove` in the background. On failure, sends (node name, reason).
 fn spawn_removal(name: String, failures: Sender<(String, String)>) {
     std::thread::spawn(move || {
-        let ran = std::env::current_exe().and_then(|program| {
-            Command::new(program)
-                .args(["cluster", "remove", "--yes", "--", &name])
-                .stdin(Stdio::null())
-                .output()
-        });
+        let ran = base::program::command("quorate")
+            .args(["cluster", "remove", "--yes", "--", &name])
+            .stdin(Stdio::null())
+            .output();
         let reason = match ran {
             Ok(output) if output.status.success() => return,
             Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),

@@ -38,7 +38,7 @@ pub trait Job: Serialize + DeserializeOwned {
             .with("id", format!("{id}-meta"))
             .with_child(pair(SUMMARY, &self.summary()))
             .with_child(pair(Self::ATTRIBUTE, &serde_json::to_string(self).unwrap_or_default()));
-        let program = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/quorate".into());
+        let program = base::program::path();
         let entry = Element::new("alert")
             .with("id", &id)
             .with("path", program.with_file_name(PROGRAM).to_string_lossy())

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
 use std::time::Duration;
 
 use base::CrmExit;
@@ -45,8 +43,8 @@ pub(super) fn run(job: &Job, words: &[String]) -> Result<i32, Failure> {
 fn start_supervisor(words: &[String]) -> io::Result<(Link, u32)> {
     let (own, other) = UnixStream::pair()?;
     fcntl_setfd(&other, FdFlags::empty())?;
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0(supervisor::NAME).arg(other.as_raw_fd().to_string());
+    let mut command = base::program::command(supervisor::NAME);
+    command.arg(other.as_raw_fd().to_string());
     let child = command.args(words.iter().map(|word| os_string(word))).spawn()?;
     Ok((Link(own), child.id()))
 }

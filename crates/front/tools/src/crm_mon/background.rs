@@ -7,7 +7,6 @@
 //! Source: `spec/cli-pacemaker.md` §6.1, §6.9.
 
 use std::os::fd::AsFd;
-use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -62,9 +61,7 @@ pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
             ),
         )
     };
-    let program = std::env::current_exe().map_err(failed)?;
-    Command::new(program)
-        .arg0("crm_mon")
+    base::program::command("crm_mon")
         .args(args.iter().skip(1))
         .env(BACKGROUND, "1")
         .stdin(Stdio::null())

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -212,16 +211,10 @@ impl Collector {
 
     /// Saves the output of [`PROGRAMS`] and [`HOST_PROGRAMS`].
     fn programs(&mut self, dir: &Path) -> io::Result<()> {
-        let own = std::env::current_exe().ok();
-        let of = |list: &'static [_], program: Option<&PathBuf>| {
-            let program = program.cloned();
-            list.iter().map(move |row| (row, program.clone()))
-        };
-        for ((name, args, file), program) in
-            of(PROGRAMS, own.as_ref()).chain(of(HOST_PROGRAMS, None))
-        {
-            let mut command = Command::new(program.unwrap_or_else(|| name.into()));
-            command.arg0(name).args(*args);
+        let own = PROGRAMS.iter().map(|row| (row, base::program::command(row.0)));
+        let others = HOST_PROGRAMS.iter().map(|row| (row, Command::new(row.0)));
+        for ((name, args, file), mut command) in own.chain(others) {
+            command.args(*args);
             match capture_output(&mut command, dir, TIMEOUT) {
                 Ok(text) => {
                     self.write(&dir.join(file), &format!("$ {name} {}\n{text}\n", args.join(" ")))?;

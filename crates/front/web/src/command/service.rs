@@ -6,8 +6,7 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, chown};
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -238,8 +237,8 @@ fn check(request: &Request, user: String) -> Verdict {
 /// status, or `None` if a signal ended the child.
 fn run_check(request: &Request) -> io::Result<Option<i32>> {
     let input = serde_json::to_vec(request)?;
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("quorate").args(["web", CHECK_LOGIN]).stdin(Stdio::piped()).stdout(Stdio::null());
+    let mut command = base::program::command("quorate");
+    command.args(["web", CHECK_LOGIN]).stdin(Stdio::piped()).stdout(Stdio::null());
     let mut child = command.spawn()?;
     // A failed write shows in the exit status.
     let _ = child.stdin.take().map(|mut stdin| stdin.write_all(&input));

@@ -6,8 +6,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
@@ -83,8 +82,8 @@ fn start_service() -> Result<Child, String> {
              command as root to see its errors"
         )
     };
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("quorate").args(["web", SERVICE, AS_CHILD]);
+    let mut command = base::program::command("quorate");
+    command.args(["web", SERVICE, AS_CHILD]);
     command.stdin(Stdio::piped()).env_remove("NOTIFY_SOCKET");
     let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
     let deadline = Instant::now() + SERVICE_TIMEOUT;

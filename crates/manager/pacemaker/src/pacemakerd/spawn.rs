@@ -8,15 +8,16 @@ use std::process::{Child, Command, Stdio};
 
 use super::Daemon;
 
-const DAEMON_DIR: &str = "/usr/lib/pacemaker";
+/// Debian's folder of the daemons, and that of RPM distributions.
+const FOLDERS: [&str; 2] = ["lib/pacemaker", "libexec/pacemaker"];
 
-/// The path of a daemon: in `PREFIX/lib/pacemaker` if this executable is in `PREFIX/bin` or
-/// `PREFIX/sbin`, otherwise in the default directory.
-pub fn path_of(daemon: Daemon, own_exe: Option<&Path>) -> PathBuf {
-    let standard = Path::new(DAEMON_DIR).join(daemon.name());
-    let prefix = own_exe.and_then(Path::parent).and_then(Path::parent);
-    let ours = prefix.map(|prefix| prefix.join("lib/pacemaker").join(daemon.name()));
-    ours.filter(|path| path.exists()).unwrap_or(standard)
+/// The path of a daemon: below `PREFIX` if the executable is in `PREFIX/bin` or `PREFIX/sbin`,
+/// otherwise in the default directory.
+fn path_of(daemon: Daemon, executable: &Path) -> PathBuf {
+    let below = |prefix: &Path| FOLDERS.map(|folder| prefix.join(folder).join(daemon.name()));
+    let [standard, _] = below(Path::new("/usr"));
+    let prefix = executable.parent().and_then(Path::parent);
+    prefix.into_iter().flat_map(below).find(|path| path.exists()).unwrap_or(standard)
 }
 
 /// Starts a daemon in its own session, with stdio on `/dev/null`. Unless it needs root, it runs as
@@ -26,21 +27,10 @@ pub fn start(
     env: &BTreeMap<String, String>,
     user: Option<(u32, u32)>,
 ) -> io::Result<Child> {
-    let own_exe = std::fs::read_link("/proc/self/exe").ok();
-    let path = path_of(daemon, own_exe.as_deref());
+    let path = path_of(daemon, &base::program::path());
     // If the daemon's symlink is not installed, run this executable, which contains every daemon.
-    let program = match &own_exe {
-        Some(exe) if !path.exists() => exe.clone(),
-        _ => path.clone(),
-    };
-    let mut command = Command::new(program);
-    command
-        .arg0(&path)
-        .env_clear()
-        .envs(env)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null());
+    let mut command = if path.exists() { Command::new(path) } else { base::program::command(path) };
+    command.env_clear().envs(env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     if !daemon.is_root() {
         let (uid, gid) = user.ok_or_else(|| {
             io::Error::other("this host has no user hacluster. Run `quorate install`")
@@ -59,13 +49,13 @@ mod tests {
     #[test]
     fn paths_follow_the_prefix() {
         let standard = Path::new("/usr/lib/pacemaker/pacemaker-based");
-        assert_eq!(path_of(Daemon::Based, None), standard);
-        assert_eq!(path_of(Daemon::Based, Some(Path::new("/no/such/bin/quorate"))), standard);
-        let temporary = tempfile::tempdir().unwrap();
-        let root = temporary.path().join("root");
-        std::fs::create_dir_all(root.join("lib/pacemaker")).unwrap();
-        std::fs::write(root.join("lib/pacemaker/pacemaker-based"), "").unwrap();
-        let ours = path_of(Daemon::Based, Some(&root.join("bin/quorate")));
-        assert_eq!(ours, root.join("lib/pacemaker/pacemaker-based"));
+        assert_eq!(path_of(Daemon::Based, Path::new("/no/such/bin/quorate")), standard);
+        for folder in ["lib/pacemaker", "libexec/pacemaker"] {
+            let root = tempfile::tempdir().unwrap();
+            let daemon = root.path().join(folder).join("pacemaker-based");
+            std::fs::create_dir_all(root.path().join(folder)).unwrap();
+            std::fs::write(&daemon, "").unwrap();
+            assert_eq!(path_of(Daemon::Based, &root.path().join("bin/quorate")), daemon);
+        }
     }
 }

@@ -79,9 +79,9 @@ pub fn serve(args: &[String]) -> Option<i32> {
     if !tasks.variables {
         return None;
     }
-    let mut daemon = Command::new("/proc/self/exe");
     let name = args.first().map_or_else(|| "pacemaker-remoted".into(), OsString::from);
-    daemon.arg0(name).args(args.iter().skip(1)).envs(variables_of_host());
+    let mut daemon = base::program::command(name);
+    daemon.args(args.iter().skip(1)).envs(variables_of_host());
     // Keeps the new process from repeating these tasks.
     daemon.env("PCMK_remote_pid1", "default");
     if !tasks.parent {

@@ -14,7 +14,6 @@ use super::settings::Settings;
 use crate::files::{FileTransaction, NewFile};
 use crate::{machine, units};
 
-const QUORATE: &str = "/usr/bin/quorate";
 const COROSYNC: &str = "corosync.service";
 const PACEMAKER: &str = "pacemaker.service";
 /// systemd's default limit for the start of a unit.
@@ -24,7 +23,8 @@ const START_TIMEOUT_S: u32 = 90;
 pub(crate) fn spawn(wanted: Option<&Settings>) -> Result<(), String> {
     machine::remove_file(&SBD_FAILURE)?;
     let text = serde_json::to_string(&wanted).map_err(|error| error.to_string())?;
-    let args = ["--quiet", "--collect", "--unit", JOB, QUORATE, "cluster", "sbd-restart", &text];
+    let own = base::program::path().display().to_string();
+    let args = ["--quiet", "--collect", "--unit", JOB, &own, "cluster", "sbd-restart", &text];
     run("systemd-run", &args).map(drop)
 }
 
@@ -94,10 +94,11 @@ fn start(with_sbd: bool, others: &[String]) -> Result<(), String> {
 pub(crate) fn files(text: &[u8]) -> Vec<NewFile> {
     let limit_s =
         timeouts::rejoin_s(Settings::read(text).reset_s()).saturating_add(START_TIMEOUT_S);
+    let own = base::program::path().display().to_string();
     let addition = format!(
         "# Written by Quorate: loads the watchdog's driver, and delays the start after a boot until\n\
          # the other nodes have finished fencing this one.\n\
-         [Service]\nExecStartPre=-{QUORATE} cluster sbd-start\nTimeoutStartSec={limit_s}\n"
+         [Service]\nExecStartPre=-{own} cluster sbd-start\nTimeoutStartSec={limit_s}\n"
     );
     vec![
         NewFile::new(settings_path(), text, 0o644),

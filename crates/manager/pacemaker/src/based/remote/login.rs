@@ -5,8 +5,7 @@
 //! PAM modules that block, crash or leak. It is killed if it times out.
 
 use std::io::{self, Read, Write};
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use pacemaker_client::remote::pam::{self, PamError};
 use qb::mainloop::{ChildExit, ChildWatch};
@@ -52,13 +51,8 @@ impl Check {
     /// # Errors
     /// The process cannot be created.
     pub fn start(user: &str, password: &str) -> io::Result<Check> {
-        let mut command = Command::new("/proc/self/exe");
-        command
-            .arg0("pacemaker-based")
-            .arg(SUBCOMMAND)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped());
+        let mut command = base::program::command("pacemaker-based");
+        command.arg(SUBCOMMAND).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         agents::start::with_default_signals(&mut command);
         let mut child = command.spawn()?;
         let watch = match ChildWatch::new(child.id()) {

@@ -1,0 +1,63 @@
+//! Finds and starts our own executable, also after a package update has replaced its file.
+
+use std::ffi::{CString, OsStr};
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const RUNNING: &str = "/proc/self/exe";
+const DEFAULT: &str = "/usr/bin/quorate";
+
+/// A command that runs the applet `name`, in the release of this process.
+pub fn command(name: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(RUNNING);
+    command.arg0(name);
+    command
+}
+
+/// Names a process that [`command`] has started. `ps` and `pgrep` would call it `exe`.
+pub fn name_process(name: &str) {
+    if rustix::thread::name().is_ok_and(|it| it.as_bytes() == b"exe")
+        && let Ok(name) = CString::new(name)
+    {
+        let _ = rustix::thread::set_name(&name);
+    }
+}
+
+/// Where the executable is installed, for other programs that start it. After an update, that file
+/// is the new release.
+pub fn path() -> PathBuf {
+    let link = fs::read_link(RUNNING).unwrap_or_else(|_| DEFAULT.into());
+    replaced(&link).unwrap_or(&link).to_owned()
+}
+
+/// The path of a process's executable, if the kernel has marked its file as replaced.
+fn replaced(link: &Path) -> Option<&Path> {
+    let path = link.as_os_str().as_bytes().strip_suffix(b" (deleted)")?;
+    Some(Path::new(OsStr::from_bytes(path)))
+}
+
+/// The processes that still run a file which `installed`, or a link to it, has replaced. Only root
+/// sees those of other users.
+pub fn outdated_processes(installed: &Path) -> Vec<u32> {
+    let is_outdated = |pid: &u32| {
+        let link = fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
+        replaced(&link).is_some_and(|it| it.canonicalize().is_ok_and(|it| it == installed))
+    };
+    let all = fs::read_dir("/proc").into_iter().flatten().flatten();
+    all.filter_map(|it| it.file_name().to_str()?.parse().ok()).filter(is_outdated).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_mark_of_a_replaced_file_is_not_part_of_its_path() {
+        assert_eq!(replaced(Path::new("/opt/a b (deleted)")), Some(Path::new("/opt/a b")));
+        assert_eq!(replaced(Path::new("/opt/a b")), None);
+        assert!(path().is_file() && outdated_processes(&path()).is_empty());
+    }
+}
