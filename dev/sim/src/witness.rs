@@ -93,11 +93,13 @@ pub fn run_witness(seed: u64) -> Outcome {
     };
     let long = Duration::from_secs((timeouts::reset_wait_s(run.timeouts.watchdog_s) * 3).into());
     run.advance(long / 4);
+    run.island = (1..=count / 2).collect();
+    run.advance(long);
     if algorithm == Algorithm::Ffsplit {
-        run.island = (1..=count / 2).collect();
-        run.advance(long);
         run.problems
             .extend((run.starts != 1).then(|| format!("{} starts after one split", run.starts)));
+    } else if !run.nodes.iter().any(|(id, it)| it.has_resource && !run.island.contains(id)) {
+        run.problems.push("the majority does not run the resource after one split".into());
     }
     for _ in 0..FAULTS {
         run.fault();

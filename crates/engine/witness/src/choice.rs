@@ -18,6 +18,8 @@ pub(crate) struct Report {
     pub keeps_active: bool,
     /// Whether its last vote was an ACK; `None` before the first.
     pub was_winner: Option<bool>,
+    /// Whether any vote on this connection was an ACK.
+    pub has_won: bool,
 }
 
 /// Whether each client that another lists as a member reports the same ring.
@@ -55,6 +57,11 @@ pub(crate) fn choose(
         TieBreaker::Node(node) => Some(node),
     };
     let keeps_active = algorithm == Algorithm::Lms || all.iter().all(|it| it.keeps_active);
+    // A member without a connection gets no vote. If it is the DC, its partition runs nothing.
+    let strength = |clients: &[&Report]| {
+        (size(clients) * 2 > configured.len(), clients.len() >= size(clients))
+    };
+    let of_holder = partitions.values().filter(|it| had_vote(it)).map(|it| strength(it)).max();
     let rank = |clients: &[&Report]| {
         let points = |it: &&Report| match it.heuristics {
             Some(Heuristics::Pass) => 2,
@@ -64,8 +71,10 @@ pub(crate) fn choose(
         let members = &clients[0].members;
         // If no partition has the preferred node, the nearest id decides.
         let distance = members.iter().map(|it| it.abs_diff(preferred.unwrap_or(0))).min();
+        // Fenced nodes that boot during the split must not outrank the survivors by their number.
+        let limit = of_holder.filter(|_| !clients.iter().any(|it| it.has_won));
         (
-            algorithm == Algorithm::Ffsplit && size(clients) * 2 > configured.len(),
+            limit.map_or(strength(clients), |limit| limit.min(strength(clients))),
             clients.iter().map(points).sum::<usize>(),
             clients.len(),
             keeps_active && had_vote(clients),
@@ -79,7 +88,8 @@ pub(crate) fn choose(
 mod tests {
     use super::*;
 
-    /// Each partition lists its members. `change` edits the reports.
+    /// Each partition lists its members. `change` edits the reports; one without members is
+    /// not connected.
     fn winner(
         algorithm: Algorithm,
         nodes: u32,
@@ -96,7 +106,7 @@ mod tests {
             change(&mut report);
             all.push(report);
         }
-        let all: Vec<&Report> = all.iter().collect();
+        let all: Vec<&Report> = all.iter().filter(|it| !it.members.is_empty()).collect();
         assert!(agree(algorithm, &all));
         choose(algorithm, TieBreaker::Lowest, &all).map(|ring| ring.node)
     }
@@ -123,5 +133,44 @@ mod tests {
             winner(&[&[1, 2], &[3]], |it| it.was_winner = (it.node == 3).then_some(true)),
             Some(3)
         );
+    }
+
+    /// All nodes had the vote before the split, and the partition of node 1 runs the services.
+    fn services_on_1(report: &mut Report) {
+        let has_them = report.members.contains(&1);
+        report.heuristics = Some(if has_them { Heuristics::Pass } else { Heuristics::Fail });
+        (report.was_winner, report.has_won) = (Some(true), true);
+    }
+
+    fn without_client_2(report: &mut Report) {
+        services_on_1(report);
+        if report.node == 2 {
+            report.members.clear();
+        }
+    }
+
+    #[test]
+    fn a_majority_wins_against_the_services() {
+        assert_eq!(winner(Algorithm::Lms, 3, &[&[1], &[2, 3]], services_on_1), Some(2));
+        assert_eq!(winner(Algorithm::Lms, 3, &[&[1], &[2, 3]], without_client_2), Some(2));
+        assert_eq!(winner(Algorithm::Lms, 5, &[&[1, 2], &[3, 4, 5]], services_on_1), Some(3));
+    }
+
+    #[test]
+    fn a_connected_half_wins_against_the_services() {
+        for algorithm in [Algorithm::Ffsplit, Algorithm::Lms] {
+            assert_eq!(winner(algorithm, 4, &[&[1, 2], &[3, 4]], services_on_1), Some(1));
+            assert_eq!(winner(algorithm, 4, &[&[1, 2], &[3, 4]], without_client_2), Some(3));
+        }
+    }
+
+    #[test]
+    fn nodes_that_boot_during_a_split_do_not_win_by_their_number() {
+        let others_have_booted: fn(&mut Report) = |it| {
+            without_client_2(it);
+            (it.was_winner, it.has_won) = (Some(it.node == 1), it.node == 1);
+        };
+        assert_eq!(winner(Algorithm::Lms, 5, &[&[1], &[3, 4, 5]], others_have_booted), Some(1));
+        assert_eq!(winner(Algorithm::Ffsplit, 4, &[&[1, 2], &[3, 4]], others_have_booted), Some(1));
     }
 }

@@ -338,6 +338,7 @@ impl Server {
             for (id, session) in sessions.iter_mut().filter(|(_, it)| is_due(it)) {
                 session.votes_sent = session.votes_sent.wrapping_add(1);
                 (session.vote, session.report.was_winner) = (Some(wins), Some(wins));
+                session.report.has_won |= wins;
                 session.unconfirmed = (!wins).then_some(session.votes_sent);
                 let (vote, ring) =
                     (Some(if wins { Vote::Ack } else { Vote::Nack }), Some(session.report.ring));
