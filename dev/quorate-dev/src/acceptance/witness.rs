@@ -52,6 +52,7 @@ fn boot(runner: &mut Runner, witness: &[&str]) -> io::Result<()> {
 fn start_members(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=2 {
         votes(runner, "two nodes form a ring", n, &["Quorate:*Yes", "Nodes:*2"]);
+        must(&runner.lab, n, "umask 277 && seq 100 >/etc/corosync/authkey")?;
         runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
     }
     Ok(())
@@ -167,6 +168,11 @@ fn mixed(runner: &mut Runner, which: &str, witness: &[&str]) -> io::Result<()> {
         address(WITNESS)
     );
     runner.step(&format!("{which} is added without TLS"), 1, &add).within(10).check();
+    runner
+        .step("  it stays while the CIB is unknown", 1, "quorate cluster remove-witness")
+        .fails()
+        .has(&["cannot determine whether"])
+        .check();
     must(&runner.lab, 2, "pkill -f '^quorate cluster member'")?;
     runner.lab.start(2, &["/run/lab/qdevice", "-f"], "/var/log/qdevice.log")?;
     let connected = "ss -Htnp state established dport = :5403";

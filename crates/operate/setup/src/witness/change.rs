@@ -227,6 +227,26 @@ pub fn add(request: &Request) -> Result<String, String> {
     Ok(format!("all nodes have the vote of the witness {host}"))
 }
 
+/// Without a witness, a split would reset both of two nodes that fence by watchdog.
+fn check_no_watchdog() -> Result<(), String> {
+    let view = admin::query::cluster_state(&CibLocation::local(), machine::TOOL);
+    // Until the node has joined a DC, its configuration may be outdated.
+    let view = view.ok().filter(|view| view.sched.dc.is_some()).ok_or(
+        "cannot determine whether the two nodes fence by watchdog, which needs the witness: \
+         Pacemaker does not run here, or has no DC yet. Nothing was changed. Repeat the command \
+         when `crm status` shows this node online",
+    )?;
+    let options = view.cib.descendants().find(|it| it.name() == "crm_config");
+    if options
+        .is_some_and(|it| Values::without_rules(it).get(&FENCING_WATCHDOG_TIMEOUT) != Timeout(0))
+    {
+        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
+                    fence device, and run `crm configure property stonith-watchdog-timeout=0` first"
+            .into());
+    }
+    Ok(())
+}
+
 /// Removes the quorum device from a running cluster.
 pub fn remove() -> Result<String, String> {
     let old = file::read()?;
@@ -234,17 +254,8 @@ pub fn remove() -> Result<String, String> {
         return Err("the cluster has no witness".into());
     }
     let nodes = nodes::from_conf(&old)?;
-    let view = admin::query::cluster_state(&CibLocation::from_environment(), machine::TOOL);
-    let trusts_watchdog = |view: status::View| {
-        let options = view.cib.descendants().find(|it| it.name() == "crm_config");
-        options.is_some_and(|it| {
-            Values::without_rules(it).get(&FENCING_WATCHDOG_TIMEOUT) != Timeout(0)
-        })
-    };
-    if nodes.len() == 2 && view.is_ok_and(trusts_watchdog) {
-        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
-                    fence device, and run `crm configure property stonith-watchdog-timeout=0` first"
-            .into());
+    if nodes.len() == 2 && !base::paths::is_engine_only() {
+        check_no_watchdog()?;
     }
     let new = without_witness(&old).map_err(|error| error.to_string())?;
     let was_ours = is_ours();
