@@ -10,8 +10,10 @@
 //! ```
 //! The corosync process group delivers messages and membership changes in the same order
 //! everywhere. If the coordinator dies, all participants therefore decide alike: they roll back
-//! before `Apply` and commit after it. One double failure leaves different files: if a node's
-//! rename fails and the coordinator dies before `Abort`, only that node keeps the old file.
+//! before `Apply` and commit after it. The files differ afterwards if a node's rename fails and the
+//! coordinator dies before `Abort`, or if a node loses power between its rename and its reply.
+//!
+//! Every process receives every reply, so a reply names its proposal.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -33,6 +35,10 @@ pub struct Peer {
     pub pid: u32,
 }
 
+/// A random number that distinguishes concurrent proposals.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProposalId(pub u64);
+
 /// The group's messages. The `rename` attributes keep the names that released versions use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -45,12 +51,19 @@ pub enum CommitMessage {
         /// A node that is being removed and therefore does not take part.
         #[serde(rename = "but")]
         leaving: Option<u32>,
+        /// Releases up to 0.3.0 neither send nor read it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        id: Option<ProposalId>,
     },
     /// The reply to `Propose`.
+    VoteOn(ProposalId, Result<(), String>),
+    /// As `VoteOn`, from or to a release without ids.
     Vote(Result<(), String>),
     #[serde(rename = "take")]
     Apply,
     /// The reply to `Apply`.
+    AppliedFor(ProposalId, Result<(), String>),
+    /// As `AppliedFor`, from or to a release without ids.
     #[serde(rename = "taken")]
     Applied(Result<(), String>),
     /// Discards the new file, restoring the old one if necessary.
@@ -87,6 +100,22 @@ pub enum CommitMessage {
     RestartSbd(u32, Option<sbd::Settings>),
     /// The reply to `RestartSbd`: the restart has begun, or why not.
     SbdRestarts(Result<(), String>),
+}
+
+impl CommitMessage {
+    fn vote(id: Option<ProposalId>, result: Result<(), String>) -> CommitMessage {
+        match id {
+            Some(id) => CommitMessage::VoteOn(id, result),
+            None => CommitMessage::Vote(result),
+        }
+    }
+
+    fn applied(id: Option<ProposalId>, result: Result<(), String>) -> CommitMessage {
+        match id {
+            Some(id) => CommitMessage::AppliedFor(id, result),
+            None => CommitMessage::Applied(result),
+        }
+    }
 }
 
 /// A key that is encrypted for the public key `to`, with the public key `from`.
@@ -134,12 +163,19 @@ enum Phase {
     Applied,
 }
 
+/// The change in progress.
+#[derive(Clone, Copy, Debug)]
+struct Change {
+    coordinator: Peer,
+    id: Option<ProposalId>,
+    phase: Phase,
+}
+
 /// One node's side of the commit. It has no timers: the group reports a dead coordinator.
 #[derive(Debug)]
 pub struct Participant {
     own: NodeId,
-    /// The coordinator and the phase of the change in progress.
-    current: Option<(Peer, Phase)>,
+    current: Option<Change>,
     outputs: VecDeque<Output>,
 }
 
@@ -165,7 +201,7 @@ impl Participant {
     fn on_message(&mut self, from: Peer, message: CommitMessage) -> Option<Output> {
         match (message, self.current) {
             (CommitMessage::Propose { leaving, .. }, _) if leaving == Some(self.own.0) => None,
-            (CommitMessage::Propose { .. }, Some((coordinator, phase)))
+            (CommitMessage::Propose { id, .. }, Some(Change { coordinator, phase, .. }))
                 if coordinator != from && phase != Phase::Applied =>
             {
                 let reason = format!(
@@ -173,22 +209,24 @@ impl Participant {
                      change has finished",
                     coordinator.node
                 );
-                Some(Output::Send(CommitMessage::Vote(Err(reason))))
+                Some(Output::Send(CommitMessage::vote(id, Err(reason))))
             }
-            (CommitMessage::Propose { old, new, .. }, previous) => {
+            (CommitMessage::Propose { old, new, id, .. }, previous) => {
                 // The previous coordinator may still be in the group, so its change is not committed
                 // yet. Staging drops an uncommitted change, which restores the old file.
-                if matches!(previous, Some((_, Phase::Applied))) {
+                if previous.is_some_and(|it| it.phase == Phase::Applied) {
                     self.outputs.push_back(Output::Commit);
                 }
-                self.current = Some((from, Phase::Staging));
+                self.current = Some(Change { coordinator: from, id, phase: Phase::Staging });
                 Some(Output::Stage { old, new })
             }
-            (CommitMessage::Apply, Some((coordinator, Phase::Staged))) if coordinator == from => {
-                self.current = Some((coordinator, Phase::Applying));
+            (CommitMessage::Apply, Some(change))
+                if change.coordinator == from && change.phase == Phase::Staged =>
+            {
+                self.current = Some(Change { phase: Phase::Applying, ..change });
                 Some(Output::Apply)
             }
-            (CommitMessage::Abort, Some((coordinator, _))) if coordinator == from => {
+            (CommitMessage::Abort, Some(change)) if change.coordinator == from => {
                 self.current = None;
                 Some(Output::RollBack)
             }
@@ -197,22 +235,22 @@ impl Participant {
     }
 
     fn on_staged(&mut self, result: Result<(), String>) -> Option<Output> {
-        let (coordinator, _) = self.current?;
-        self.current = result.is_ok().then_some((coordinator, Phase::Staged));
-        Some(Output::Send(CommitMessage::Vote(result)))
+        let change = self.current?;
+        self.current = result.is_ok().then_some(Change { phase: Phase::Staged, ..change });
+        Some(Output::Send(CommitMessage::vote(change.id, result)))
     }
 
     fn on_applied(&mut self, result: Result<(), String>) -> Option<Output> {
-        let (coordinator, _) = self.current?;
-        self.current = Some((coordinator, Phase::Applied));
-        Some(Output::Send(CommitMessage::Applied(result)))
+        let change = self.current?;
+        self.current = Some(Change { phase: Phase::Applied, ..change });
+        Some(Output::Send(CommitMessage::applied(change.id, result)))
     }
 
     /// When the coordinator leaves the group, a change that this node has tried to apply is
     /// committed, and any other is rolled back. After a failed attempt, there is nothing to commit:
     /// this node keeps the old file.
     fn on_peer_left(&mut self, peer: Peer) -> Option<Output> {
-        let (_, phase) = self.current.filter(|(coordinator, _)| *coordinator == peer)?;
+        let phase = self.current.filter(|it| it.coordinator == peer)?.phase;
         self.current = None;
         Some(if phase == Phase::Applied { Output::Commit } else { Output::RollBack })
     }
@@ -237,26 +275,35 @@ pub enum CoordinatorOutput {
     Aborted(String),
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Awaiting {
+    /// The group has not delivered the proposal yet, so all replies belong to others.
+    Delivery,
+    Votes,
+    Applied,
+}
+
 /// Collects the participants' replies for one change.
 #[derive(Debug)]
 pub struct Coordinator {
+    id: ProposalId,
     /// The nodes that have not replied in this phase, with their names.
     missing: BTreeMap<NodeId, String>,
     /// All nodes that take part in the change.
     all: BTreeMap<NodeId, String>,
-    /// Whether the second phase has begun.
-    is_applying: bool,
+    awaiting: Awaiting,
     deadline: Option<Time>,
     outputs: VecDeque<CoordinatorOutput>,
 }
 
 impl Coordinator {
     /// Starts waiting for the votes of these nodes. Call it after sending the proposal.
-    pub fn new(now: Time, nodes: BTreeMap<NodeId, String>) -> Coordinator {
+    pub fn new(now: Time, id: ProposalId, nodes: BTreeMap<NodeId, String>) -> Coordinator {
         Coordinator {
+            id,
             missing: nodes.clone(),
             all: nodes,
-            is_applying: false,
+            awaiting: Awaiting::Delivery,
             deadline: Some(now + REPLY_TIMEOUT),
             outputs: VecDeque::new(),
         }
@@ -267,7 +314,7 @@ impl Coordinator {
             CoordinatorInput::Message(from, message) => self.on_message(from, &message),
             CoordinatorInput::NodeLeft(node) => self.on_node_left(node),
             CoordinatorInput::ApplySent => {
-                (self.is_applying, self.missing) = (true, self.all.clone());
+                (self.awaiting, self.missing) = (Awaiting::Applied, self.all.clone());
                 self.deadline = Some(now + REPLY_TIMEOUT);
                 None
             }
@@ -297,16 +344,35 @@ impl Coordinator {
     }
 
     fn on_message(&mut self, from: Peer, message: &CommitMessage) -> Option<CoordinatorOutput> {
-        let result = match message {
-            CommitMessage::Vote(result) if !self.is_applying => result,
-            CommitMessage::Applied(result) if self.is_applying => result,
+        let result = match (message, self.awaiting) {
+            (CommitMessage::Propose { id, .. }, Awaiting::Delivery) if *id == Some(self.id) => {
+                self.awaiting = Awaiting::Votes;
+                return None;
+            }
+            (CommitMessage::VoteOn(id, result), Awaiting::Votes)
+            | (CommitMessage::AppliedFor(id, result), Awaiting::Applied)
+                if *id == self.id =>
+            {
+                result
+            }
+            // A consent without an id may have been for another proposal. The node's refusal of
+            // this one then follows, before any `Applied`.
+            (CommitMessage::Vote(Err(reason)), Awaiting::Votes) => {
+                let name = self.all.get(&from.node)?;
+                return Some(CoordinatorOutput::Aborted(format!("{name}: {reason}")));
+            }
+            (CommitMessage::Vote(result), Awaiting::Votes)
+            | (
+                CommitMessage::Vote(result @ Err(_)) | CommitMessage::Applied(result),
+                Awaiting::Applied,
+            ) => result,
             _ => return None,
         };
         let name = self.missing.remove(&from.node)?;
         match result {
             Err(reason) => Some(CoordinatorOutput::Aborted(format!("{name}: {reason}"))),
             Ok(()) if !self.missing.is_empty() => None,
-            Ok(()) => Some(if self.is_applying {
+            Ok(()) => Some(if self.awaiting == Awaiting::Applied {
                 CoordinatorOutput::Done
             } else {
                 CoordinatorOutput::Agreed
@@ -331,6 +397,9 @@ impl Coordinator {
     }
 }
 
+#[cfg(test)]
+#[path = "conf_commit_race_tests.rs"]
+mod race_tests;
 #[cfg(test)]
 #[path = "conf_commit_tests.rs"]
 mod tests;

@@ -1,6 +1,7 @@
 use super::*;
 
 const COORDINATOR: Peer = Peer { node: NodeId(1), pid: 99 };
+const ID: ProposalId = ProposalId(1);
 
 impl Participant {
     fn feed(&mut self, input: Input) -> Option<Output> {
@@ -84,9 +85,10 @@ impl Cluster {
     /// Runs the whole protocol.
     fn change(&mut self) -> CoordinatorOutput {
         let names = self.participants.keys().map(|id| (*id, format!("m{id}"))).collect();
-        let mut coordinator = Coordinator::new(Time::ZERO, names);
+        let mut coordinator = Coordinator::new(Time::ZERO, ID, names);
         let (old, new) = (b"old".to_vec(), b"new".to_vec());
-        let mut message = CommitMessage::Propose { old, new, leaving: None };
+        let mut message = CommitMessage::Propose { old, new, leaving: None, id: Some(ID) };
+        coordinator.feed(CoordinatorInput::Message(COORDINATOR, message.clone()));
         loop {
             let replies = self.broadcast(&message);
             let outcome = replies.into_iter().find_map(|(peer, message)| {
@@ -132,7 +134,7 @@ fn a_failure_to_apply_rolls_back_all_nodes() {
 
 #[test]
 fn a_dead_coordinators_change_is_committed_only_if_applied() {
-    let propose = || CommitMessage::Propose { old: vec![], new: vec![], leaving: None };
+    let propose = || CommitMessage::Propose { old: vec![], new: vec![], leaving: None, id: None };
     let mut participant = Participant::new(NodeId(1));
     assert!(matches!(
         participant.feed(Input::Message(COORDINATOR, propose())),
@@ -162,10 +164,15 @@ fn a_dead_coordinators_change_is_committed_only_if_applied() {
 #[test]
 fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
     let mut participant = Participant::new(NodeId(2));
-    let leaving = CommitMessage::Propose { old: vec![], new: vec![], leaving: Some(2) };
-    assert_eq!(participant.feed(Input::Message(COORDINATOR, leaving)), None);
-    let mut coordinator =
-        Coordinator::new(Time::ZERO, [(NodeId(1), "m1".into()), (NodeId(3), "m3".into())].into());
+    let leaving =
+        CommitMessage::Propose { old: vec![], new: vec![], leaving: Some(2), id: Some(ID) };
+    assert_eq!(participant.feed(Input::Message(COORDINATOR, leaving.clone())), None);
+    let mut coordinator = Coordinator::new(
+        Time::ZERO,
+        ID,
+        [(NodeId(1), "m1".into()), (NodeId(3), "m3".into())].into(),
+    );
+    coordinator.feed(CoordinatorInput::Message(COORDINATOR, leaving));
     assert_eq!(coordinator.feed(CoordinatorInput::NodeLeft(NodeId(2))), None);
     assert_eq!(
         coordinator.feed(CoordinatorInput::Message(
@@ -195,6 +202,7 @@ fn the_next_proposal_commits_an_applied_change() {
         old: old.into(),
         new: new.into(),
         leaving: None,
+        id: None,
     };
     for next in [COORDINATOR, Peer { node: NodeId(2), pid: 5 }] {
         let mut participant = Participant::new(NodeId(3));

@@ -10,10 +10,11 @@ use corosync_client::cpg::{Cpg, DELIVER_INITIAL_TOTEM_CONF, Event};
 use corosync_client::{CsError, retry};
 use qb::mainloop::now;
 use ring::hmac;
+use ring::rand::{SystemRandom, generate};
 
 use crate::conf_commit::SealedKey;
 use crate::conf_commit::{
-    CommitMessage, Coordinator, CoordinatorInput, CoordinatorOutput, GROUP, Peer,
+    CommitMessage, Coordinator, CoordinatorInput, CoordinatorOutput, GROUP, Peer, ProposalId,
 };
 use crate::{key_exchange, machine};
 
@@ -22,6 +23,8 @@ const SHARE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The size of an HMAC-SHA256 tag, in bytes.
 const MAC_LENGTH: usize = 32;
+/// Any user could guess a shorter key, and sign requests with it.
+const KEY_MIN: usize = 16;
 
 #[derive(Debug)]
 pub(crate) enum GroupEvent {
@@ -61,9 +64,22 @@ fn sign(key: &[u8], from: Peer, bytes: &[u8]) -> Vec<u8> {
 
 /// Returns the payload if its HMAC is valid.
 fn verify<'a>(key: &[u8], from: Peer, message: &'a [u8]) -> Option<&'a [u8]> {
-    let (tag, bytes) = message.split_at_checked(MAC_LENGTH)?;
+    let (tag, bytes) = message.split_at_checked(MAC_LENGTH).filter(|_| key.len() >= KEY_MIN)?;
     let (key, text) = mac_input(key, from, bytes);
     hmac::verify(&key, &text, tag).ok().map(|()| bytes)
+}
+
+/// Checks that this node can authenticate requests.
+pub(crate) fn check_key() -> Result<(), String> {
+    if machine::ring_key().len() >= KEY_MIN {
+        return Ok(());
+    }
+    Err(format!(
+        "cannot authenticate requests between the nodes: the key {} is missing, unreadable or too \
+         short. As root, copy it from another node. If no node has one, run `corosync-keygen` on \
+         one node, and copy the file to the others; no restart is needed",
+        machine::key_path(&corosync_conf::file::read().unwrap_or_default())
+    ))
 }
 
 fn corosync_error(error: CsError) -> String {
@@ -71,8 +87,15 @@ fn corosync_error(error: CsError) -> String {
 }
 
 impl Group {
-    /// Joins the group and waits for the initial membership.
+    /// Joins the group in order to send requests.
     pub(crate) fn join() -> Result<Group, String> {
+        let group = Group::listen()?;
+        check_key().map(|()| group)
+    }
+
+    /// Joins the group and waits for the initial membership. While this node has no key, all
+    /// messages are ignored.
+    pub(crate) fn listen() -> Result<Group, String> {
         let mut cpg = Cpg::connect().map_err(corosync_error)?;
         let own = Peer { node: cpg.local_get().map_err(corosync_error)?, pid: std::process::id() };
         retry(100, Duration::from_millis(50), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))
@@ -197,13 +220,17 @@ impl Group {
         nodes.retain(|id, _| !without.contains(id));
         let leaving = without.iter().find(|id| self.has_node(**id)).or(without.first());
         self.check_all_reachable(&nodes)?;
+        let random = generate(&SystemRandom::new())
+            .map_err(|_| "the kernel returned no random data; nothing was changed")?;
+        let id = ProposalId(u64::from_ne_bytes(random.expose()));
         let propose = CommitMessage::Propose {
             old: old.to_vec(),
             new: new.to_vec(),
             leaving: leaving.map(|id| id.0),
+            id: Some(id),
         };
         self.send(&propose)?;
-        let mut coordinator = Coordinator::new(now(), nodes);
+        let mut coordinator = Coordinator::new(now(), id, nodes);
         let result = self.await_phase(&mut coordinator).and_then(|()| {
             before_apply(self)?;
             self.send(&CommitMessage::Apply)?;
@@ -319,15 +346,25 @@ pub(crate) fn reload() -> Result<(), String> {
 mod tests {
     use super::*;
 
+    const KEY: &[u8] = &[7; 128];
+
+    #[test]
+    fn nothing_is_accepted_without_a_key() {
+        let from = Peer { node: NodeId(1), pid: 7 };
+        for key in [&b""[..], b"\n"] {
+            assert_eq!(verify(key, from, &sign(key, from, b"leave")), None);
+        }
+    }
+
     #[test]
     fn forged_and_replayed_messages_are_rejected() {
         let from = Peer { node: NodeId(1), pid: 7 };
-        let message = sign(b"k", from, b"leave");
-        assert_eq!(verify(b"k", from, &message), Some(&b"leave"[..]));
-        assert_eq!(verify(b"k", Peer { pid: 8, ..from }, &message), None);
-        assert_eq!(verify(b"k", from, b"leave"), None);
+        let message = sign(KEY, from, b"leave");
+        assert_eq!(verify(KEY, from, &message), Some(&b"leave"[..]));
+        assert_eq!(verify(KEY, Peer { pid: 8, ..from }, &message), None);
+        assert_eq!(verify(KEY, from, b"leave"), None);
         let mut other = message.clone();
         other[MAC_LENGTH] ^= 1;
-        assert_eq!(verify(b"k", from, &other), None);
+        assert_eq!(verify(KEY, from, &other), None);
     }
 }

@@ -36,16 +36,12 @@ enum Secret {
 struct Rotation {
     coordinator: Peer,
     share: Option<Share>,
-    secret: Option<Secret>,
     is_loaded: bool,
 }
 
-impl Rotation {
-    fn receive(&mut self, from: Peer, sealed: &[SealedKey], kind: fn(Option<Vec<u8>>) -> Secret) {
-        if from == self.coordinator {
-            self.secret = Some(kind(self.share.take().and_then(|it| it.open(sealed))));
-        }
-    }
+/// Only the command that has this node's share can send it a secret.
+fn decrypt(rotation: &mut Option<Rotation>, from: Peer, sealed: &[SealedKey]) -> Option<Vec<u8>> {
+    rotation.as_mut().filter(|it| it.coordinator == from)?.share.take()?.open(sealed)
 }
 
 impl StagedConf {
@@ -53,8 +49,9 @@ impl StagedConf {
         self.0 = None;
         if file::read()? != old {
             return Err(format!(
-                "{} differs between the nodes. Compare the copies with `crm corosync diff`, then \
-                 run `crm corosync push` on a node with the correct one",
+                "{} differs between the nodes. If another command has just changed it, repeat this \
+                 one. Otherwise compare the copies with `crm corosync diff`, then run `crm \
+                 corosync push` on a node with the correct one",
                 file::PATH
             ));
         }
@@ -66,7 +63,11 @@ impl StagedConf {
                 new_files.push(NewFile::new(machine::key_path(&files.conf), key, 0o400));
             }
             Some(Secret::Witness(Some(text))) => new_files.push(machine::witness_file(text)),
-            Some(_) => return Err("cannot decrypt the new key; repeat the command".into()),
+            Some(_) => {
+                return Err(
+                    "cannot decrypt the new key; repeat the command when no other one runs".into(),
+                );
+            }
             None => {}
         }
         machine::check(&files)?;
@@ -89,12 +90,11 @@ fn perform(
     group: &mut Group,
     participant: &mut Participant,
     staged: &mut StagedConf,
-    rotation: Option<&Rotation>,
+    secrets: &[(Peer, Secret)],
     input: Input,
 ) -> Result<(), String> {
-    let is_sender =
-        |it: &&Rotation| matches!(&input, Input::Message(from, _) if *from == it.coordinator);
-    let secret = rotation.filter(is_sender).and_then(|it| it.secret.as_ref());
+    let is_sender = |peer: &Peer| matches!(&input, Input::Message(from, _) if from == peer);
+    let secret = secrets.iter().rfind(|(peer, _)| is_sender(peer)).map(|(_, secret)| secret);
     participant.handle_input(now(), input);
     while let Some(output) = participant.poll_output() {
         match output {
@@ -147,12 +147,15 @@ fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> 
 
 /// Runs until the connection to corosync is lost.
 pub(crate) fn run() -> Result<(), String> {
-    let mut group = Group::join()?;
+    let mut group = Group::listen()?;
+    // The witness's client needs no key, and the node may depend on its vote.
+    crate::group::check_key().unwrap_or_else(|why| eprintln!("{why}"));
     base::systemd::notify_ready();
     let own = group.own.node;
     let mut participant = Participant::new(own);
     let mut staged = StagedConf::default();
     let mut rotation: Option<Rotation> = None;
+    let mut secrets: Vec<(Peer, Secret)> = Vec::new();
     let (failed, failures) = channel();
     let mut voter = Voter::default();
     // The commands that have inspected sbd since the last restart began. Any other command does not
@@ -200,26 +203,27 @@ pub(crate) fn run() -> Result<(), String> {
                     .iter()
                     .try_for_each(|it| group.send(&CommitMessage::Share(it.public.clone())))?;
                 group.old_key = Some(machine::ring_key());
-                rotation = Some(Rotation { coordinator, share, secret: None, is_loaded: false });
+                rotation = Some(Rotation { coordinator, share, is_loaded: false });
             }
             Some(GroupEvent::Message(from, CommitMessage::NewKey(sealed))) => {
-                rotation.iter_mut().for_each(|it| it.receive(from, &sealed, Secret::Key));
+                secrets.push((from, Secret::Key(decrypt(&mut rotation, from, &sealed))));
             }
             Some(GroupEvent::Message(from, CommitMessage::NewWitness(sealed))) => {
-                rotation.iter_mut().for_each(|it| it.receive(from, &sealed, Secret::Witness));
+                secrets.push((from, Secret::Witness(decrypt(&mut rotation, from, &sealed))));
             }
             Some(GroupEvent::Message(from, CommitMessage::KeyLoaded)) => {
                 rotation.iter_mut().for_each(|it| it.is_loaded |= it.coordinator == from);
             }
             Some(GroupEvent::Message(from, message)) => {
                 let input = Input::Message(from, message);
-                perform(&mut group, &mut participant, &mut staged, rotation.as_ref(), input)?;
+                perform(&mut group, &mut participant, &mut staged, &secrets, input)?;
             }
             Some(GroupEvent::PeersLeft(peers)) => {
                 informed.retain(|peer| !peers.contains(peer));
+                secrets.retain(|(peer, _)| !peers.contains(peer));
                 for peer in peers {
                     let input = Input::PeerLeft(peer);
-                    perform(&mut group, &mut participant, &mut staged, None, input)?;
+                    perform(&mut group, &mut participant, &mut staged, &[], input)?;
                     if let Some(ended) = rotation.take_if(|it| it.coordinator == peer) {
                         // If the files had a key that the engines do not use, a node could not
                         // rejoin after a restart.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::conf_commit::{CommitMessage, GROUP};
+use crate::conf_commit::{CommitMessage, GROUP, ProposalId};
 use crate::layout::{self, Transport};
 use crate::message::{self, Address, Files, JoinRequest, PROTOCOL, Reply, Request};
 
@@ -68,9 +68,12 @@ fn length_prefix() {
 #[test]
 fn group_messages() {
     assert_eq!(GROUP, b"quorate-setup");
-    let propose = CommitMessage::Propose { old: vec![1], new: vec![2], leaving: Some(3) };
+    let propose = |id| CommitMessage::Propose { old: vec![1], new: vec![2], leaving: Some(3), id };
     for (message, recorded) in [
-        (propose, r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
+        (propose(Some(ProposalId(7))), r#"{"propose":{"old":[1],"new":[2],"but":3,"id":7}}"#),
+        (CommitMessage::VoteOn(ProposalId(7), Ok(())), r#"{"vote-on":[7,{"Ok":null}]}"#),
+        (CommitMessage::AppliedFor(ProposalId(7), Ok(())), r#"{"applied-for":[7,{"Ok":null}]}"#),
+        (propose(None), r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
         (CommitMessage::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
         (CommitMessage::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
         (CommitMessage::Apply, r#""take""#),

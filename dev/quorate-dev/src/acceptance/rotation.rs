@@ -26,7 +26,20 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     };
     (1..=2).try_for_each(|n| start(runner, n))?;
     runner
-        .step("without one node, nothing changes", 1, &format!("{ROTATE}; test ! -e {KEY}"))
+        .step("without a key, no request is sent", 1, ROTATE)
+        .fails()
+        .has(&["corosync-keygen"])
+        .check();
+    output(runner, 1, "corosync-keygen -k /run/lab/first-key")?;
+    for n in 1..=3 {
+        output(runner, n, &format!("cp -p /run/lab/first-key {KEY}"))?;
+    }
+    runner
+        .step(
+            "without one node, nothing changes",
+            1,
+            &format!("{ROTATE}; cmp {KEY} /run/lab/first-key"),
+        )
         .has(&["quorate-member is not running on *pacemaker03"])
         .check();
     start(runner, 3)?;
