@@ -88,8 +88,7 @@ fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str
             section = name.trim();
             return (section, None, line);
         }
-        let is_comment = bare.starts_with([';', '#']);
-        let pair = bare.split_once(['=', ':']).filter(|_| !is_comment);
+        let pair = bare.split_once(['=', ':']).filter(|_| !is_comment_or_empty(bare));
         (section, pair.map(|(key, value)| (key.trim(), value.trim())), line)
     })
 }
@@ -97,10 +96,23 @@ fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str
 /// The value of the preference `SECTION.KEY` in the text of a `crm.conf`.
 fn read(text: &str, name: &str) -> Option<String> {
     let (section, key) = name.split_once('.')?;
-    entries(text)
-        .filter(|(line_section, ..)| *line_section == section)
-        .find_map(|(_, pair, _)| pair.filter(|(known, _)| *known == key))
-        .map(|(_, value)| value.to_owned())
+    let mut lines = entries(text).filter(|(line_section, ..)| *line_section == section);
+    let (value, first) = lines.find_map(|(_, pair, line)| {
+        pair.filter(|(known, _)| known.eq_ignore_ascii_case(key)).map(|(_, value)| (value, line))
+    })?;
+    let rest = lines.map(|(.., line)| line).filter(|line| !is_comment_or_empty(line));
+    let rest = rest.take_while(|line| continues(first, line)).map(str::trim);
+    Some(rest.fold(value.to_owned(), |value, line| value + " " + line).trim().to_owned())
+}
+
+fn is_comment_or_empty(line: &str) -> bool {
+    line.trim().chars().next().is_none_or(|c| matches!(c, ';' | '#'))
+}
+
+/// Whether `line` continues the value that begins in the line `first`.
+fn continues(first: &str, line: &str) -> bool {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    indent(line) > indent(first) && !line.contains('=')
 }
 
 /// Returns `text` with one preference set or removed. All other lines are preserved.
@@ -109,10 +121,18 @@ fn with_value(text: &str, name: &str, value: Option<&str>) -> String {
     let new = value.map(|value| format!("{key} = {value}"));
     let mut lines: Vec<String> = Vec::new();
     let (mut end, mut is_done) = (None, new.is_none());
+    let mut replaced: Option<&str> = None;
     for (line_section, pair, line) in entries(text) {
-        if line_section == section && pair.is_some_and(|(known, _)| known == key) {
+        if !is_comment_or_empty(line) {
+            replaced = replaced.filter(|first| line_section == section && continues(first, line));
+            if replaced.is_some() {
+                continue;
+            }
+        }
+        if line_section == section && pair.is_some_and(|(known, _)| known.eq_ignore_ascii_case(key))
+        {
             lines.extend(new.clone().filter(|_| !is_done));
-            is_done = true;
+            (is_done, replaced) = (true, Some(line));
             continue;
         }
         lines.push(line.to_owned());
@@ -213,7 +233,21 @@ pub(crate) fn secret_patterns(words: &[String]) -> Vec<String> {
     }
     // An empty pattern disables masking.
     let list = value("core.obscure_pattern").unwrap_or_else(|| DEFAULT_PATTERN.to_owned());
-    list.split('|').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
+    patterns(&list)
+}
+
+/// Splits a list of patterns at blanks, commas and `|`, but not inside brackets.
+pub(crate) fn patterns(list: &str) -> Vec<String> {
+    let mut depth = 0_usize;
+    let is_separator = |c: char| {
+        match c {
+            '(' | '[' | '{' => depth += 1,
+            ')' | ']' | '}' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        depth == 0 && (c.is_whitespace() || matches!(c, '|' | ',' | '"' | '\''))
+    };
+    list.split(is_separator).filter(|it| !it.is_empty()).map(str::to_owned).collect()
 }
 
 /// The attribute names to mask by default.
@@ -257,5 +291,16 @@ mod tests {
             read("[core]\nobscure_pattern =\n", "core.obscure_pattern").as_deref(),
             Some("")
         );
+    }
+
+    #[test]
+    fn every_spelling_of_a_list_gives_all_patterns() {
+        for list in ["passw* pin", "passw* | pin", "\"passw*, pin\"", "\n\tpassw*\n; note\n\tpin"] {
+            let text = format!("[core]\nObscure_Pattern = {list}\nwait: yes\n");
+            let name = "core.obscure_pattern";
+            assert_eq!(patterns(&read(&text, name).unwrap()), ["passw*", "pin"], "{list}");
+            assert_eq!(read(&with_value(&text, name, Some("x")), name).unwrap(), "x");
+        }
+        assert_eq!(patterns("(a|b){1,2}|pin.*:raw"), ["(a|b){1,2}", "pin.*:raw"]);
     }
 }

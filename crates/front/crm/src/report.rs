@@ -91,6 +91,13 @@ fn create(args: Args) -> Result<bool, String> {
         let from = args.from.or_else(|| preferences::value("report.from_time"));
         line.push(format!("--from={}", from.unwrap_or_else(|| DEFAULT_FROM.into())));
     }
+    for rule in
+        preferences::patterns(&preferences::value("report.sanitize_rule").unwrap_or_default())
+    {
+        // A node with another release takes the suffix for a part of the pattern.
+        line.extend(rule.strip_suffix(":raw").map(|name| format!("--mask={name}")));
+        line.push(format!("--mask={rule}"));
+    }
     line.extend(args.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
     if programs::run_applet(&words) != 0 {

@@ -156,6 +156,11 @@ fn report(runner: &mut Runner) {
          for secret in {IN_CIB} {IN_FILE} {OLD}; do ! grep -r $secret . || exit 1; done"
     );
     runner.step("  the report contains no secret", 1, &line).check();
+    let line = "cd /var/tmp && mkdir -p own/crm && export XDG_CONFIG_HOME=$PWD/own && \
+                printf '[report]\\nsanitize_rule = passw.*|pin.*:raw\\n' >own/crm/crm.conf && \
+                crm_attribute -n pin -v q7-z && crm report -S -d ruled && \
+                grep -r 'name=\"pin\"' ruled && ! grep -r q7-z ruled";
+    runner.step("crm report masks what crm.conf names", 1, line).check();
     let line = format!(
         "cd /var/tmp && {PATH} crm_report {from} -n 'pacemaker01 pacemaker02 nowhere' some && \
          tar xjf some.tar.bz2 && ls some && \

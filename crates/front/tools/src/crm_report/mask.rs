@@ -17,6 +17,8 @@ pub use base::secrets::HIDDEN as MASK;
 /// The minimum length of a remembered secret, in bytes. Shorter values are not searched for in
 /// other texts, where they would match ordinary words.
 const REMEMBERED_MIN: usize = 6;
+/// The same for a parameter that a pattern with the suffix `:raw` names.
+const RAW_MIN: usize = 3;
 
 /// A pattern for the names of secret variables.
 struct Name {
@@ -24,15 +26,20 @@ struct Name {
     /// The lowercase literal prefix of a simple pattern such as `passw.*`. In large logs, searching
     /// for it is much faster than running the regular expression.
     word: Option<String>,
+    /// With the suffix `:raw`, the pattern anchored at the start of a name.
+    raw: Option<Regex>,
 }
 
 impl Name {
     fn new(text: &str) -> Result<Name, String> {
+        let bare = text.strip_suffix(":raw");
+        let text = bare.unwrap_or(text);
         let pattern = build(&format!("(?i){text}"))?;
         let word = text.strip_suffix(".*").unwrap_or(text);
         let is_plain =
             !word.is_empty() && word.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_');
-        Ok(Name { pattern, word: is_plain.then(|| word.to_ascii_lowercase()) })
+        let raw = bare.map(|it| build(&format!("(?i)^(?:{it})"))).transpose()?;
+        Ok(Name { pattern, raw, word: is_plain.then(|| word.to_ascii_lowercase()) })
     }
 
     /// A fast check that may give false positives.
@@ -139,10 +146,21 @@ impl Masker {
             || ["cibsecret", "<nvpair", "crm_resource"].iter().any(|word| segment.contains(word))
     }
 
+    fn learn_raw(&mut self, cib: &xml::Element) {
+        let is_raw = |name| self.names.iter().flat_map(|it| &it.raw).any(|it| it.is_match(name));
+        let all = cib.child("configuration").into_iter().flat_map(xml::Element::descendants);
+        let values =
+            all.filter(|it| it.get("name").is_some_and(is_raw)).filter_map(|it| it.get("value"));
+        self.known
+            .extend(values.filter(|it| it.len() >= RAW_MIN && *it != "lrm://").map(str::to_owned));
+    }
+
     /// Records the secrets in a text, so that they are also masked elsewhere.
     pub fn learn(&mut self, text: &str) {
         if self.secrets.is_none() && text.trim_start().starts_with("<cib ") {
-            self.secrets = xml::parse(text).ok().map(|cib| admin::secrets::of(&[&cib]));
+            let cib = xml::parse(text).ok();
+            cib.iter().for_each(|cib| self.learn_raw(cib));
+            self.secrets = cib.map(|cib| admin::secrets::of(&[&cib]));
             let values = self.secrets.iter().flat_map(Secrets::values).cloned();
             self.known.extend(values.filter(|it| it.len() >= REMEMBERED_MIN && it != "lrm://"));
         }
@@ -305,5 +323,15 @@ mod tests {
             let masked = masker.mask(&text);
             assert_eq!(masker.mask(&masked).len(), masked.len(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_raw_pattern_masks_short_values_everywhere() {
+        let mut masker = Masker::new(["pin.*:raw"]).unwrap();
+        masker.learn(
+            "<cib epoch='1'><configuration><nvpair name='pin' value='4711'/>\
+             <nvpair name='mapping' value='sent'/></configuration></cib>",
+        );
+        assert_eq!(masker.mask("sent 4711, pin=1"), "sent ******, pin=******");
     }
 }
