@@ -5,6 +5,7 @@ pub mod drain;
 pub mod export;
 pub mod maintain;
 pub mod relocate;
+mod secrets_file;
 mod turn;
 
 use std::io::IsTerminal;

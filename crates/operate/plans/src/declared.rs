@@ -19,7 +19,7 @@ use crate::error::{ErrorKind, Result};
 use crate::{Host, changed_objects, configure};
 
 pub use crm_language::embedded::Format;
-pub use placeholders::names as secret_names;
+pub use placeholders::{is_name as is_secret_name, names as secret_names};
 
 const NODES: [&str; 2] = ["configuration", "nodes"];
 

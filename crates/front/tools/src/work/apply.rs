@@ -11,7 +11,7 @@ use plans::{ChangeNumber, Local, NotRunning, Op, Proposal, declared};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{Console, confirm, failed, read_cib, seconds};
+use super::{Console, confirm, failed, read_cib, seconds, secrets_file};
 use crate::output::{Fail, print_best_effort};
 
 /// The exit status of `--check` if the cluster differs from the file.
@@ -68,9 +68,10 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             settle_s: seconds(parsed, "settle", Limits::default().settle_s)?,
             timeout_s: seconds(parsed, "timeout", Limits::default().timeout_s)?,
         };
-        let (host, op) = (Local(location.clone()), operation(parsed)?);
+        let (host, (op, warnings)) = (Local(location.clone()), operation(parsed)?);
         let force = parsed.has("force").into();
         let mut proposal = plans::propose(&host, &read_cib(location)?, vec![op], force, &|| false)?;
+        proposal.plan.warnings.extend(warnings);
         let report = if !proposal.changes_configuration() {
             console.section("Warnings", proposal.plan.warnings.clone());
             console.line("Nothing to change.");
@@ -120,7 +121,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     })
 }
 
-fn operation(parsed: &Parsed) -> Result<Op, Fail> {
+/// Also returns the warnings about the file of secrets.
+fn operation(parsed: &Parsed) -> Result<(Op, Vec<String>), Fail> {
     let read = |path: &str| {
         let text = if path == "-" { source::read_stdin() } else { source::read_file(path) };
         let why = |error| base::text::strerror(&error);
@@ -128,21 +130,18 @@ fn operation(parsed: &Parsed) -> Result<Op, Fail> {
     };
     let text = read(parsed.rest.first().map_or("-", String::as_str))?;
     let from_environment = |name: &str| Some((name.to_owned(), std::env::var(name).ok()?));
+    let used = declared::secret_names(&text);
     let mut secrets: BTreeMap<String, String> =
-        declared::secret_names(&text).into_iter().filter_map(from_environment).collect();
-    if let Some(path) = parsed.value("secrets") {
-        let content = read(path)?;
-        let is_used = |(_, line): &(usize, &str)| !line.trim().is_empty() && !line.starts_with('#');
-        for (at, line) in content.lines().enumerate().filter(is_used) {
-            let invalid =
-                || failed(format!("{path}:{}: invalid line: expected NAME=VALUE", at + 1));
-            let (name, value) = line.split_once('=').ok_or_else(invalid)?;
-            secrets.insert(name.trim().to_owned(), value.to_owned());
-        }
-    }
+        used.iter().copied().filter_map(from_environment).collect();
     // CI systems pass a secret that is not defined as an empty variable.
     secrets.retain(|_, value| !value.is_empty());
-    Ok(Op::Apply { text, prune: parsed.has("prune"), secrets })
+    let warnings = match parsed.value("secrets") {
+        Some(path) => {
+            secrets_file::read(path, &read(path)?, &used, &mut secrets).map_err(failed)?
+        }
+        None => Vec::new(),
+    };
+    Ok((Op::Apply { text, prune: parsed.has("prune"), secrets }, warnings))
 }
 
 fn follow(

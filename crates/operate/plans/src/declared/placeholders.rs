@@ -10,7 +10,7 @@ const OPENING: &str = "${secret:";
 /// The value of a parameter that `cibsecret` stores outside the CIB.
 const STORED_ELSEWHERE: &str = "lrm://";
 
-fn is_name(name: &str) -> bool {
+pub fn is_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
