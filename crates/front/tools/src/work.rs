@@ -53,6 +53,12 @@ impl From<plans::Error> for Fail {
     }
 }
 
+impl From<status::jobs::Unreadable> for Fail {
+    fn from(job: status::jobs::Unreadable) -> Fail {
+        plans::Error::from(job).into()
+    }
+}
+
 fn read_cib(location: &CibLocation) -> Result<Element, Fail> {
     let cib = location.open("quorate", OpenMode::ReadOnly).and_then(|mut it| it.document());
     Ok(cib.map_err(plans::Error::unreachable)?)

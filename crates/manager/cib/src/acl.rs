@@ -167,13 +167,30 @@ fn marks(cib: &Element, entries: &[(Kind, String)]) -> MarkedPaths {
     marked
 }
 
+/// A change on trial stores the old and new objects here, as text that no permission can select.
+const TRIAL_STATE: &str =
+    "/cib/configuration/alerts/alert[@id='quorate-job-trial']/*/nvpair[@name='password_state']";
+
+/// A `deny` that matches nothing now may have matched an object before it was changed.
+fn may_read_any_object(cib: &Element, entries: &[(Kind, String)], marked: &MarkedPaths) -> bool {
+    let is_configuration =
+        |it: &Node| matches!(it, Node::Element(it) if it.name() == "configuration");
+    let root = NodePath::root();
+    let configuration = cib.nodes().iter().position(is_configuration).map(|at| root.child(at));
+    entries.iter().all(|(kind, _)| *kind != Kind::Deny)
+        && configuration.iter().chain([&root]).any(|path| marked.contains_key(path))
+}
+
 /// The part of the document that a user may read; `None` if that is nothing (§10.4).
 pub fn readable(cib: &Element, user: &str, groups: &[String]) -> Option<Element> {
     let entries = entries(cib, user, groups);
     if entries.is_empty() {
         return None;
     }
-    let marked = marks(cib, &entries);
+    let mut marked = marks(cib, &entries);
+    if !may_read_any_object(cib, &entries, &marked) {
+        marked.extend(marks(cib, &[(Kind::Deny, TRIAL_STATE.into())]));
+    }
     // A `deny` applies even below a readable element.
     let kept = copy_readable(cib, &NodePath::root(), &marked, false)?;
     Some(kept)

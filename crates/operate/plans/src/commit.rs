@@ -80,7 +80,7 @@ fn on_trial(
     proposal: &Proposal,
     limits: Limits,
 ) -> Result<Element> {
-    if Trial::of(real).is_some() {
+    if Trial::of(real)?.is_some() {
         let detail = "Another change is still on trial. Nothing was committed.";
         return Err(
             Error::new(ErrorKind::Busy, detail).with_help("Retry when the cluster is idle.")

@@ -2,6 +2,7 @@
 
 use cib::ResultCode;
 use serde::Serialize;
+use status::jobs::Unreadable;
 use utoipa::ToSchema;
 
 pub type Result<T> = std::result::Result<T, Error>;
@@ -110,5 +111,11 @@ impl Error {
         let near = std::mem::take(&mut self.more.near);
         self.more.errors.push(Place { at: at.into(), detail: self.detail.clone(), near });
         self
+    }
+}
+
+impl From<Unreadable> for Error {
+    fn from(job: Unreadable) -> Error {
+        Error::new(ErrorKind::Refused, job.to_string()).with_help(Unreadable::HELP)
     }
 }

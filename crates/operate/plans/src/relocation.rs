@@ -45,7 +45,7 @@ impl Relocation {
     /// # Errors
     /// The resource would not stay on its new node without them.
     pub(crate) fn begin(seen: &Seen, moved: &mut Element, resource: &str) -> Result<Vec<String>> {
-        let mut all = Relocation::of(moved).map(|it| it.constraints).unwrap_or_default();
+        let mut all = Relocation::of(moved)?.map(|it| it.constraints).unwrap_or_default();
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
         let job = Relocation { constraints: all, deadline: after(seen.now, TIMEOUT_S) };
@@ -113,7 +113,7 @@ mod tests {
         let op = Op::Relocate { resource: resource.into(), to: to.map(str::to_owned) };
         let proposal = propose(&host, &cib, vec![op], Force::No, &|| false)?;
         let committed = cib::merge::merge(&proposal.read, &proposal.wanted, &cib).unwrap();
-        let job = Relocation::of(&committed).unwrap();
+        let job = Relocation::of(&committed).unwrap().unwrap();
         assert!(matches!(job.next(&seen(&committed)), Step::Wait(_)));
         let idle = Seen { idle_for: Some(QUIET), ..seen(&settled(&committed, &[])) };
         let Step::Change(_, end) = job.next(&idle) else { panic!("the move does not end") };

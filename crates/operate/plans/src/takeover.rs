@@ -16,12 +16,12 @@ use crate::{Seen, turns};
 const DELAY_ON_DC: Duration = Duration::from_secs(3);
 const DELAY: Duration = Duration::from_secs(8);
 
-/// The first change that a job wants to make.
+/// The first change that a job needs. An unreadable job is left to a node that can read it.
 fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
     let steps = [
-        Trial::of(&seen.cib).map(|job| job.next(seen)),
-        Relocation::of(&seen.cib).map(|job| job.next(seen)),
-        Turn::of(&seen.cib).map(|job| turns::next(&job, seen, own)),
+        Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
+        Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
+        Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, own)),
     ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))
 }

@@ -19,6 +19,9 @@ use crate::{Effect, NotRunning, Proposal, Seen};
 const FAILURES_MAX: i32 = 3;
 /// How long the services get to start again after their failures were cleared.
 const RESTART_WAIT: Duration = Duration::from_secs(3);
+/// How long the nodes may need to take over a step, in each of the [`STAGES`].
+const TAKEOVER_S: u32 = 30;
+const STAGES: u32 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Limits {
@@ -212,11 +215,20 @@ pub fn follow(
 ) -> Result<Verdict> {
     let mut last: Option<Trial> = None;
     let is_same = |a: &Trial, b: &Trial| (&a.before, &a.after) == (&b.before, &b.after);
-    while let Some(trial) =
-        Trial::of(&watch.seen.cib).filter(|it| last.as_ref().is_none_or(|last| is_same(it, last)))
-    {
-        watch.perform(trial.next(&watch.seen), waiting)?;
-        last = Some(trial);
+    let timeout_s = proposal.trial.unwrap_or_default().timeout_s;
+    let deadline =
+        after(watch.seen.now, timeout_s.saturating_add(TAKEOVER_S).saturating_mul(STAGES));
+    loop {
+        match Trial::of(&watch.seen.cib) {
+            Ok(Some(trial)) if last.as_ref().is_none_or(|last| is_same(&trial, last)) => {
+                watch.perform(trial.next(&watch.seen), waiting)?;
+                last = Some(trial);
+            }
+            Ok(_) => break,
+            // Access control hides the trial from a user who may not read all objects.
+            Err(_) if watch.seen.now < deadline => waiting("the cluster to finish the trial"),
+            Err(job) => return Err(job.into()),
+        }
         watch.update()?;
     }
     let seen = &watch.seen;
@@ -250,14 +262,14 @@ mod tests {
         let predicted = crate::Prediction::new((&old, &new), &[], &[], input, &Default::default());
         let placement = predicted.report.placement;
         Trial::new(&seen(&old), &new, &placement, Limits::default()).store(&mut new);
-        assert!(Trial::of(&new).unwrap().expected.len() >= 2);
+        assert!(Trial::of(&new).unwrap().unwrap().expected.len() >= 2);
         (old, new)
     }
 
     fn next(cib: &Element, idle_s: u64) -> Step {
         let mut seen = seen(cib);
         seen.idle_for = seen.idle_for.map(|_| Duration::from_secs(idle_s));
-        Trial::of(cib).unwrap().next(&seen)
+        Trial::of(cib).unwrap().unwrap().next(&seen)
     }
 
     fn changed(step: Step) -> Element {
@@ -271,7 +283,7 @@ mod tests {
         assert!(matches!(next(&new, 9), Step::Wait(_)));
         let reverted = changed(next(&settled(&new, &FAILING), 1));
         assert_eq!(jobs::without(&reverted).child("configuration"), old.child("configuration"));
-        let summary = Trial::of(&reverted).unwrap().summary();
+        let summary = Trial::of(&reverted).unwrap().unwrap().summary();
         assert!(summary.contains("web did not run. Its start failed"), "{summary}");
     }
 
@@ -292,7 +304,7 @@ mod tests {
         assert!(reverted.contains("\"old\"") && reverted.contains("priority"), "{reverted}");
         let later = settled(&load(&broken, &TYPO.replace("new", "third")), &FAILING);
         let late = Seen { now: after(Time::now(), 9999), ..seen(&later) };
-        assert_eq!(changed(Trial::of(&later).unwrap().next(&late)), jobs::without(&later));
+        assert_eq!(changed(Trial::of(&later).unwrap().unwrap().next(&late)), jobs::without(&later));
     }
 
     #[test]
@@ -300,6 +312,25 @@ mod tests {
         let alone = settled(&committed(TYPO).1, &FAILING).with("have-quorum", "0");
         let mut seen = seen(&alone);
         seen.now = after(seen.now, 9999);
-        assert_eq!(Trial::of(&alone).unwrap().next(&seen), Step::Wait("quorum and a DC".into()));
+        assert_eq!(
+            Trial::of(&alone).unwrap().unwrap().next(&seen),
+            Step::Wait("quorum and a DC".into())
+        );
+    }
+
+    #[test]
+    fn a_trial_shows_its_objects_only_to_users_who_may_read_all() {
+        for (rules, may_read) in [
+            ("read xpath:/cib", true),
+            ("write xpath:/cib/configuration", true),
+            ("deny xpath:\"//nvpair[@name='password']\" read xpath:/cib", false),
+            ("deny xpath:\"//nvpair[@value='old']\" write xpath:/cib", false),
+            ("read xpath://alerts//nvpair", false),
+        ] {
+            let cib = load(&committed(TYPO).1, &format!("role r {rules}\nacl_target ann r"));
+            let shown = cib::acl::readable(&cib, "ann", &[]).unwrap();
+            assert_eq!(shown.to_text().contains("&quot;old"), may_read, "{rules}");
+            assert_eq!(Trial::of(&shown).is_ok(), may_read, "{rules}");
+        }
     }
 }

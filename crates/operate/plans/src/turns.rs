@@ -42,7 +42,7 @@ pub fn placement_without(seen: &Seen, node: &str) -> Result<Placement> {
 /// Why the cluster cannot do without the node now. `votes` are those of the node.
 pub fn obstacle(seen: &Seen, node: &str, votes: u32) -> Option<String> {
     let is_blocking = |it: &&status::model::Problem| match &it.typed {
-        (Kind::PlannedWork | Kind::PlannedWorkStuck, _) => false,
+        (Kind::PlannedWork | Kind::PlannedWorkStuck, Subject::Node(_)) => false,
         (Kind::NodeStandby, Subject::Node(name)) => name != node,
         (Kind::NodeOffline | Kind::NodeMaintenance | Kind::Maintenance, _) => true,
         (kind, _) => it.level != Level::Watch || *kind == Kind::FenceDeviceDown,
@@ -110,7 +110,7 @@ fn replicas(seen: &Seen, service: &Resource) -> Replicas {
 /// The CIB in which the node has the turn and is in standby. A turn that it has already continues.
 pub fn take(seen: &Seen, node: &str, stage: Stage, timeout_s: u32) -> Result<Element> {
     let is_here = |it: &&Resource| it.instances.iter().any(|at| at.node == node);
-    let turn = match Turn::of(&seen.cib) {
+    let turn = match Turn::of(&seen.cib)? {
         Some(turn) if turn.node == node => Turn { timeout_s, ..turn.at(stage, seen.now) },
         Some(turn) => {
             let error = Error::new(ErrorKind::Refused, turn.summary());
@@ -138,7 +138,7 @@ pub fn take(seen: &Seen, node: &str, stage: Stage, timeout_s: u32) -> Result<Ele
 /// The CIB in which the node's standby has ended and its turn has this stage, and notes for the user.
 pub fn end_standby(seen: &Seen, node: &str, stage: Stage) -> Result<(Element, Vec<String>)> {
     let (mut cib, mut notes) = (seen.cib.clone(), Vec::new());
-    let turn = Turn::of(&cib).filter(|it| it.node == node);
+    let turn = Turn::of(&cib)?.filter(|it| it.node == node);
     if !turn.as_ref().is_some_and(|it| it.keeps_standby) {
         set_standby(&mut cib, node, false)?;
         notes.extend(staying::hold(&mut cib).then(|| staying::NOTE.to_owned()));
@@ -220,7 +220,7 @@ mod tests {
 
     fn changed(turn: &Element, own: (&str, &str)) -> Option<Element> {
         let seen = Seen { idle_for: seen(turn).idle_for.map(|_| HEALTHY_FOR), ..seen(turn) };
-        match next(&Turn::of(turn).unwrap(), &seen, own) {
+        match next(&Turn::of(turn).unwrap().unwrap(), &seen, own) {
             Step::Change(_, cib) => Some(cib),
             Step::Wait(_) => None,
         }
@@ -272,7 +272,7 @@ mod tests {
         let mut cib =
             settled(&take(&seen(&running(DATABASE)), "n2", Stage::Working, 60).unwrap(), &[]);
         assert_eq!(seen(&cib).model.problems[0].id, "planned_work:n2");
-        let turn = Turn::of(&cib).unwrap();
+        let turn = Turn::of(&cib).unwrap().unwrap();
         let long_ago = status::model::Time::from_s(turn.since.s() - 61);
         turn.at(Stage::Rebooting { boot: String::new() }, long_ago).store(&mut cib);
         let worst = &seen(&cib).model.problems[0];
@@ -288,5 +288,15 @@ mod tests {
         let preferred = load(&out, "location l a 100: n1");
         let (_, notes) = end_standby(&seen(&preferred), "n1", Stage::Returning).unwrap();
         assert!(notes.iter().any(|it| it.starts_with("a moves to n1")), "{notes:?}");
+    }
+
+    #[test]
+    fn an_unreadable_turn_is_reported_and_not_free() {
+        let drained = take(&seen(&running(DATABASE)), "n3", Stage::Drained, 60).unwrap();
+        let later = seen(&xml::parse(&drained.to_text().replace("Drained", "Unknown")).unwrap());
+        let why = obstacle(&later, "n1", 1).unwrap();
+        assert!(why.starts_with("Cannot read the job quorate-job-turn"), "{why}");
+        assert_eq!(take(&later, "n1", Stage::Drained, 60).unwrap_err().detail, why);
+        assert_eq!(end_standby(&later, "n3", Stage::Returning).unwrap_err().detail, why);
     }
 }

@@ -12,6 +12,24 @@ const PREFIX: &str = "quorate-job-";
 const SUMMARY: &str = "summary";
 const ALERTS: [&str; 2] = ["configuration", "alerts"];
 
+/// A job that is stored, but damaged, written by a later release, or hidden by access control. Its
+/// work may be in progress.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unreadable {
+    pub id: String,
+}
+
+impl Unreadable {
+    pub const HELP: &str = "Look as root, on a node with the latest release. If no planned work is \
+                            in progress, remove the job with crm configure delete and its id.";
+}
+
+impl std::fmt::Display for Unreadable {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Cannot read the job {}, so planned work may be in progress.", self.id)
+    }
+}
+
 /// A cluster has at most one job of each type.
 pub trait Job: Serialize + DeserializeOwned {
     const NAME: &str;
@@ -21,10 +39,12 @@ pub trait Job: Serialize + DeserializeOwned {
     /// One line for `quorate changes`, without secrets.
     fn summary(&self) -> String;
 
-    fn of(cib: &Element) -> Option<Self> {
-        let entry = cib.at(&ALERTS)?.child_with_id("alert", &id_of::<Self>())?;
-        let pair = entry.descendants().find(|it| it.get("name") == Some(Self::ATTRIBUTE))?;
-        serde_json::from_str(pair.get("value")?).ok()
+    fn of(cib: &Element) -> Result<Option<Self>, Unreadable> {
+        let id = id_of::<Self>();
+        let Some(entry) = entries(cib).find(|it| it.id() == Some(&id)) else { return Ok(None) };
+        let pair = entry.descendants().find(|it| it.get("name") == Some(Self::ATTRIBUTE));
+        let job = pair.and_then(|it| serde_json::from_str(it.get("value")?).ok());
+        job.map(Some).ok_or(Unreadable { id })
     }
 
     /// Adds or replaces the job.

@@ -46,7 +46,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         let mut watch = super::watch(location)?;
         plans::commit::write(&host, watch.seen.cib.clone().into(), &proposal)?;
         watch = super::watch(location)?;
-        while let Some(job) = Relocation::of(&watch.seen.cib) {
+        while let Some(job) = Relocation::of(&watch.seen.cib)? {
             watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
             watch.update()?;
         }

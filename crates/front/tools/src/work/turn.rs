@@ -123,7 +123,7 @@ impl Work {
         let (mut free_since, mut placement) = (None, None);
         self.repeat(self.wait_s, |seen| {
             let is_over = |it: &Turn| matches!(it.stage, Stage::Drained | Stage::Failed { .. });
-            let holder = Turn::of(&seen.cib).filter(|it| it.node != node || !is_over(it));
+            let holder = Turn::of(&seen.cib)?.filter(|it| it.node != node || !is_over(it));
             if let Some(turn) = holder.as_ref().filter(|it| it.is_stuck(seen.now)) {
                 return Err(failed(format!(
                     "{node} does not start, because the work on {} has failed or takes too long: {}. \
@@ -201,7 +201,7 @@ impl Work {
         notes.iter().for_each(|note| self.console.line(note));
         self.repeat(self.timeout_s, |seen| {
             let turn =
-                Turn::of(&seen.cib).filter(|it| it.node == node && it.stage == Stage::Returning);
+                Turn::of(&seen.cib)?.filter(|it| it.node == node && it.stage == Stage::Returning);
             Ok(match turn.map(|turn| turns::next(&turn, seen, ("", ""))) {
                 Some(Step::Wait(what)) => Then::Wait(what),
                 Some(Step::Change(_, cib)) => Then::Write(cib),
@@ -218,18 +218,21 @@ impl Work {
 
     /// Ends the turn of any node, and changes nothing else.
     pub fn release(&mut self) -> Result<(), Fail> {
-        let mut holder = None;
+        let mut turn = Ok(None);
         self.repeat(self.timeout_s, |seen| {
             let mut cib = seen.cib.clone();
-            holder = Turn::of(&cib).map(|it| it.node);
+            turn = Turn::of(&cib);
             Turn::remove(&mut cib);
             Ok(Then::Write(cib))
         })?;
-        self.console.line(&match holder {
-            Some(node) => format!(
+        self.console.line(&match turn {
+            Ok(Some(Turn { node, .. })) => format!(
                 "The turn of {node} is released. `quorate undrain {node}` ends its standby."
             ),
-            None => "No node has the turn.".into(),
+            Ok(None) => "No node has the turn.".into(),
+            Err(_) => {
+                "The turn is released. `quorate status` shows if a node is in standby.".into()
+            }
         });
         Ok(())
     }
@@ -240,7 +243,7 @@ fn has_failed(seen: &Seen, id: &str) -> bool {
 }
 
 fn own_turn(seen: &Seen, node: &str) -> Result<Turn, Fail> {
-    let turn = Turn::of(&seen.cib).filter(|it| it.node == node && it.stage != Stage::Returning);
+    let turn = Turn::of(&seen.cib)?.filter(|it| it.node == node && it.stage != Stage::Returning);
     turn.ok_or_else(|| {
         failed(format!(
             "an administrator has ended the turn of {node}; `quorate status` shows its state"

@@ -78,7 +78,10 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
 pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
-    let turn = Turn::of(&view.cib);
+    let turn = Turn::of(&view.cib).unwrap_or_else(|job| {
+        found.push(Finding::UnreadableJob(job));
+        None
+    });
     // Until a DC is elected, the CIB shows every node as offline.
     for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
     {

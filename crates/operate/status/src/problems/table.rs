@@ -9,7 +9,7 @@ use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Subject, Votes};
 use crate::coverage::Risk;
 use crate::facts::Failure;
 use crate::incident::time_of_day;
-use crate::jobs::Job;
+use crate::jobs::{Job, Unreadable};
 use crate::turn::{Stage, Turn};
 
 /// The state of the fencing of an unclean node.
@@ -51,6 +51,7 @@ pub(super) enum Finding<'a> {
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
     Turn { turn: &'a Turn, is_stuck: bool },
+    UnreadableJob(Unreadable),
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
@@ -254,6 +255,11 @@ impl Finding<'_> {
                     Stage::Drained => row.help("End its turn when the work is done.").command("quorate undrain", Some(&turn.node)),
                     _ => row.help(NOTHING_YET),
                 }
+            }
+            Finding::UnreadableJob(ref job) => {
+                row(Act, Kind::PlannedWorkStuck, cluster(), job.to_string())
+                    .now("No node starts its planned work.")
+                    .help(Unreadable::HELP)
             }
             Finding::ConfigurationDiscarded { node, epoch } => {
                 row(Watch, Kind::ConfigurationDiscarded, on(node),
