@@ -137,6 +137,7 @@ fn read(
     {
         (readings.cib, readings.as_of) = (Some(cib), written);
     }
+    readings.observed.daemons_outdated = admin::problems::daemons_outdated();
     // A remote node has none of these daemons, and Corosync admits only some users.
     if readings.engine.is_none() && readings.is_running() {
         readings.observed.daemons_down.clear();

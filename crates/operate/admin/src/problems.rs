@@ -52,6 +52,7 @@ pub fn of(view: &View) -> Vec<Problem> {
         let report = Corosync::connect().and_then(|mut it| it.report(name));
         Report::store(report.ok().as_ref(), &mut observed);
         observed.daemons_down = daemons_down();
+        observed.daemons_outdated = daemons_outdated();
         if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
             let events = timeline::read(&Filter::default()).unwrap_or_default().events;
             observed.lost = incident::lost_nodes(&incident::all(&events));
@@ -70,7 +71,8 @@ pub fn without_pacemaker() -> Vec<Problem> {
     let report = Corosync::connect().and_then(|mut it| it.report(|_| None)).ok();
     let node =
         report.as_ref().and_then(|it| it.node.clone()).or_else(|| Some(base::paths::host_name()));
-    let mut observed = Observed { node, ..Observed::default() };
+    let mut observed =
+        Observed { node, daemons_outdated: daemons_outdated(), ..Observed::default() };
     Report::store(report.as_ref(), &mut observed);
     problems(None, &observed)
 }
@@ -84,6 +86,15 @@ pub fn votes() -> Option<Votes> {
 pub fn votes_of(node_id: u32) -> Option<u32> {
     let report = Corosync::connect().ok()?.report(|_| None).ok()?;
     Some(report.engine.members.iter().find(|it| it.id == node_id)?.votes)
+}
+
+/// See [`Observed::daemons_outdated`]. The other daemons restart together with these two.
+pub fn daemons_outdated() -> Vec<String> {
+    let outdated = base::program::outdated_processes(&base::program::path());
+    let name_of = |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/comm")).ok();
+    let is_outdated =
+        |name: &&str| outdated.iter().filter_map(name_of).any(|it| it.trim() == *name);
+    ["corosync", "pacemakerd"].into_iter().filter(is_outdated).map(str::to_owned).collect()
 }
 
 fn daemons_down() -> Vec<String> {

@@ -56,6 +56,7 @@ mod shell;
 mod start;
 mod text;
 mod timeline;
+mod update;
 mod versions;
 mod web;
 mod witness;
@@ -76,7 +77,7 @@ const SCENARIOS: &[Scenario] = &[
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
-    ("rotate-key", "a running ring gets its first key, then another", rotation::run),
+    ("rotate-key", "a running ring becomes encrypted, then gets another key", rotation::run),
     ("links", "`crm corosync link` on a running ring", links::run),
     ("witness", "two nodes with a witness, ours and Debian's", witness::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
@@ -120,6 +121,7 @@ const SCENARIOS: &[Scenario] = &[
     ("fence-agents", "Debian's fence_scsi, fence_ipmilan and dlm_stonith", fence_agents::run),
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
+    ("update", "a hardened node with the RPMs' folders is updated while it runs", update::run),
     ("earlier-files", "a node starts on the files of 0.2.0, and has its API and metrics", earlier_files::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
@@ -171,6 +173,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("bundles", "containers"),
     ("quick-reset", "fence agents at their fixed paths"),
     ("database", "several user accounts"),
+    ("update", "several user accounts"),
     ("earlier-files", "several user accounts"),
     ("fence-devices", "Debian's fencer at its fixed paths"),
     ("safeguards", "hosts with their own /etc"),

@@ -46,6 +46,11 @@ fn quorum_at_risk(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {
     witness.map(Finding::WitnessLost).into_iter().chain(at_risk)
 }
 
+fn restart_pending<'a>(node: Option<&'a str>, observed: &'a Observed) -> Option<Finding<'a>> {
+    let daemons = &observed.daemons_outdated;
+    (!daemons.is_empty()).then_some(Finding::RestartPending { node, daemons })
+}
+
 /// The problems of a node on which Pacemaker does not run.
 pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     let node = observed.node.as_deref();
@@ -64,6 +69,7 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     };
     found.retain(|_| !observed.sick.iter().any(is_out));
     found.extend(super::nodes::links(observed));
+    found.extend(restart_pending(node, observed));
     let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
     for problem in problems.iter_mut().filter(|_| observed.is_engine_only) {
         match problem.kind {
@@ -84,6 +90,7 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
         found.push(Finding::DaemonDown { daemon, node: local_node(view, observed) }.problem());
     }
     found.extend(quorum_at_risk(observed).map(|it| it.problem()));
+    found.extend(restart_pending(local_node(view, observed), observed).map(|it| it.problem()));
     if sched.dc.is_some()
         && !is_quorate(view, observed)
         && sched.options.no_quorum == NoQuorum::Ignore

@@ -106,6 +106,8 @@ kinds! {
     /// A join replaced a node's configuration by a different one that was not newer.
     ConfigurationDiscarded = "configuration_discarded",
     ConfigurationError = "configuration_error",
+    /// An update has replaced the executable of local daemons that still run.
+    RestartPending = "restart_pending",
     /// The whole cluster is in maintenance mode, or all resources are stopped by an option.
     Maintenance = "maintenance",
     NodeMaintenance = "node_maintenance",

@@ -18,6 +18,8 @@ pub struct Observed {
     pub links: Vec<Link>,
     /// The daemons of this node that do not respond, by process name, such as `pacemaker-fenced`.
     pub daemons_down: Vec<String>,
+    /// The daemons of this node whose executable an update has replaced. Only root can see that.
+    pub daemons_outdated: Vec<String>,
     /// The fencing history, in any order. If it is empty, that of [`View::live`](crate::View::live)
     /// is used.
     pub fencing: Vec<FenceEvent>,

@@ -52,6 +52,7 @@ pub(super) enum Finding<'a> {
     NodeMaintenance { node: &'a str },
     Turn { turn: &'a Turn, is_stuck: bool },
     UnreadableJob(Unreadable),
+    RestartPending { node: Option<&'a str>, daemons: &'a [String] },
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
@@ -260,6 +261,12 @@ impl Finding<'_> {
                 row(Act, Kind::PlannedWorkStuck, cluster(), job.to_string())
                     .now("No node starts its planned work.")
                     .help(Unreadable::HELP)
+            }
+            Finding::RestartPending { node, daemons } => {
+                row(Watch, Kind::RestartPending, node.map_or_else(cluster, on),
+                    format!("{} still runs {} from before an update.", node.unwrap_or("This node"), daemons.join(" and ")))
+                    .help("Restart the cluster services, on one node at a time. Its resources move meanwhile.")
+                    .command("systemctl restart corosync", None)
             }
             Finding::ConfigurationDiscarded { node, epoch } => {
                 row(Watch, Kind::ConfigurationDiscarded, on(node),
