@@ -387,6 +387,10 @@ fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
         println!("link {link}: {ip} ({interface})");
     }
     create::create(&draft)?;
+    if let Err(why) = imported::load(create::RESOURCE_DEFAULTS, None) {
+        let defaults = create::RESOURCE_DEFAULTS;
+        eprintln!("cannot set the resource defaults: {why}. Run `crm configure {defaults}`");
+    }
     println!("token timeout: {timeout_ms} ms; not measured yet, `quorate doctor` checks it later");
     print_token_advice();
     println!("the cluster {name} runs, with this machine as its first node\n");

@@ -16,6 +16,11 @@ use crate::machine;
 use crate::message::Files;
 use crate::units;
 
+/// The resource defaults of a new cluster, in the language of `crm configure`. Without the
+/// stickiness, a resource could return to a broken node each time that its failures expire.
+pub const RESOURCE_DEFAULTS: &str =
+    "rsc_defaults rsc-options: migration-threshold=3 failure-timeout=15min resource-stickiness=1";
+
 #[derive(Clone, Debug, Default)]
 pub struct CreateOptions {
     pub cluster: String,

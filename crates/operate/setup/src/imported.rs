@@ -124,7 +124,7 @@ fn try_loading(definitions: &str) -> Result<(), String> {
 }
 
 /// Loads definitions into a CIB file, or into the running cluster.
-fn load(definitions: &str, file: Option<&Path>) -> Result<(), String> {
+pub(crate) fn load(definitions: &str, file: Option<&Path>) -> Result<(), String> {
     let mut command = base::program::command("crm");
     command.args(["configure", "load", "update", "-"]).stdin(Stdio::piped());
     if let Some(file) = file {

@@ -213,10 +213,8 @@ fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
         );
         lines.push("configure property stonith-enabled=false");
     }
-    lines.extend([
-        "configure rsc_defaults rsc-options: migration-threshold=3 resource-stickiness=1",
-        "configure op_defaults op-options: timeout=600",
-    ]);
+    let defaults = format!("configure {}", create::RESOURCE_DEFAULTS);
+    lines.extend([defaults.as_str(), "configure op_defaults op-options: timeout=600"]);
     configure(location, &lines, false)
 }
 
