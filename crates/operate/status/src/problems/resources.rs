@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use scheduler::action::flag;
 use scheduler::ids::RscIx;
 use scheduler::model::{Role, Variant};
+use scheduler::score::INFINITY;
 use scheduler::{ClusterState, Plan};
 
 use super::services::{Service, lineage};
@@ -14,8 +15,12 @@ use super::{Level, Problem};
 use crate::View;
 use crate::facts::Failure;
 
-/// An attempt within this many seconds is worth waiting for.
+/// An attempt within this many seconds of the failure is worth waiting for.
 const SOON_S: i64 = 300;
+/// This many failures on one node need action.
+const REPEATED_FAILURES: i32 = 3;
+/// They do so for this long after the last one. Without `failure-timeout`, a count never ends.
+const REPEATED_FOR_S: i64 = 3600;
 
 /// The problems of services that should run but do not, except those that are blocked or wait for a
 /// node to be fenced.
@@ -94,8 +99,8 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
         match (next("start"), failure) {
             (Some(node), failure) => Finding::Starting { resource, node, failure },
             (None, Some(failure)) => match next_attempt(view, service) {
-                Some(at) => {
-                    Finding::StartsLater { resource, failure, at, is_soon: at - view.now <= SOON_S }
+                Some((at, delay_s)) => {
+                    Finding::StartsLater { resource, failure, at, is_soon: delay_s <= SOON_S }
                 }
                 None => Finding::StartsNowhere { resource, failure },
             },
@@ -108,16 +113,17 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     Some(Problem { unavailable, ..problem })
 }
 
-/// When the first failure expires, with `failure-timeout` or `reconnect_interval`.
-fn next_attempt(view: &View, service: &Service) -> Option<i64> {
+/// When the first failure expires, with `failure-timeout` or `reconnect_interval`, and that delay.
+fn next_attempt(view: &View, service: &Service) -> Option<(i64, i64)> {
     let r = &view.sched.rscs[service.first()];
     let delay_ms = [r.remote_reconnect_ms, r.failure_timeout_ms].into_iter().find(|ms| *ms > 0)?;
     // The failures of a node expire together, after the latest of them.
     let latest: HashMap<&str, i64> =
         service.failures.iter().filter_map(|it| Some((&*it.node, it.last_rc_change?))).collect();
-    let at = latest.into_values().min()?.saturating_add(i64::from(delay_ms / 1000));
+    let delay_s = i64::from(delay_ms / 1000);
+    let at = latest.into_values().min()?.saturating_add(delay_s);
     // An attempt that is long overdue will not come: something else keeps the resource down.
-    (view.now - at <= SOON_S).then_some(at)
+    (view.now - at <= SOON_S).then_some((at, delay_s))
 }
 
 /// The node on which the plan runs `task` for one of the instances.
@@ -182,8 +188,32 @@ fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
         let resource = sched.rscs[holder].xml.id()?;
         return Some(Finding::Unmanaged { resource, maintenance }.problem());
     }
+    if let Some(problem) = repeated_failures(view, service) {
+        return Some(problem);
+    }
     let failure = failure.filter(|_| service.runs(sched) && !service.is_unavailable(sched))?;
     Some(with_failure(view, &Finding::Failed { resource, failure }, Some(failure)))
+}
+
+/// Applies whether or not the service runs right now, so that the problem outlasts each restart.
+fn repeated_failures(view: &View, service: &Service) -> Option<Problem> {
+    let sched = &view.sched;
+    if service.failures.is_empty() || !service.should_run(sched) || service.is_fence_device(sched) {
+        return None;
+    }
+    service.failures.iter().rev().find_map(|failure| {
+        let node = sched.node_by_name(&failure.node)?;
+        let counts = service.instances.iter().map(|rsc| sched.failcount(*rsc, node, false));
+        let (count, last) = counts.max()?;
+        // One failed start sets the count to INFINITY.
+        let is_repeated = (REPEATED_FAILURES..INFINITY).contains(&count)
+            && view.now.saturating_sub(last) <= REPEATED_FOR_S;
+        let threshold = Some(sched.rscs[service.first()].ban_after_failures);
+        let threshold = threshold.filter(|it| (1..INFINITY).contains(it));
+        let (resource, node) = (service.id.as_str(), failure.node.as_str());
+        let finding = Finding::FailsRepeatedly { resource, node, count, threshold };
+        is_repeated.then(|| with_failure(view, &finding, Some(failure)))
+    })
 }
 
 /// The node names for the first instance that is active on several online nodes and is not

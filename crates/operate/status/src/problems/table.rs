@@ -70,6 +70,7 @@ pub(super) enum Finding<'a> {
     ActionRepeats { resource: &'a str, notice: &'a Notice },
     FenceDeviceDown { resource: &'a str },
     Failed { resource: &'a str, failure: &'a Failure },
+    FailsRepeatedly { resource: &'a str, node: &'a str, count: i32, threshold: Option<i32> },
     Unmanaged { resource: &'a str, maintenance: bool },
 }
 
@@ -402,6 +403,16 @@ impl Finding<'_> {
             Finding::Failed { resource, failure } => {
                 row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failure_clause(failure)))
                     .help("Find the cause, then clean up: failures can keep a resource off a node.")
+                    .command("crm resource cleanup", Some(resource))
+            }
+            Finding::FailsRepeatedly { resource, node, count, threshold } => {
+                row(Act, Kind::ResourceFailed, of(resource), format!("{resource} has failed {count} times on {node}."))
+                    .now(match threshold {
+                        Some(limit) if count >= limit => format!("migration-threshold={limit} keeps it off {node}."),
+                        Some(limit) => format!("It may stay there until it reaches migration-threshold={limit}."),
+                        None => "It has no migration-threshold, so these failures do not move it to another node.".into(),
+                    })
+                    .help("Fix the cause, then clean up the failures.")
                     .command("crm resource cleanup", Some(resource))
             }
             Finding::Unmanaged { resource, maintenance } => {
