@@ -12,6 +12,7 @@ use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
 
+pub(crate) use execute::execute_with_fencing;
 pub use execute::{Execution, execute};
 pub use inject::{Injections, inject};
 pub use step::Step;

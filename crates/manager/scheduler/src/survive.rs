@@ -17,7 +17,9 @@ use crate::explain::{blocked_start, explain_resource, list, why_unassigned, why_
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{NodeKind, Role};
 use crate::options::NoQuorum;
-use crate::whatif::{Events, Placement, SettleOptions, Settled, apply, settle};
+use crate::whatif::{
+    Events, Placement, SettleOptions, Settled, Unfenceable, apply, settle_with_fencing,
+};
 use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// Why a resource need not run after a failure.
@@ -66,10 +68,18 @@ pub enum Quorum {
     Spare(u32),
 }
 
+/// Finds the nodes that nothing can fence in a CIB.
+pub type FencingRule = fn(&Arc<Element>, Input) -> Vec<Unfenceable>;
+
 /// The stable state against which failures are simulated.
 pub struct Baseline {
     input: Input,
     quorum: Quorum,
+    fencing_rule: FencingRule,
+    unfenceable: Vec<Unfenceable>,
+    /// The services that should be available, but are not even without a failure. The caller sets
+    /// them, because some of those in `idle` are stopped on purpose.
+    pub unavailable: Vec<String>,
     pub cib: Arc<Element>,
     /// Cluster-wide conditions, such as maintenance mode.
     pub notes: Vec<String>,
@@ -117,6 +127,8 @@ pub struct Verdict {
     pub quorate: bool,
     /// Nodes that were fenced.
     pub fenced: Vec<EcoString>,
+    /// Nodes that had to be fenced, but could not be.
+    pub not_fenced: Vec<Unfenceable>,
     /// The number of operations needed for recovery.
     pub operations: usize,
     /// False if the simulation did not reach a stable state.
@@ -138,21 +150,38 @@ impl Verdict {
 }
 
 impl Baseline {
-    /// Whether the cluster becomes idle without a failure, and survives every failure tried.
+    /// Whether the cluster runs its services without a failure, and survives every failure tried.
     pub fn survives(&self, verdicts: &[Verdict]) -> bool {
-        self.stable && verdicts.iter().all(Verdict::is_survived)
+        self.stable && self.unavailable.is_empty() && verdicts.iter().all(Verdict::is_survived)
     }
 
-    /// Simulates the cluster until it is stable.
+    /// Simulates the cluster until it is stable. Assumes that a fence device can fence any node.
     pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Baseline {
-        let Settled { cib, state, stable, .. } =
-            settle(cib, SettleOptions { input, ..SettleOptions::default() });
+        Baseline::with_fencing(cib, input, quorum, |_, _| Vec::new())
+    }
+
+    /// Like [`Baseline::new`], without that assumption.
+    pub fn with_fencing(
+        cib: &Arc<Element>,
+        input: Input,
+        quorum: Quorum,
+        fencing_rule: FencingRule,
+    ) -> Baseline {
+        let unfenceable = fencing_rule(cib, input);
+        let Settled { cib, state, stable, .. } = settle_with_fencing(
+            cib,
+            SettleOptions { input, ..SettleOptions::default() },
+            &unfenceable,
+        );
         let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
         let is_up = |node: &NodeIx| state.nodes[*node].online && !state.nodes[*node].unclean;
         let members: Vec<NodeIx> = state.node_order.iter().copied().filter(is_member).collect();
         let mut baseline = Baseline {
             input,
             quorum,
+            fencing_rule,
+            unfenceable,
+            unavailable: Vec::new(),
             notes: state.cluster_notes(),
             quorate: state.quorate,
             members: members.len(),
@@ -284,19 +313,26 @@ impl FailureSimulator<'_> {
         let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
         debug_assert!(applied.is_ok(), "the node names come from the same state");
         self.replace_failed_dc(&mut cib, failed);
-        let end = settle(
+        let mut unfenceable = baseline.unfenceable.clone();
+        if failed.len() > 1 {
+            // One of the failed nodes may be the only one that can fence another.
+            unfenceable.extend((baseline.fencing_rule)(&cib, baseline.input));
+        }
+        let end = settle_with_fencing(
             &cib,
             SettleOptions {
                 input: baseline.input,
                 stop_when_placed: true,
                 ..SettleOptions::default()
             },
+            &unfenceable,
         );
         let mut verdict = Verdict {
             failed: names,
             quorate,
             placement: end.placement(),
             fenced: end.fenced,
+            not_fenced: end.not_fenced,
             operations: end.operations,
             stable: end.stable,
             moved: 0,

@@ -11,7 +11,7 @@ use xml::Element;
 
 use crate::ids::RscIx;
 use crate::model::{Role, Variant};
-use crate::simulate::{Injections, OpSpec, Step, execute, inject};
+use crate::simulate::{Injections, OpSpec, Step, execute_with_fencing, inject};
 use crate::status_text::Line;
 use crate::survive::exemption;
 use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
@@ -86,6 +86,19 @@ pub struct ExecutedAction {
     pub resource: EcoString,
 }
 
+/// A node that nothing can fence. The scheduler only knows whether any fence device exists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unfenceable {
+    pub node: String,
+    pub why: String,
+}
+
+impl std::fmt::Display for Unfenceable {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Nothing can fence {}: {}.", self.node, self.why)
+    }
+}
+
 /// The final result of a simulation.
 pub struct Settled {
     pub cib: Arc<Element>,
@@ -94,6 +107,8 @@ pub struct Settled {
     pub transitions: Vec<Vec<Line>>,
     /// Nodes that were fenced, in order. Unfencing is not included.
     pub fenced: Vec<EcoString>,
+    /// Nodes that had to be fenced, but could not be.
+    pub not_fenced: Vec<Unfenceable>,
     /// The number of operations executed.
     pub operations: usize,
     /// The operations that changed a resource's state, in order.
@@ -116,12 +131,22 @@ pub struct SettleOptions<'a> {
 
 /// Plans and simulates transitions until nothing is left to do.
 pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
+    settle_with_fencing(cib, settings, &[])
+}
+
+/// Like [`settle`], but the fencing of these nodes fails.
+pub fn settle_with_fencing(
+    cib: &Arc<Element>,
+    settings: SettleOptions<'_>,
+    unfenceable: &[Unfenceable],
+) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
         cib: cib.clone(),
         state: ClusterState::default(),
         transitions: Vec::new(),
         fenced: Vec::new(),
+        not_fenced: Vec::new(),
         operations: 0,
         executed: Vec::new(),
         restarted: Vec::new(),
@@ -133,8 +158,17 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
     let mut before: Option<(Placement, ClusterState)> = None;
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
-        let done = execute(&mut cib, &plan, settings.op_fail, settings.input.now);
-        if done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. })) {
+        let can_fence = &mut |node: &str| {
+            let found = unfenceable.iter().find(|it| it.node == node);
+            let new = found.filter(|it| !settled.not_fenced.contains(it));
+            settled.not_fenced.extend(new.cloned());
+            found.is_none()
+        };
+        let done =
+            execute_with_fencing(&mut cib, &plan, settings.op_fail, settings.input.now, can_fence);
+        if settled.not_fenced.is_empty()
+            && done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. }))
+        {
             // Pseudo actions change nothing.
             settled.stable = !done.invalid;
             break;

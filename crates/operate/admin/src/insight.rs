@@ -8,9 +8,12 @@ use scheduler::explain::json;
 use scheduler::model::Role;
 use scheduler::simulate::OpSpec;
 use scheduler::survive::{Baseline, Verdict};
-use scheduler::whatif::{Change, Locations, Placement, SettleOptions, Settled, settle};
+use scheduler::whatif::{
+    Change, Locations, Placement, SettleOptions, Settled, Unfenceable, settle, settle_with_fencing,
+};
 use scheduler::{ClusterState, Input};
 use serde_json::{Value, json};
+use status::survival;
 use xml::Element;
 
 /// The resources that ran and should still run, but do not, each with the reason.
@@ -55,6 +58,30 @@ impl Report {
         op_fail: &[OpSpec],
     ) -> Report {
         let end = settle(cib, SettleOptions { input, op_fail, stop_when_placed: false });
+        Report::of(events, before, end)
+    }
+
+    /// Like [`Report::new`], but for the whole cluster instead of one change: fencing fails if nothing
+    /// can fence the node, and `stopped` includes the services that were down before.
+    pub fn whatif(
+        events: Vec<String>,
+        before: &ClusterState,
+        cib: &Arc<Element>,
+        input: Input,
+        op_fail: &[OpSpec],
+    ) -> Report {
+        let options = SettleOptions { input, op_fail, stop_when_placed: false };
+        let end = settle_with_fencing(cib, options, &survival::unfenceable(cib, input));
+        let mut report = Report::of(events, before, end);
+        let down = survival::unavailable(&report.end.cib, input).into_iter().map(EcoString::from);
+        let down: Vec<EcoString> = down.filter(|id| report.placement.of(id).is_empty()).collect();
+        report.stopped.extend(report.end.reasons(&down));
+        report.stopped.sort();
+        report.stopped.dedup();
+        report
+    }
+
+    fn of(events: Vec<String>, before: &ClusterState, end: Settled) -> Report {
         let (old_placement, new_placement) = (before.placement(), end.placement());
         Report {
             events,
@@ -84,9 +111,11 @@ impl Report {
             .stopped
             .iter()
             .map(|(rsc, why)| json!({ "resource": rsc.as_str(), "why": why.as_str() }));
+        let mut notes = self.end.state.cluster_notes();
+        notes.extend(self.end.not_fenced.iter().map(Unfenceable::to_string));
         json::document(
             "whatif",
-            self.end.state.cluster_notes(),
+            notes,
             json!({
                 "events": self.events,
                 "transitions": Value::from_iter(transitions),
@@ -138,6 +167,7 @@ pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict])
             "survived": v.is_survived(),
             "quorum": v.quorate,
             "fenced": texts(&v.fenced),
+            "not_fenced": Value::from_iter(v.not_fenced.iter().map(|it| it.node.as_str())),
             "operations": v.operations,
             "stable": v.stable,
             "moved": v.moved,
@@ -152,6 +182,7 @@ pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict])
         json!({
             "failures": failures,
             "survived": baseline.survives(verdicts),
+            "unavailable": baseline.unavailable,
             "exempt": Value::from_iter(exempt),
             "cloned": texts(&baseline.cloned),
             "placement": placement_json(&baseline.placement),

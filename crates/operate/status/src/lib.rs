@@ -33,6 +33,7 @@ pub mod readings;
 pub mod resources;
 pub mod secrets;
 pub mod sections;
+pub mod survival;
 pub mod text;
 pub mod tickets;
 pub mod turn;

@@ -60,11 +60,20 @@ pub fn problems(view: Option<&View>, observed: &Observed) -> Vec<Problem> {
     let Some(view) = view else {
         return cluster::without_pacemaker(observed);
     };
-    let plan = LazyCell::new(|| {
-        let input = View::input(&view.cib, view.now, view.live.is_some());
-        scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() })
-    });
+    let plan = LazyCell::new(|| plan_of(view));
     list(view, &|| &plan, observed)
+}
+
+fn plan_of(view: &View) -> Plan {
+    let input = View::input(&view.cib, view.now, view.live.is_some());
+    scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() })
+}
+
+/// The resources that are unavailable, except those that wait for a node to be fenced.
+pub(crate) fn unavailable(view: &View) -> Vec<String> {
+    let (services, plan) = (services(view), LazyCell::new(|| plan_of(view)));
+    let stopped = resources::unavailable(view, &|| &plan, &services).into_iter();
+    stopped.chain(resources::others(view, &services)).flat_map(|it| it.unavailable).collect()
 }
 
 /// Like [`problems`], for a caller that already has the plan for `view`.
@@ -90,8 +99,16 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));
     let mut ids = HashSet::new();
     found.retain(|problem| ids.insert(problem.id.clone()));
+    fold_unfenceable(&mut found);
     fold_consequences(&mut found);
     found
+}
+
+/// The loss of a node that nothing can fence is never survived. That is one problem.
+fn fold_unfenceable(problems: &mut Vec<Problem>) {
+    let causes = problems.iter().filter(|it| it.kind == Kind::NodeNotFenceable);
+    let nodes: Vec<Subject> = causes.map(|it| it.subject.clone()).collect();
+    problems.retain(|it| it.kind != Kind::NodeLossNotSurvived || !nodes.contains(&it.subject));
 }
 
 /// If offline nodes or a lost witness leave no vote to spare, then no further failure is survived.

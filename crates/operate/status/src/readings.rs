@@ -180,7 +180,8 @@ impl Survival {
         quorum: Quorum,
         is_cancelled: impl Fn() -> bool,
     ) -> Option<Survival> {
-        let baseline = Baseline::new(cib, build::input(cib, Time::now().s()), quorum);
+        let input = build::input(cib, Time::now().s());
+        let baseline = Baseline::with_fencing(cib, input, quorum, crate::survival::unfenceable);
         let simulator = baseline.simulator();
         let mut survival = Survival::default();
         for set in baseline.sets(1) {

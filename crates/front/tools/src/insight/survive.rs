@@ -28,7 +28,9 @@ pub fn command() -> Command {
                 flag("quiet", 'Q', "show no progress"),
             ])
             .args(common_options())
-            .after_help("Exit status: 0 all failures are survived, 1 some are not."),
+            .after_help(
+                "Exit status: 0 all failures are survived, 1 some are not, or a service is down.",
+            ),
     )
 }
 
@@ -66,7 +68,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         Some(spare) => Quorum::Spare(spare.unwrap_or(0)),
         None => Quorum::Count,
     };
-    let baseline = Baseline::new(&state.cib, state.input(), quorum);
+    let baseline = status::survival::baseline(&state.cib, state.input(), quorum);
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     if parsed.has("json") {
@@ -155,7 +157,10 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
         );
     }
     for (rsc, why) in &baseline.exempt {
-        lines.push(format!("  {rsc} is exempt: {}; it never counts as lost", why.text()));
+        lines.push(match baseline.unavailable.iter().any(|it| it == rsc.as_str()) {
+            true => format!("  {rsc} should run, but does not"),
+            false => format!("  {rsc} is exempt: {}; it never counts as lost", why.text()),
+        });
         if let Some(idle) = baseline.idle.get(rsc) {
             lines.push(format!("    {idle}"));
         }
@@ -168,6 +173,8 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
     lines.push(String::new());
     if verdicts.is_empty() {
         lines.push("No failure can be simulated: no node would remain.".into());
+    } else if bad.is_empty() && !baseline.survives(verdicts) {
+        lines.push(format!("None of the {} failures stops another resource.", verdicts.len()));
     } else if bad.is_empty() {
         lines.push(format!(
             "All {} failures are survived: everything that should run runs.",
@@ -189,6 +196,10 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
         if counts.len() > WORST_SHOWN {
             lines.push(format!("  and {} more resources", counts.len() - WORST_SHOWN));
         }
+    }
+    if !baseline.unavailable.is_empty() {
+        let names = list(&baseline.unavailable);
+        lines.push(format!("Unavailable even without a failure: {names}. See `quorate status`."));
     }
     lines.push(String::new());
     lines.join("\n")
@@ -227,6 +238,7 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
     } else {
         lines.push(format!("LOST  {failed}{facts}: {} lost", verdict.lost.len()));
     }
+    lines.extend(verdict.not_fenced.iter().map(|it| format!("        {it}")));
     // Group the losses: (only demoted rather than stopped, reason, resources).
     let mut causes: Vec<(bool, &str, Vec<String>)> = Vec::new();
     for loss in &verdict.lost {

@@ -122,7 +122,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut descriptions =
         apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
     descriptions.extend(does_witness_fail.then(|| "the witness fails".into()));
-    let report = Report::new(descriptions, &before, &state.cib, state.input(), &op_fail);
+    let report = Report::whatif(descriptions, &before, &state.cib, state.input(), &op_fail);
     if parsed.has("json") {
         out.line(&base::json::pretty(&report.json()));
     } else {
@@ -188,6 +188,7 @@ pub(crate) fn text(report: &Report, all: bool) -> String {
         let names: Vec<String> = report.end.fenced.iter().map(ToString::to_string).collect();
         lines.push(format!("Fenced: {}", list(&names)));
     }
+    lines.extend(report.end.not_fenced.iter().map(ToString::to_string));
     if !report.stopped.is_empty() {
         lines.push(String::new());
         lines.push("These should run and do not:".into());

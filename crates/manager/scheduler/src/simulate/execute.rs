@@ -60,6 +60,17 @@ fn number(xml: &Element, name: &str) -> i64 {
 
 /// Applies the plan to `cib`. Operations listed in `fails` return the given result.
 pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) -> Execution {
+    execute_with_fencing(cib, plan, fails, now, &mut |_| true)
+}
+
+/// Like [`execute`]. The fencing of a node for which `can_fence` is false never ends.
+pub(crate) fn execute_with_fencing(
+    cib: &mut Arc<Element>,
+    plan: &Plan,
+    fails: &[OpSpec],
+    now: i64,
+    can_fence: &mut dyn FnMut(&str) -> bool,
+) -> Execution {
     let graph = &plan.graph;
     let mut synapses: Vec<Synapse<'_>> =
         graph.steps().map(|step| Synapse { step, done: false, skipped: false }).collect();
@@ -97,6 +108,9 @@ pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) 
                 synapse.skipped = true;
                 continue;
             }
+            if fence_target(&action).is_some_and(|node| !can_fence(node)) {
+                continue;
+            }
             synapse.done = true;
             fired = true;
             let ok = engine.fire(&action);
@@ -109,6 +123,12 @@ pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) 
     }
     let incomplete = synapses.iter().any(|s| !s.done && !s.skipped);
     Execution { invalid: incomplete && engine.abort_priority == 0, steps: engine.steps }
+}
+
+/// The node that an action fences. `None` for unfencing.
+fn fence_target(action: &Element) -> Option<&str> {
+    let op = action.child("attributes")?.get("CRM_meta_stonith_action")?;
+    action.get("on_node").filter(|_| action.name() == "crm_event" && op != "on")
 }
 
 impl Engine<'_> {

@@ -477,3 +477,52 @@ fn random_clusters_give_complete_sentences() {
         }
     }
 }
+
+#[test]
+fn survive_agrees_with_the_problems() {
+    let survive = |cluster: &Cluster| {
+        let input = scheduler::Input { now: NOW, ..Default::default() };
+        let baseline = crate::survival::baseline(&cluster.cib().into(), input, Default::default());
+        let sets = baseline.sets(1);
+        let all: Vec<_> = sets.iter().map(|set| baseline.simulator().try_set(set)).collect();
+        let lost = all.iter().flat_map(|it| &it.lost).map(|it| it.resource.to_string());
+        (baseline.survives(&all), lost.collect::<Vec<_>>().join(" "))
+    };
+    for (hosts, survives, lost) in
+        [("n1 n2 n3", true, ""), ("n1 n3", false, "web"), ("n1 n2", false, "")]
+    {
+        let list = meta("fence", "pcmk_host_list", hosts).replace("meta_", "instance_");
+        let mut cluster = web().runs(2, "web");
+        cluster.resources =
+            primitive("web", "") + &FENCE.replace("/>", &format!(">{list}</primitive>"));
+        assert_eq!(survive(&cluster), (survives, lost.into()), "{hosts}");
+        assert!(survive(&cluster.option("stonith-enabled", "false")).0);
+    }
+    assert!(!survive(&(1..=3).fold(web(), |all, node| all.failed_start(node, "web", ""))).0);
+    assert!(survive(&group(&meta("fs", "target-role", "Stopped")).runs(1, "ip")).0);
+}
+
+#[test]
+fn repeated_crashes_need_action_until_they_are_old() {
+    let crashed = |count: &str, ago: i64| {
+        (web().runs(2, "web").did(2, "web", "monitor", 7, "no config"))
+            .attribute(2, "fail-count-web#monitor_10000", count)
+            .attribute(2, "last-failure-web#monitor_10000", &(NOW - ago).to_string())
+    };
+    let restarted = |count, ago| crashed(count, ago).did(2, "web", "stop", 0, "").runs(2, "web");
+    for cluster in [crashed("3", 9), restarted("3", 9)] {
+        assert_eq!(cluster.lines()[0], "act resource_failed:web web has failed 3 times on n2.");
+        let text = text(&cluster.problems());
+        assert!(text.contains("no config") && text.contains("migration-threshold"), "{text}");
+    }
+    for cluster in [restarted("2", 9), restarted("3", 86_400)] {
+        assert_eq!(cluster.problems()[0].level, Level::Watch);
+    }
+}
+
+#[test]
+fn a_long_failure_timeout_needs_action_until_its_end() {
+    let cluster = Cluster::new(primitive("web", &meta("web", "failure-timeout", "6min")));
+    let cluster = (1..=3).fold(cluster, |all, node| all.failed_start(node, "web", ""));
+    assert_eq!(cluster.problems()[0].level, Level::Act);
+}
