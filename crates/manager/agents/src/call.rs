@@ -154,7 +154,7 @@ impl Call {
     fn plan_lsb(&self, agent_dirs: &AgentDirs) -> Plan {
         let (action, rules) = match self.action.as_str() {
             "monitor" | "status" => ("status", Rules::LsbStatus),
-            "meta-data" | "notify" | "validate-all" => {
+            "meta-data" | "notify" | "validate-all" | systemd::WATCH => {
                 return Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported));
             }
             other => (other, Rules::Lsb),
@@ -165,9 +165,11 @@ impl Call {
 
     fn plan_systemd(&self) -> Plan {
         let unit = systemd::unit_name(&self.agent.kind);
-        let helper = systemd::helper();
+        let helper = base::program::path();
         let run = |action: &str| {
-            let command = Command::new(&helper, &["systemd-unit", action, &unit]);
+            let mut command = Command::new(&helper, &["systemd-unit", action, &unit]);
+            let timeout_ms = self.timeout.as_millis().to_string();
+            command.env.push((crate::unit::TIMEOUT_VARIABLE.into(), timeout_ms));
             Plan::Steps(vec![Step::Run(command)], Rules::Systemd)
         };
         let with_reload = |first: Step, action: &str| {
@@ -184,7 +186,7 @@ impl Call {
             "monitor" | "status" => run("monitor"),
             "start" => with_reload(Step::Write { path: drop_in, text }, "start"),
             "stop" => with_reload(Step::Remove(drop_in), "stop"),
-            "restart" => run("restart"),
+            action @ ("restart" | systemd::WATCH) => run(action),
             _ => Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }

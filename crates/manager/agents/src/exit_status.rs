@@ -176,12 +176,18 @@ pub const EXIT_REASON_PREFIX: &str = "ocf-exit-reason:";
 
 /// Longest exit reason kept, in bytes.
 const EXIT_REASON_MAX: usize = 128;
+/// The same for a systemd unit, whose reason quotes its log.
+const UNIT_REASON_MAX: usize = 512;
 
 /// The last exit reason in an agent's error output.
 pub fn exit_reason(stderr: &str) -> Option<String> {
+    reason_up_to(stderr, EXIT_REASON_MAX)
+}
+
+fn reason_up_to(stderr: &str, bytes: usize) -> Option<String> {
     let at = stderr.rfind(EXIT_REASON_PREFIX)? + EXIT_REASON_PREFIX.len();
     let line = stderr[at..].lines().next().unwrap_or("");
-    let mut end = line.len().min(EXIT_REASON_MAX);
+    let mut end = line.len().min(bytes);
     while !line.is_char_boundary(end) {
         end -= 1;
     }
@@ -239,7 +245,9 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
             151 => ocf::INSUFFICIENT_PRIV,
             _ => ocf::UNKNOWN_ERROR,
         },
-        Rules::Systemd => return crate::systemd::outcome_of(code, exit_reason(stderr)),
+        Rules::Systemd => {
+            return crate::systemd::outcome_of(code, reason_up_to(stderr, UNIT_REASON_MAX));
+        }
         Rules::Plain => {
             if code == 0 {
                 ocf::OK

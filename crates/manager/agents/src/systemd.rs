@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use crate::exit_status::{ExecStatus, Outcome, ocf};
 use crate::unit;
+pub use crate::unit::{WATCH, WATCH_TIME};
 
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 
@@ -27,7 +28,7 @@ pub fn agent_name(unit: &str) -> Option<String> {
 
 /// The path and content of the drop-in that marks a unit as cluster-controlled.
 pub fn override_file(unit: &str) -> (PathBuf, String) {
-    let path = PathBuf::from(format!("{}/{unit}.d/50-pacemaker.conf", base::paths::SYSTEMD));
+    let path = PathBuf::from(format!("{}/{unit}.d/{}", base::paths::SYSTEMD, unit::DROP_IN));
     let mut text = format!(
         "[Unit]\nDescription=Cluster Controlled {unit}\n\
          Before=pacemaker.service pacemaker_remote.service\n"
@@ -36,16 +37,6 @@ pub fn override_file(unit: &str) -> (PathBuf, String) {
         text.push_str("\n[Service]\nRestart=no\n");
     }
     (path, text)
-}
-
-/// The path of the systemd helper, which is this executable.
-pub fn helper() -> PathBuf {
-    let own = std::env::current_exe().unwrap_or_default();
-    // The kernel appends " (deleted)" after an upgrade. The new executable works just as well.
-    match own.to_string_lossy().strip_suffix(" (deleted)") {
-        Some(path) => path.into(),
-        None => own,
-    }
 }
 
 /// Interprets an exit status of [`crate::unit`].
@@ -61,6 +52,11 @@ pub fn outcome_of(code: i32, reason: Option<String>) -> Outcome {
         _ => (ocf::UNKNOWN_ERROR, ExecStatus::Error),
     };
     Outcome { rc, status, reason }
+}
+
+/// Whether a stop has failed in a way that systemd does not remember.
+pub fn has_stop_command_failed(outcome: &Outcome) -> bool {
+    outcome.reason.as_ref().is_some_and(|it| it.starts_with(unit::STOP_COMMAND_FAILED))
 }
 
 /// Generates the metadata of a unit.

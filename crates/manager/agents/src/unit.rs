@@ -14,11 +14,16 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4.
 
+mod log;
+mod service;
+
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
+use service::{Incomplete, Properties, Service, number, parts};
 
 /// The exit status for a unit that is being started or stopped.
 pub const PENDING: i32 = 193;
@@ -27,6 +32,18 @@ pub const NO_BUS: i32 = 189;
 /// The exit status when the job timed out in systemd.
 pub const TIMED_OUT: i32 = 124;
 
+/// The action that follows a start. It is a monitor that lasts for [`WATCH_TIME`].
+pub const WATCH: &str = "watch";
+/// A unit that ends within this time has failed to start. Pacemaker 2.1 checks after the same time.
+pub const WATCH_TIME: Duration = Duration::from_secs(2);
+/// The variable that has the operation's timeout in milliseconds.
+pub(crate) const TIMEOUT_VARIABLE: &str = "OCF_RESKEY_CRM_meta_timeout";
+/// The name of the drop-in of a unit that the cluster has started.
+pub(crate) const DROP_IN: &str = "50-pacemaker.conf";
+/// How the exit reason begins for a failed stop that a later probe cannot detect.
+pub(crate) const STOP_COMMAND_FAILED: &str = "ExecStop failed";
+
+const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const SYSTEMD: &str = "org.freedesktop.systemd1";
 const OBJECT: &str = "/org/freedesktop/systemd1";
 const MANAGER: &str = "org.freedesktop.systemd1.Manager";
@@ -43,6 +60,17 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How often to check a unit that has just started, or whose processes have not ended yet.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The part of an action that outlasts its retries.
+struct Progress {
+    /// When to stop waiting, so that the reason is reported before the operation times out.
+    deadline: Instant,
+    /// The state of each service before the first attempt to stop it.
+    before_stop: BTreeMap<String, Service>,
+}
+
 /// Opens a new connection to the bus.
 type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 
@@ -50,7 +78,9 @@ type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 pub fn main(args: &[String]) -> i32 {
     let action = args.get(1).map_or("", String::as_str);
     let unit = args.get(2).map_or("", String::as_str);
-    let (code, reason) = act_with_retries(&mut Bus::system, action, unit);
+    let timeout_ms = std::env::var(TIMEOUT_VARIABLE).ok().and_then(|it| it.parse::<u32>().ok());
+    let timeout = Duration::from_millis(timeout_ms.unwrap_or(20_000).into());
+    let (code, reason) = act_with_retries(&mut Bus::system, action, unit, timeout);
     if !reason.is_empty() {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
     }
@@ -73,13 +103,17 @@ pub(crate) fn is_known(unit: &str) -> bool {
 }
 
 /// Performs an action, retrying while systemd is temporarily unavailable.
-fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str) -> Exit {
+fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Duration) -> Exit {
+    let deadline = Instant::now() + timeout * 4 / 5;
+    let mut progress = Progress { deadline, before_stop: BTreeMap::new() };
     let mut tries = TRIES;
     loop {
         let done = match connect() {
-            Ok(bus) => {
-                Systemd { bus, connect: &mut *connect, peer: String::new() }.act(action, unit)
-            }
+            Ok(bus) => Systemd { bus, connect: &mut *connect, peer: String::new() }.act(
+                action,
+                unit,
+                &mut progress,
+            ),
             Err(error) => Err(error),
         };
         tries -= 1;
@@ -87,7 +121,7 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str) -> Exit {
             Ok(end) => return end,
             Err(error) if !is_unavailable(&error) => return failure(&error),
             // The executor retries until the operation times out.
-            Err(error) if matches!(action, "monitor" | "status") => {
+            Err(error) if matches!(action, "monitor" | "status" | WATCH) => {
                 return (PENDING, format!("systemd is temporarily unavailable: {error}; retrying"));
             }
             Err(error) if tries == 0 => return failure(&error),
@@ -169,29 +203,134 @@ impl Systemd<'_> {
 
     fn property(&mut self, path: &str, name: &str) -> Result<Value, CallError> {
         let which = [UNIT, name].map(|arg| Value::Str(arg.to_owned()));
-        let interface = "org.freedesktop.DBus.Properties";
-        let answer = self.bus.call(SYSTEMD, path, Some(interface), "Get", &which)?;
+        let answer = self.bus.call(SYSTEMD, path, Some(PROPERTIES), "Get", &which)?;
         Ok(answer.into_iter().next().unwrap_or(Value::Str(String::new())))
     }
 
-    fn act(&mut self, action: &str, unit: &str) -> Result<Exit, CallError> {
+    fn properties(&mut self, path: &str) -> Result<Properties, CallError> {
+        let all_interfaces = [Value::Str(String::new())];
+        self.bus.call(SYSTEMD, path, Some(PROPERTIES), "GetAll", &all_interfaces).map(Properties)
+    }
+
+    fn service(&mut self, unit: &str, path: &str) -> Result<Service, CallError> {
+        let list = match self.manager("GetUnitProcesses", &[unit]) {
+            // systemd unloads an inactive unit only when its control group is empty.
+            Err(CallError::Refused(name, _)) if is_absent(&name) => Vec::new(),
+            list => list?,
+        };
+        // Each entry is (control group, process id, command line).
+        let processes = list.iter().flat_map(parts).filter_map(|it| number(parts(it).get(1)?));
+        Ok(Service { processes: processes.collect(), properties: self.properties(path)? })
+    }
+
+    fn act(
+        &mut self,
+        action: &str,
+        unit: &str,
+        progress: &mut Progress,
+    ) -> Result<Exit, CallError> {
         if action == "reload" {
             return self.manager("Reload", &[]).map(|_| done());
         }
         let path = match self.load(unit) {
-            // A unit that does not exist counts as stopped.
-            Err(CallError::Refused(name, _)) if action == "stop" && is_absent(&name) => {
-                return Ok(done());
+            // A unit that does not exist, or whose name is invalid, counts as stopped.
+            Err(CallError::Refused(name, words))
+                if is_absent(&name) || name == "org.freedesktop.DBus.Error.InvalidArgs" =>
+            {
+                return Ok(if action == "stop" { done() } else { (ocf::NOT_INSTALLED, words) });
             }
             path => path?,
         };
         match action {
-            "monitor" | "status" => self.state(&path),
+            "monitor" | "status" => self.monitor(unit, &path),
+            WATCH => self.watch(unit, &path, progress.deadline),
             "start" => self.job("StartUnit", unit, &path),
-            "stop" => self.job("StopUnit", unit, &path),
+            "stop" if is_service(unit) => self.stop_service(unit, &path, progress),
+            "stop" => self.stop_with_triggered(unit, &path, progress),
             "restart" => self.job("RestartUnit", unit, &path),
             _ => Ok((ocf::UNIMPLEMENTED, String::new())),
         }
+    }
+
+    fn monitor(&mut self, unit: &str, path: &str) -> Result<Exit, CallError> {
+        let (code, state) = self.state(path)?;
+        if state != "failed" {
+            return Ok((code, state));
+        }
+        let service = self.service(unit, path)?;
+        Ok(match service.remaining_process() {
+            // systemd has given up on stopping it.
+            Some(pid) if service.properties.text("Result") == "timeout" => still_runs(unit, pid),
+            _ => (code, format!("{state}: {}", evidence(unit, &service.properties))),
+        })
+    }
+
+    fn watch(&mut self, unit: &str, path: &str, deadline: Instant) -> Result<Exit, CallError> {
+        let until = Instant::now() + WATCH_TIME;
+        loop {
+            std::thread::sleep(CHECK_INTERVAL);
+            let end = self.monitor(unit, path)?;
+            match end.0 {
+                ocf::OK if Instant::now() < until => {}
+                // A unit that has died may still be running its stop commands.
+                PENDING if Instant::now() < deadline => {}
+                _ => return Ok(end),
+            }
+        }
+    }
+
+    fn stop_service(
+        &mut self,
+        unit: &str,
+        path: &str,
+        progress: &mut Progress,
+    ) -> Result<Exit, CallError> {
+        let current = self.service(unit, path)?;
+        let before = progress.before_stop.entry(unit.to_owned()).or_insert(current);
+        let end = self.job("StopUnit", unit, path)?;
+        if end.0 != ocf::OK {
+            return Ok(end);
+        }
+        loop {
+            let after = self.service(unit, path)?;
+            match after.check_stop(before) {
+                Ok(()) => return Ok(done()),
+                // The process may still end, which saves the node from being fenced.
+                Err(Incomplete::Process(_)) if Instant::now() < progress.deadline => {
+                    std::thread::sleep(CHECK_INTERVAL);
+                }
+                Err(Incomplete::Process(pid)) => return Ok(still_runs(unit, pid)),
+                Err(Incomplete::StopCommand) => {
+                    let why = evidence(unit, &after.properties);
+                    return Ok((
+                        ocf::UNKNOWN_ERROR,
+                        format!("{STOP_COMMAND_FAILED} for {unit}: {why}"),
+                    ));
+                }
+            }
+        }
+    }
+
+    /// Stops a unit and then, for a timer, path or socket, the services that it starts. A service
+    /// that the cluster has started is a resource of its own, and stays.
+    fn stop_with_triggered(
+        &mut self,
+        unit: &str,
+        path: &str,
+        progress: &mut Progress,
+    ) -> Result<Exit, CallError> {
+        let mut end = self.job("StopUnit", unit, path)?;
+        let triggered = self.property(path, "Triggers")?;
+        for service in parts(&triggered).iter().filter_map(Value::text).filter(|it| is_service(it))
+        {
+            let path = self.load(service)?;
+            let drop_ins = self.property(&path, "DropInPaths")?;
+            let mut drop_ins = parts(&drop_ins).iter().filter_map(Value::text);
+            if end.0 == ocf::OK && !drop_ins.any(|it| it.ends_with(DROP_IN)) {
+                end = self.stop_service(service, &path, progress)?;
+            }
+        }
+        Ok(end)
     }
 
     fn state(&mut self, path: &str) -> Result<Exit, CallError> {
@@ -218,10 +357,20 @@ impl Systemd<'_> {
     /// Starts a job and waits for it to finish.
     fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<Exit, CallError> {
         let is_stop = method == "StopUnit";
-        self.subscribe()?;
+        if self.peer.is_empty() {
+            self.subscribe()?;
+        }
         let job = match self.manager(method, &[unit, "replace"]) {
             Ok(answer) => answer.first().and_then(Value::text).unwrap_or_default().to_owned(),
             Err(CallError::Refused(name, _)) if is_stop && is_absent(&name) => return Ok(done()),
+            // `RefuseManualStop` also applies to a unit that does not run.
+            Err(CallError::Refused(name, _))
+                if is_stop
+                    && name.ends_with(".OnlyByDependency")
+                    && self.state(path)?.0 == ocf::NOT_RUNNING =>
+            {
+                return Ok(done());
+            }
             Err(error) => return Err(error),
         };
         let result = loop {
@@ -241,14 +390,13 @@ impl Systemd<'_> {
         }
         self.bus.set_timeout(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;
-        let reason =
-            format!("{unit} is {state} (job result: {result}); see `journalctl -u {unit}`");
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
-            // The stop job ended but the unit has not stopped. This is a failure, as in Pacemaker.
-            (true, _) => (ocf::UNKNOWN_ERROR, reason),
             (false, PENDING) if result == "done" => done(),
-            (false, _) => (ocf::UNKNOWN_ERROR, reason),
+            _ => {
+                let why = evidence(unit, &self.properties(path)?);
+                (ocf::UNKNOWN_ERROR, format!("{unit} is {state} (job result: {result}); {why}"))
+            }
         })
     }
 
@@ -278,6 +426,25 @@ impl Systemd<'_> {
         let Value::Struct(parts) = *now else { return Ok(false) };
         Ok(parts.get(1).and_then(Value::text) == Some(job))
     }
+}
+
+fn is_service(unit: &str) -> bool {
+    unit.ends_with(".service")
+}
+
+/// systemd's result for the unit, and what the unit has logged last since its start.
+fn evidence(unit: &str, properties: &Properties) -> String {
+    let started = Some(properties.number("InactiveExitTimestamp")).filter(|at| *at > 0);
+    let log = match started.and_then(|at| log::last_lines(unit, at)) {
+        Some(lines) => format!("log: {lines}"),
+        None => format!("see `journalctl -u {unit}`"),
+    };
+    properties.failure().map(|it| it + "; ").unwrap_or_default() + &log
+}
+
+fn still_runs(unit: &str, pid: u64) -> Exit {
+    let advice = "check the unit's ExecStop, KillMode and SendSIGKILL";
+    (ocf::UNKNOWN_ERROR, format!("process {pid} of {unit} still runs after its stop; {advice}"))
 }
 
 fn done() -> Exit {
@@ -381,7 +548,8 @@ mod tests {
             }
         });
         let address = format!("unix:path={}", socket.display());
-        let end = act_with_retries(&mut || Bus::connect(&address), action, "a.service");
+        let end =
+            act_with_retries(&mut || Bus::connect(&address), action, "a.service", Duration::ZERO);
         std::fs::remove_file(socket).unwrap();
         end
     }

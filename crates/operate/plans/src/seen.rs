@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use agents::systemd::WATCH_TIME;
 use scheduler::model::Role;
 use scheduler::whatif::Placement;
 use serde::{Deserialize, Serialize};
@@ -59,7 +60,22 @@ impl Seen {
     }
 
     pub fn is_idle_for(&self, time: Duration) -> bool {
-        self.idle_for.is_some_and(|it| it >= time)
+        self.idle_for.is_some_and(|it| it >= time && !self.may_start_still_fail(it))
+    }
+
+    /// Whether an executor may still be watching a systemd unit that it has started.
+    fn may_start_still_fail(&self, idle_for: Duration) -> bool {
+        // Times in the history are whole seconds, and a failure needs time to arrive.
+        let limit = WATCH_TIME + Duration::from_secs(1);
+        let is_recent_start = |op: &Element| {
+            let number = |name| op.get(name).and_then(scheduler::text::scan_int).unwrap_or(0);
+            let ended = number("last-rc-change").saturating_add(number("exec-time") / 1000);
+            op.get("operation") == Some("start")
+                && self.now.s() <= ended.saturating_add_unsigned(limit.as_secs())
+        };
+        let histories = self.cib.child("status").into_iter().flat_map(Element::descendants);
+        let units = histories.filter(|it| matches!(it.get("class"), Some("systemd" | "service")));
+        idle_for < limit && units.flat_map(Element::children).any(is_recent_start)
     }
 
     /// The primitives, and the bundles without one.

@@ -188,6 +188,11 @@ impl Core {
         orphans.chain(self.resources.next_deadline()).min()
     }
 
+    pub(super) fn next_call_id(&mut self) -> u32 {
+        self.last_call_id = self.last_call_id.wrapping_add(1).max(1) & 0x7fff_ffff;
+        self.last_call_id
+    }
+
     /// Whether any action is running or queued.
     pub fn is_busy(&self) -> bool {
         !self.orphans.is_empty()
@@ -259,8 +264,7 @@ impl Core {
 
     fn on_request(&mut self, now: Now, client: u64, request: &Element) {
         // Incremented for every message, as upstream does, so the call ids of actions have gaps.
-        self.last_call_id = self.last_call_id.wrapping_add(1).max(1) & 0x7fff_ffff;
-        let call_id = self.last_call_id;
+        let call_id = self.next_call_id();
         let op = request.get("lrmd_op").unwrap_or_default();
         if !self.clients.is_connected(client) {
             return;

@@ -539,3 +539,37 @@ fn remote_monitors_run_until_the_last_client_disconnects() {
     harness.input(1030, Input::LastClientDisconnected);
     assert_eq!(harness.time(60_000), Vec::<String>::new());
 }
+
+/// `R` is a unit that job 1 has started, and that job 2 watches.
+fn started_unit() -> Harness {
+    let mut harness = Harness::new();
+    harness.request(0, 1, &rsc_command("lrmd_rsc_unregister", "R", "", ""));
+    let agent = "lrmd_class='systemd' lrmd_type='app'";
+    harness.request(0, 1, &rsc_command("lrmd_rsc_register", "R", agent, ""));
+    harness.exec(0, "start", "", 0);
+    let out = harness.end(10, 1, 0);
+    assert_eq!((&*attr(&out[0], "lrmd_exec_rc"), &*out[2]), ("0", "start 2 watch"));
+    harness
+}
+
+#[test]
+fn a_unit_that_dies_while_it_is_watched_fails_its_start_once() {
+    for (first, second) in [(2, 3), (3, 2)] {
+        let mut harness = started_unit();
+        let monitor = harness.exec(20, "monitor", "lrmd_rsc_interval='10000'", 0);
+        assert_eq!(monitor[1], "start 3 monitor");
+        let mut out = [harness.end(500, first, 7), harness.end(600, second, 7)].concat();
+        out.retain(|it| it.starts_with("event 1") && attr(it, "lrmd_rsc_action") == "start");
+        assert_eq!((out.len(), &*attr(&out[0], "lrmd_exec_rc")), (1, "1"));
+        let number = |text, name| attr(text, name).parse::<u32>().unwrap();
+        assert!(number(&out[0], "lrmd_callid") > number(&monitor[0], "lrmd_rc"));
+    }
+}
+
+#[test]
+fn a_unit_that_lives_or_is_stopped_keeps_its_start() {
+    assert_eq!(started_unit().end(2000, 2, 0), [""; 0]);
+    let mut harness = started_unit();
+    assert_eq!(harness.exec(20, "stop", "", 0)[1], "start 3 stop");
+    assert_eq!(harness.end(100, 2, 7), [""; 0]);
+}

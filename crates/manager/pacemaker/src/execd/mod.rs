@@ -3,7 +3,7 @@
 //! Clients register resources and request actions. Each resource runs one action at a time.
 //! Recurring actions repeat until cancelled. Clients are notified of each completion.
 //!
-//! [`core`] is the pure state machine, with [`queue`], [`resources`] and [`clients`] as its parts.
+//! [`core`] is the pure state machine, with the parts [`queue`], [`resources`], [`units`], [`clients`].
 //! [`wire`] builds and parses its messages. [`runner`] runs the agents, [`fencer`] passes actions
 //! on fence devices to the fencer, and [`secrets`] reads parameters that are stored outside the
 //! CIB. The event loop is [`shell`] on cluster nodes and [`crate::remoted`] on remote nodes.
@@ -22,4 +22,6 @@ mod resources;
 pub mod runner;
 pub mod secrets;
 pub mod shell;
+mod unit_state;
+mod units;
 pub mod wire;

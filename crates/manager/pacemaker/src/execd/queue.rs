@@ -32,6 +32,9 @@ impl Core {
             }
         }
         let Some(rsc) = self.resources.get_mut(&id) else { return };
+        if matches!(cmd.action.as_str(), "start" | "stop" | "restart") {
+            rsc.unit.end_watch();
+        }
         match merge_recurring(rsc, &cmd) {
             true => self.handle_timeout(now),
             false => {
@@ -88,8 +91,11 @@ impl Core {
         }
         let Some(id) = id else { return };
         let Some(rsc) = self.resources.get_mut(&id) else { return };
+        if rsc.unit.is_watched_by(job) {
+            return self.on_watch_ended(now, &id, &outcome);
+        }
         let Some(mut cmd) = rsc.active.take_if(|cmd| cmd.job == Some(job)) else { return };
-        let mut outcome = outcome;
+        let mut outcome = rsc.unit.correct(&cmd.action, outcome);
         if rsc.agent.class == Class::Stonith {
             if cmd.action == "stop" && outcome.status == ExecStatus::NotConnected {
                 // The device's registration ended with the fencer. Report success, because a failed
@@ -122,6 +128,7 @@ impl Core {
             self.report_cancelled(now, &mut cmd, false);
         } else {
             self.notify_completion(&mut cmd, false);
+            self.follow_unit(now, &cmd);
             if cmd.interval_ms > 0
                 && let Some(rsc) = self.resources.get_mut(&id)
             {
@@ -137,6 +144,8 @@ impl Core {
     /// Cancels a queued action, or a recurring one in any state. Returns whether it was found.
     pub(super) fn cancel(&mut self, now: Now, id: &str, action: &str, interval_ms: u32) -> bool {
         let Some(rsc) = self.resources.get_mut(id) else { return false };
+        // In maintenance mode, an administrator may stop the unit.
+        rsc.unit.end_watch();
         let waiting =
             rsc.pending.iter().position(|cmd| cmd.has_action_and_interval(action, interval_ms));
         if let Some(mut cmd) = waiting.and_then(|at| rsc.pending.remove(at)) {

@@ -9,6 +9,7 @@ use agents::class::AgentName;
 use base::Time;
 
 use super::command::Cmd;
+use super::unit_state::UnitState;
 
 /// What is known about a fence device's state, for probes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -33,6 +34,7 @@ pub(super) struct Resource {
     /// Recurring actions that are waiting for their next run.
     pub(super) recurring: Vec<Cmd>,
     pub(super) device: DeviceState,
+    pub(super) unit: UnitState,
     /// The resource's current key in the deadline index.
     indexed_at: Option<Time>,
 }
@@ -46,6 +48,7 @@ impl Resource {
             pending: VecDeque::new(),
             recurring: Vec::new(),
             device: DeviceState::Inactive,
+            unit: UnitState::Settled,
             indexed_at: None,
         }
     }
