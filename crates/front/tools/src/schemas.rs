@@ -3,6 +3,8 @@
 //!
 //! Source: `spec/cib.md` §11.1.
 
+mod stylesheets;
+
 use std::fs;
 use std::path::Path;
 
@@ -59,6 +61,7 @@ fn files(newest: Option<Version>) -> impl Iterator<Item = (String, String)> {
     let api_schemas = crate::api::files().into_iter();
     grammar
         .map(|file| (file.name, file.text))
+        .chain(stylesheets::FILES.map(|(name, text)| (name.to_owned(), text.to_owned())))
         .chain(api_schemas.map(|file| (format!("api/{}", file.name), file.text)))
 }
 

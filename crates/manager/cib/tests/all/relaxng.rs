@@ -200,8 +200,6 @@ fn there_is_a_file_for_every_version_and_the_main_one_is_that_of_2_1_5() {
     }
     assert_eq!(text("pacemaker.rng"), text("pacemaker-3.9.rng"));
     assert!(text("versions.rng").contains("pacemaker-4.0"));
-    // An `upgrade-3*` stylesheet would make the libraries of Pacemaker 2.1.5 upgrade to 4.0.
-    assert!(!files.iter().any(|file| file.name.starts_with("upgrade-3")));
 }
 
 #[test]

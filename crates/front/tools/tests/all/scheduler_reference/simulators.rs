@@ -3,10 +3,11 @@
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use md5::{Digest, Md5};
 use xml::Element;
+
+use crate::debian::Debian;
 
 pub const PARTS: [&str; 4] = ["scores", "graph", "dot", "summary"];
 
@@ -48,10 +49,7 @@ impl Outputs {
 }
 
 pub struct Simulators {
-    /// The root folder of Debian unstable.
-    root: PathBuf,
-    /// The dynamic loader (`ld-linux`) below `root`.
-    loader: PathBuf,
+    unstable: Debian,
     cache: PathBuf,
     pub scratch: PathBuf,
 }
@@ -59,23 +57,13 @@ pub struct Simulators {
 impl Simulators {
     /// Returns `None`, and reports the test as skipped, if Pacemaker is missing.
     pub fn find(folder: &Path) -> Option<Simulators> {
-        let usual = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/systems");
-        let root =
-            std::env::var_os("QUORATE_SYSTEMS").map_or_else(usual, PathBuf::from).join("sid");
-        let libraries = root.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH));
-        let mut files = fs::read_dir(libraries).into_iter().flatten().flatten();
-        let loader = files.find(|file| file.file_name().to_string_lossy().starts_with("ld-linux"));
-        let program = fs::read(root.join("usr/sbin/crm_simulate")).ok();
-        let is_there = loader.is_some() && program.is_some();
-        if !needs::check(is_there, "Pacemaker of Debian unstable (run tests/releases/systems sid)")
-        {
-            return None;
-        }
+        let unstable = Debian::find("sid")?;
+        let program = fs::read(unstable.program()).ok();
         let (cache, scratch) = (folder.join(hash(&program)), folder.join("scratch"));
         for folder in [&cache, &scratch] {
             fs::create_dir_all(folder).unwrap();
         }
-        Some(Simulators { root, loader: loader?.path(), cache, scratch })
+        Some(Simulators { unstable, cache, scratch })
     }
 
     /// Pacemaker's outputs. They are cached by input.
@@ -86,12 +74,13 @@ impl Simulators {
             return Outputs::parse(&known);
         }
         let outputs = run(&self.scratch, &text, |arguments| {
-            // With its own loader, the program runs without root and without a chroot.
-            let mut command = Command::new(&self.loader);
-            command.arg("--library-path").arg(self.loader.parent().unwrap());
-            command.arg(self.root.join("usr/sbin/crm_simulate")).args(arguments);
-            command.env("PCMK_schema_directory", self.root.join("usr/share/pacemaker"));
-            command.env("CIB_shadow_dir", &self.scratch).output().unwrap().status.code()
+            self.unstable
+                .crm_simulate(&self.scratch)
+                .args(arguments)
+                .output()
+                .unwrap()
+                .status
+                .code()
         });
         fs::write(cached, outputs.text()).unwrap();
         outputs

@@ -30,7 +30,7 @@ pub fn file(version: Version) -> File {
 }
 
 /// The files for all versions up to `newest`: one per version, `pacemaker.rng` for the newest,
-/// `versions.rng` with the names that `validate-with` may have, and stylesheets for old libraries.
+/// and `versions.rng` with the names that `validate-with` may have.
 pub fn files(newest: Version) -> Vec<File> {
     let mut files: Vec<File> = Vec::new();
     files.extend(VERSIONS.into_iter().filter(|version| *version <= newest).map(file));
@@ -39,23 +39,34 @@ pub fn files(newest: Version) -> Vec<File> {
         files.push(File { name: "pacemaker.rng".to_owned(), text });
     }
     files.push(versions_file(newest));
-    for name in ["upgrade-1.3", "upgrade-2.10-enter", "upgrade-2.10", "upgrade-2.10-leave"] {
-        files.push(File { name: format!("{name}.xsl"), text: COPY_ALL.to_owned() });
-    }
     files
 }
 
 /// A file set that works with all Pacemaker releases: [`files`] for 2.1.5, plus the later schemas.
 ///
 /// Pacemaker's libraries since 2.1.8 need a file for the document's version. Those of 2.1.5 stop
-/// loading schemas at 3.10, which has no upgrade stylesheet. `pacemaker.rng` stays at [`DEFAULT`],
+/// loading schemas at 3.10, which has no stylesheet for them. `pacemaker.rng` stays at [`DEFAULT`],
 /// which they support.
 pub fn files_for_all() -> Vec<File> {
     let mut files = files(DEFAULT);
     files.retain(|file| file.name != VERSIONS_FILE);
     files.push(versions_file(NEWEST));
-    files.extend(VERSIONS.into_iter().filter(|version| *version > DEFAULT).map(file));
+    files.push(File { name: format!("{}.rng", super::NEXT), ..file(DEFAULT) });
+    files.push(file_with_any_names(310));
+    files.extend(VERSIONS.into_iter().filter(|version| *version > 310).map(file));
     files
+}
+
+/// The libraries of 2.1.5 read a 4.0 document only if it is valid in a schema that they load. And
+/// 4.0 allows the nvpair names again that 3.0 removed.
+fn file_with_any_names(version: Version) -> File {
+    let mut grammar = grammar(version);
+    grammar.for_each_mut(&mut |part| {
+        if part.name() == "ref" && part.get("name").is_some_and(|name| name.ends_with(".nvpair")) {
+            part.set("name", definition("nvpair", ""));
+        }
+    });
+    File { text: text(&grammar), ..file(version) }
 }
 
 const VERSIONS_FILE: &str = "versions.rng";
@@ -63,18 +74,6 @@ const VERSIONS_FILE: &str = "versions.rng";
 fn versions_file(newest: Version) -> File {
     File { name: VERSIONS_FILE.to_owned(), text: text(&versions(newest)) }
 }
-
-/// Pacemaker 2.1.5's library loads schemas after 1.3 only if an upgrade stylesheet exists. This one
-/// is the identity transform, so a document that needs rewriting fails the next schema. Quorate's
-/// commands do the real upgrade.
-const COPY_ALL: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
-<!-- Documents are upgraded by `cibadmin --upgrade` of Quorate. This stylesheet changes nothing. -->
-<xsl:stylesheet version="1.0" xmlns:xsl="http://www.w3.org/1999/XSL/Transform">
-  <xsl:template match="@*|node()">
-    <xsl:copy><xsl:apply-templates select="@*|node()"/></xsl:copy>
-  </xsl:template>
-</xsl:stylesheet>
-"#;
 
 fn text(grammar: &Element) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}", grammar.to_pretty())
@@ -101,6 +100,8 @@ pub fn grammar(version: Version) -> Element {
     }
     grammar.push(named("element-status", anything("status", "element-any")));
     grammar.push(named("element-any", any_element("element-any")));
+    let unusual = r".*(\P{IsBasicLatin}|[0-9]{19}).*";
+    grammar.push(named(UNUSUAL_VALUE, pattern::limited("token", "pattern", unusual)));
     grammar
 }
 
@@ -204,7 +205,20 @@ fn occurs(pattern: Element, occurs: Occurs) -> Element {
     }
 }
 
+/// Values that only the validator judges. It accepts more letters, blanks and digits than libxml2,
+/// and sbd resets its node if these files reject the cluster's CIB.
+const UNUSUAL_VALUE: &str = "unusual-value";
+
 fn value(ty: Type) -> Element {
+    let usual = usual_value(ty);
+    match usual.name() {
+        "text" => usual,
+        "choice" => usual.with_child(reference(UNUSUAL_VALUE)),
+        _ => all("choice", vec![usual, reference(UNUSUAL_VALUE)]),
+    }
+}
+
+fn usual_value(ty: Type) -> Element {
     match ty {
         Type::Text => Element::new("text"),
         Type::Id => pattern::data("ID"),
