@@ -69,43 +69,6 @@ pub trait Host {
     }
 }
 
-/// A host whose engine is running. Its node id is known, so it needs no DNS lookup to find itself.
-#[derive(Debug)]
-pub struct Running<H> {
-    pub host: H,
-    pub own: NodeId,
-}
-
-impl<H: Host> Host for Running<H> {
-    fn nodename(&self) -> String {
-        self.host.nodename()
-    }
-
-    fn addresses(&self) -> Vec<LocalAddress> {
-        self.host.addresses()
-    }
-
-    fn resolve(&self, name: &str) -> Vec<IpAddr> {
-        self.host.resolve(name)
-    }
-
-    fn read_file(&self, path: &std::path::Path, most: usize) -> std::io::Result<Vec<u8>> {
-        self.host.read_file(path, most)
-    }
-
-    fn reverse(&self, ip: IpAddr) -> Option<String> {
-        self.host.reverse(ip)
-    }
-
-    fn has_sctp(&self) -> bool {
-        self.host.has_sctp()
-    }
-
-    fn own_id(&self) -> Option<NodeId> {
-        Some(self.own)
-    }
-}
-
 pub fn same_network(a: IpAddr, b: IpAddr, netmask: IpAddr) -> bool {
     match (a, b, netmask) {
         (IpAddr::V4(a), IpAddr::V4(b), IpAddr::V4(mask)) => {

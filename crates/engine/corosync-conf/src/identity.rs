@@ -149,7 +149,6 @@ pub fn multicast_address(cluster_name: &[u8], link: u16, ipv6: bool) -> IpAddr {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::host::Running;
     use super::*;
 
     /// A machine for tests.
@@ -246,11 +245,14 @@ pub(super) mod tests {
         fn reverse(&self, ip: IpAddr) -> Option<String> {
             panic!("asked for {ip}")
         }
+        fn own_id(&self) -> Option<NodeId> {
+            Some(NodeId(7))
+        }
     }
 
     #[test]
     fn a_running_engine_finds_itself_without_dns() {
-        let host = Running { host: NoDns, own: NodeId(7) };
+        let host = NoDns;
         let id = |pos: u32, id: u32| Entry { id: Some(id), ..entry(pos, "n", "1.1.1.1") };
         assert_eq!(find_local(&[id(0, 3), id(1, 7)], &host), Some(1));
         assert_eq!(find_local(&[id(0, 3), id(1, 4)], &host), None);

@@ -14,6 +14,7 @@ use totem::Srp;
 use super::disk::Disk;
 use super::files;
 use super::ipc::Ipc;
+use super::names::{Names, Resolver};
 use super::nozzle::{self, Nozzle};
 use super::watchdog::Watchdog;
 use super::zero_copy::Buffers;
@@ -26,6 +27,7 @@ use crate::transport::{Link, Member, Transport, Udp, UdpConfig, Udpu, UdpuConfig
 // A `Token` identifies a descriptor in the event loop. It is unrelated to the ring's token.
 const RING: Token = Token(0);
 const SIGNALS: Token = Token(1);
+const NAMES: Token = Token(4);
 /// The IPC servers use the `Token` values from this one upwards.
 const FIRST_IPC: u64 = 16;
 
@@ -46,6 +48,7 @@ const BAD_PACKET_LOG_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Parts {
     pub(super) map: Map,
     pub(super) config: TotemConfig,
+    pub(super) names: Names,
     pub(super) stored_ring_seq: u64,
     pub(super) state_dir: PathBuf,
     pub(super) config_path: PathBuf,
@@ -61,6 +64,7 @@ pub(super) struct Daemon {
     pub(super) engine: Engine,
     pub(super) monitor: health::Monitor,
     pub(super) disk: Disk,
+    pub(super) resolver: Resolver,
     /// The quorum that was last recorded.
     pub(super) was_quorate: Option<bool>,
     pub(super) ipc: Ipc,
@@ -106,6 +110,7 @@ impl Daemon {
         let Parts {
             map,
             config,
+            names,
             stored_ring_seq,
             state_dir,
             config_path,
@@ -122,6 +127,9 @@ impl Daemon {
             .map_err(|error| fatal("Can't set up signals", error))?;
         lp.add(&signals, SIGNALS, Interest::READ)
             .map_err(|error| fatal("Can't watch signals", error))?;
+        let resolver = Resolver::new(names)
+            .and_then(|it| lp.add(it.fd(), NAMES, Interest::READ).map(|()| it))
+            .map_err(|error| fatal("Can't set up name resolution", error))?;
         let ring_config = config.timing.ring_config(config.net_mtu);
         let srp = Srp::new(ring_config, config.node_id, stored_ring_seq, files::seed());
         let transport = open_when_free(&config).map_err(|error| {
@@ -160,6 +168,7 @@ impl Daemon {
             engine,
             monitor: health::Monitor::default(),
             disk: Disk::new(&state_dir, config.node_id, stored_ring_seq),
+            resolver,
             was_quorate: None,
             ipc,
             buffers: Buffers::default(),
@@ -245,6 +254,15 @@ impl Daemon {
                 && let Some(knet) = self.transport.knet_mut()
             {
                 self.nozzle.send(knet);
+            }
+            if events.iter().any(|event| event.token == NAMES) {
+                self.resolver.collect();
+            }
+            if !self.engine.is_syncing()
+                && !self.is_leaving
+                && let Some(reload) = self.resolver.take_ready()
+            {
+                self.reload(now(), reload);
             }
             self.run_timers();
         }

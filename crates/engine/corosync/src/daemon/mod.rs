@@ -1,7 +1,7 @@
 //! The `corosync` daemon. It reads the configuration, opens the sockets and drives two state
 //! machines: the ring ([`totem::Srp`]) on a [`transport`](crate::transport), and the engine
 //! ([`crate::engine`]) above it. Clients connect through libqb-compatible IPC. One thread runs
-//! the epoll loop; others write the log and the files ([`disk`]).
+//! the epoll loop; others write the log and the files ([`disk`]), and resolve [`names`].
 //!
 //! Reading order: [`start`], [`event_loop`], [`perform`] (outputs), [`clients`].
 //!
@@ -19,6 +19,7 @@ mod health;
 mod ipc;
 mod knet;
 mod logs;
+mod names;
 mod nozzle;
 mod perform;
 mod process;

@@ -10,17 +10,17 @@ use totem::{ConfigKind, QueueLevel};
 
 use super::event_loop::{Daemon, members};
 use super::ipc::Flow;
+use super::names::{Reload, Resolved};
 use super::stats::addresses;
 use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
-use crate::config::host::Running;
 use crate::config::logging;
 use crate::config::timing::Timing;
 use crate::config::totem::{self as config, TotemConfig};
 use crate::engine::{
     Admission, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Input, Membership, Output, ServiceId, info,
 };
-use corosync_conf::machine::{Machine, read_config};
+use corosync_conf::machine::read_config;
 
 /// The request buffer shrinks to this size when the ring is idle.
 const REQUEST_KEPT: usize = 64 * 1024;
@@ -173,7 +173,11 @@ impl Daemon {
             Output::Log { priority, subsys, text } => base::log!(priority, sub: subsys, "{text}"),
             Output::ReadStats => self.poll_stats(now),
             Output::ReadLoad => self.engine.handle_input(now, Input::Sample(&watchdog::sample())),
-            Output::ReadConfig => self.reload(now),
+            Output::ReadConfig => {
+                if let Some(reload) = self.resolver.request(read_config(&self.config_path)) {
+                    self.reload(now, reload);
+                }
+            }
             Output::Crypto(phase) => self.change_crypto(phase),
             Output::LogConfigChanged => self.log_changed = true,
             Output::TotemConfigChanged => self.totem_changed = true,
@@ -320,8 +324,7 @@ impl Daemon {
         }
     }
 
-    fn reload(&mut self, now: Time) {
-        let read = read_config(&self.config_path);
+    pub(super) fn reload(&mut self, now: Time, Reload { read, names }: Reload) {
         if let Ok(parsed) = &read {
             for warning in &parsed.warnings {
                 base::warning!(sub: "MAIN", "{warning}");
@@ -329,9 +332,15 @@ impl Daemon {
         }
         let fresh: RefCell<Option<TotemConfig>> = RefCell::new(None);
         let current = &self.config;
-        let machine = Running { host: Machine, own: current.node_id };
+        let machine = Resolved { names: &names, own: Some(current.node_id) };
         let check = |map: &mut Map| {
             let invalid = |text: String| format!("Configuration is not valid: {text}");
+            if let Some(name) = names.first_unresolved() {
+                return Err(invalid(format!(
+                    "failed to parse node address '{name}': it does not resolve. Correct it, or \
+                     add it to /etc/hosts, then reload again"
+                )));
+            }
             let mut warnings = Vec::new();
             let read = config::read(map, &machine, &mut warnings).map_err(invalid)?;
             for warning in warnings {
@@ -353,6 +362,7 @@ impl Daemon {
         };
         self.engine.handle_input(now, Input::Reload { read, check: &check });
         if let Some(new) = fresh.into_inner() {
+            self.resolver.keep(names);
             self.config.nodes = new.nodes;
             self.config.timing = new.timing;
             let block = self.config.timing.block_unlisted_ips;

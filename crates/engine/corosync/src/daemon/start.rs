@@ -4,14 +4,17 @@
 //! Source: `spec/corosync-conf-and-tools.md` §2.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use base::paths;
 use base::text::strerror;
+use base::{paths, systemd};
 
 use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
+use super::names::{Names, Resolved, is_host_name};
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
+use crate::config::host::Host;
 use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;
@@ -20,6 +23,9 @@ use corosync_conf::machine::{Machine, read_config};
 /// The Corosync version that we report to tools.
 const COMPATIBLE: &str = "3.1.7";
 const FEATURES: &str = "dbus monitoring watchdog systemd xmlconf vqsim nozzle snmp knet udp udpu";
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
+/// How long systemd is asked to wait for each lookup.
+const LOOKUP_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// The command `corosync`.
 pub(super) fn run(args: &[String]) -> i32 {
@@ -50,10 +56,42 @@ fn log_exit(code: i32, line: u32) -> i32 {
     code
 }
 
+/// Reads the file and resolves its names. Under systemd, this repeats until all names resolve: at
+/// boot the name server may be late, and systemd would not start Pacemaker after a failure.
+fn read_and_resolve(options: &command_line::Options) -> Result<(Parsed, Names), String> {
+    let retries = systemd::is_supervising() && !options.test;
+    let mut reported = None;
+    loop {
+        let parsed = read_config(&options.config)?;
+        let mut names = Names::of(&parsed);
+        names.look_up(|name| {
+            systemd::notify(&format!("EXTEND_TIMEOUT_USEC={}", LOOKUP_TIME_MAX.as_micros()));
+            Machine.resolve(name)
+        });
+        let Some(name) = names.first_unresolved().filter(|it| retries && is_host_name(it)) else {
+            if reported.is_some() {
+                systemd::notify("STATUS=");
+            }
+            return Ok((parsed, names));
+        };
+        if reported.as_deref() != Some(name) {
+            let text = format!(
+                "Cannot resolve the node address '{name}'; retrying. Check the name server, add \
+                 the name to /etc/hosts, or correct it in corosync.conf"
+            );
+            eprintln!("{text}");
+            to_syslog_only(&text);
+            systemd::notify(&format!("STATUS={text}"));
+            reported = Some(name.to_owned());
+        }
+        std::thread::sleep(LOOKUP_INTERVAL);
+    }
+}
+
 /// Sets up and runs the daemon. Both `Ok` and `Err` hold an exit status.
 fn start(options: &command_line::Options) -> Result<i32, i32> {
-    let parsed = match read_config(&options.config) {
-        Ok(parsed) => parsed,
+    let (parsed, names) = match read_and_resolve(options) {
+        Ok(read) => read,
         Err(text) => {
             eprintln!("{text}");
             to_syslog_only(&text);
@@ -97,7 +135,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
         return Err(log_exit(status::NO_STATE_DIR, line!()));
     }
     let mut warnings = Vec::new();
-    let config = totem::read(&mut map, &Machine, &mut warnings);
+    let config = totem::read(&mut map, &Resolved { names: &names, own: None }, &mut warnings);
     for warning in &warnings {
         base::warning!(sub: "MAIN", "{warning}");
     }
@@ -144,6 +182,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     let parts = Parts {
         map,
         config,
+        names,
         stored_ring_seq: stored,
         state_dir,
         config_path,

@@ -68,8 +68,8 @@ struct Tracker {
 pub struct Cfg {
     trackers: Vec<Tracker>,
     vote: Option<Vote>,
-    /// The client that is waiting for the reload to finish.
-    reloading: Option<ConnId>,
+    /// The clients that are waiting for the reload to finish.
+    reloading: Vec<ConnId>,
 }
 
 impl Cfg {
@@ -77,9 +77,7 @@ impl Cfg {
         if self.vote.as_ref().is_some_and(|vote| vote.requester == conn) {
             self.vote = None;
         }
-        if self.reloading == Some(conn) {
-            self.reloading = None;
-        }
+        self.reloading.retain(|waiting| *waiting != conn);
         self.remove_tracker(ctx, conn);
     }
 
@@ -165,7 +163,7 @@ impl Cfg {
     }
 
     pub fn handle_reload(&mut self, ctx: &mut Ctx<'_>, error: CsError) {
-        if let Some(conn) = self.reloading.take() {
+        for conn in self.reloading.drain(..) {
             ctx.reply_status(conn, 14, error);
         }
     }
@@ -395,7 +393,7 @@ impl Cfg {
             function::RELOAD_CONFIG => {
                 ctx.notice(SUBSYS, format!("Config reload requested by node {from}"));
                 if message.u32(16) == Some(ctx.me.0) {
-                    self.reloading = message.u64(24).map(ConnId);
+                    self.reloading.extend(message.u64(24).map(ConnId));
                 }
                 ctx.out.push_back(Output::ReadConfig);
             }
