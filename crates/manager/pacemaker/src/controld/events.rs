@@ -82,6 +82,9 @@ impl Controller {
             }
             CibCall::Config => self.on_config(rc, output),
             CibCall::JoinQuery { offer } => self.join().on_query_reply(&offer, rc, output),
+            CibCall::JoinCompare { join_id } => {
+                self.join().on_own_cib(join_id, output.filter(|_| rc == 0))
+            }
             CibCall::JoinSync { join_id } => self.join().on_sync_reply(join_id, rc),
             CibCall::JoinConfirmed { join_id } => {
                 if rc == 0 {

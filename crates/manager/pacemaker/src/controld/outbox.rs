@@ -19,6 +19,8 @@ pub(super) enum CibCall {
     Config,
     /// Reads the local CIB version in order to answer this join offer.
     JoinQuery { offer: Element },
+    /// Reads the DC's CIB in order to compare it with that of a node that joins late.
+    JoinCompare { join_id: u32 },
     /// Distributes the chosen CIB.
     JoinSync { join_id: u32 },
     /// Writes a joined node's state.

@@ -34,6 +34,9 @@ pub(in crate::controld) struct Join {
     have_cib: bool,
     has_joined: bool,
     candidates: CibCandidates,
+    /// A node has sent its request after the round's CIB was distributed. That CIB may have changed
+    /// since the DC's own request.
+    is_own_outdated: bool,
     /// The CIB that was distributed last.
     winner: Option<Winner>,
     quorum_history: QuorumHistory,
@@ -113,6 +116,7 @@ impl JoinHandler<'_> {
         self.nodes.round_started(self.cx.group.peers());
         self.join.candidates = CibCandidates::default();
         self.join.have_cib = false;
+        self.join.is_own_outdated = false;
         *self.cx.dc_name = None;
         let peers = self.cx.group.peers().iter().filter(|peer| peer.is_active());
         let active: Vec<(NodeId, String)> =
@@ -245,6 +249,7 @@ impl JoinHandler<'_> {
         } else {
             if let Some(version) = &data {
                 self.join.candidates.add(&from, message, version);
+                self.join.is_own_outdated = self.join.have_cib && !self.cx.is_own(&from);
             }
             self.nodes.join_step(id, JoinStep::Accepted);
             self.cx.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
@@ -294,6 +299,10 @@ impl JoinHandler<'_> {
         // outdated.
         if self.engine.in_transition() || self.cx.out.n_cib_writes() > 0 {
             self.cx.stall(Action::DcJoinFinalize);
+            return;
+        }
+        if self.join.is_own_outdated {
+            self.cx.out.cib(CibCall::JoinCompare { join_id: self.join.id }, CibRequest::whole());
             return;
         }
         let own = self.cx.own_name().to_owned();
@@ -363,6 +372,20 @@ impl JoinHandler<'_> {
                 user: None,
             },
         );
+    }
+
+    /// Renews the DC's own request, and continues to finalize the join.
+    pub fn on_own_cib(&mut self, join_id: u32, cib: Option<&Element>) {
+        if join_id != self.join.id || !std::mem::take(&mut self.join.is_own_outdated) {
+            return;
+        }
+        if let Some(cib) = cib {
+            let mut request = Element::new("join_request");
+            self.join.quorum_history.write_to(&mut request);
+            candidates::write_digest(&mut request, cib);
+            self.join.candidates.add(self.cx.own_name(), &request, cib);
+        }
+        self.cx.fsm.queue_actions(Actions::of(&[Action::DcJoinFinalize]), None);
     }
 
     /// Reports that the configuration of `kept` replaces a different one on `node`.

@@ -169,6 +169,26 @@ fn a_join_that_discards_a_change_reports_it() {
 }
 
 #[test]
+fn a_late_node_is_compared_with_the_current_configuration() {
+    for (value, expected) in [("true", &[][..]), ("false", &[("n3", "5")])] {
+        let mut cluster = started(3, |_| {});
+        for node in &mut cluster.nodes {
+            node.configuration = option("maintenance-mode", "true");
+        }
+        cluster.crash(2);
+        cluster.wait(Duration::from_secs(1));
+        cluster.nodes[2] = Node::new(3, 203, 3);
+        cluster.nodes[2].configuration = option("maintenance-mode", value);
+        cluster.input(2, Input::Start);
+        cluster.boot(2);
+        assert_eq!(cluster.states(), [State::Idle, State::NotDc, State::NotDc]);
+        let mut reported = cluster.updates(0, "#discarded-configuration");
+        reported.dedup();
+        assert_eq!(reported, expected);
+    }
+}
+
+#[test]
 fn the_scheduler_learns_how_long_a_node_has_been_pending() {
     let mut cluster = started(2, |cluster| {
         cluster.nodes[1].up = false;
