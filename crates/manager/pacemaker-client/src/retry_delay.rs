@@ -8,6 +8,7 @@ pub const ATTRIBUTE: &str = "#transition-brake";
 
 /// The attribute with the exit reason of a clone's `notify` action that fails repeatedly. The CIB
 /// does not record that reason.
+/// Only a DC of 0.3.0 or earlier sets it.
 pub const REASON_ATTRIBUTE: &str = "#transition-brake-reason";
 
 /// How long a notice stays valid after its delay ends. This allows for slow actions; an older

@@ -20,20 +20,21 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// The CIB does not record notifications, so the DC publishes their exit reason.
+/// As with Pacemaker, the result of a notification is ignored.
 fn failed_notification(runner: &mut Runner) {
-    let line = "crm configure primitive site ocf:lab:Site params configfile=/etc/hosts && \
+    let line = "crm configure property start-failure-is-fatal=true && \
+                crm configure primitive site ocf:lab:Site params configfile=/etc/hosts && \
                 crm configure clone sites site meta notify=true && crm_resource --wait --timeout=60";
     runner.step("a clone with notifications starts", 1, line).check();
     let line = "crm_resource -r site -p configfile -v /missing";
     runner.step("  an invalid parameter makes its notifications fail", 1, line).check();
     runner
-        .step("  crm_mon reports the agent's reason", 2, "crm_mon -1")
-        .has(&[
-            "Slowed down: site*_notify_*last exit reason: Configuration file /missing not found",
-        ])
+        .step("  the clone stops anyway", 2, "crm_resource --wait --timeout=60 && crm_mon -1r")
+        .has(&["Stopped: [ pacemaker01 pacemaker02 pacemaker03 ]", "site*start*/missing not found"])
         .within(120)
         .check();
+    let line = "grep 'Result of notify' /var/log/pacemaker/pacemaker.log";
+    runner.step("  the executor reports success", 2, line).has(&[": ok"]).lacks(&["rc=1"]).check();
 }
 
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.

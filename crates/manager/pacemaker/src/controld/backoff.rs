@@ -45,11 +45,9 @@ pub enum Occurrence {
     },
 }
 
-/// Scheduler inputs other than the status section. Any change resets the backoff.
+/// Scheduler inputs other than the CIB. Any change resets the backoff.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClusterConditions {
-    /// Version of the configuration: `admin_epoch` and `epoch`.
-    pub configuration: (u64, u64),
     pub members: Vec<NodeId>,
     pub quorate: bool,
 }

@@ -130,6 +130,10 @@ impl Cmd {
 
     /// Records the result of a run.
     pub fn end(&mut self, now: Now, outcome: Outcome, output: String) {
+        // As upstream. The CIB does not record a failed notification, so the DC would repeat it and
+        // never reach the action that it announces.
+        let outcome =
+            if self.action == "notify" { Outcome::new(0, ExecStatus::Done) } else { outcome };
         self.exec_time = self.started_at.map_or(Duration::ZERO, |start| now.mono.since(start));
         if self.last_rc != Some(outcome.rc) {
             self.change_epoch = now.unix_seconds;

@@ -180,8 +180,7 @@ fn delayed() -> Fixture {
 
 #[test]
 fn changed_conditions_reset_the_backoff() {
-    let changes: [fn(&mut ClusterConditions); 3] = [
-        |conditions| conditions.configuration.1 += 1,
+    let changes: [fn(&mut ClusterConditions); 2] = [
         |conditions| conditions.members.push(NodeId(3)),
         |conditions| conditions.quorate = !conditions.quorate,
     ];

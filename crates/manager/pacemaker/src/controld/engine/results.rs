@@ -43,7 +43,10 @@ impl EngineHandler<'_> {
                     }
                 }
                 Reaction::Abort { reason, last } => {
-                    if last {
+                    // An agent may set a permanent node attribute in each attempt.
+                    if let Some(path) = diff::node_change(diff).filter(|_| last) {
+                        self.count_event(path, "", false);
+                    } else if last {
                         self.engine.backoff.reset();
                     }
                     self.abort(reason);
@@ -183,7 +186,7 @@ impl EngineHandler<'_> {
             }
             ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
-                self.action_ended(&record, op.get("exit-reason"), ignores);
+                self.action_ended(&record, ignores);
             }
         }
         // An operation that was not attempted (`INVALID`) does not count as a failure.
@@ -192,11 +195,14 @@ impl EngineHandler<'_> {
         }
     }
 
-    fn action_ended(&mut self, record: &Record, exit_reason: Option<&str>, ignores_failure: bool) {
+    fn action_ended(&mut self, record: &Record, ignores_failure: bool) {
         let id = record.key.action;
         let Some(action) = self.engine.graph.action_mut(id) else { return };
-        action.failed |= record.is_failure() && !ignores_failure;
-        action.exit_reason = exit_reason.filter(|reason| !reason.is_empty()).map(str::to_owned);
+        // Executors of Quorate 0.3.0 report failed notifications. The CIB does not record them, so
+        // the next transition would be the same.
+        let has_notified = action.task() == "notify"
+            && !matches!(record.status, status::INVALID | status::NOT_CONNECTED);
+        action.failed |= record.is_failure() && !ignores_failure && !has_notified;
         let (failed, node) = (action.failed, action.on_node().to_owned());
         // 0 is "running", 8 is "running promoted".
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);

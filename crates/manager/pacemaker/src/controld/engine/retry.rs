@@ -1,6 +1,6 @@
 //! Connects the transition engine to the retry backoff and reports delays.
 
-use pacemaker_client::retry_delay::{ATTRIBUTE, Notice, REASON_ATTRIBUTE};
+use pacemaker_client::retry_delay::{ATTRIBUTE, Notice};
 
 use super::*;
 use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
@@ -37,10 +37,8 @@ impl EngineHandler<'_> {
 
     /// Whether the scheduler may run now. If not, it is invoked again when the delay ends.
     pub(super) fn may_plan(&mut self, cib: &Element) -> bool {
-        let version = |name: &str| cib.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let members = self.cx.group.peers().iter().filter(|peer| peer.is_active());
         let conditions = ClusterConditions {
-            configuration: (version("admin_epoch"), version("epoch")),
             members: members.map(|peer| peer.id).collect(),
             quorate: self.cx.quorum.is_quorate,
         };
@@ -78,21 +76,8 @@ impl EngineHandler<'_> {
         }
         let own = self.cx.own_name().to_owned();
         let flags = AttributeFlags { is_remote: false, is_private: true };
-        if let Some(reason) = notice.as_ref().and_then(|notice| self.notification_reason(notice)) {
-            self.cx.update_attribute(&own, REASON_ATTRIBUTE, Some(&reason), flags);
-        }
         let value = notice.map(|notice| notice.to_string());
         self.cx.update_attribute(&own, ATTRIBUTE, value.as_deref(), flags);
-    }
-
-    /// The encoded exit reason, if the repeated action is a notification that failed in this graph.
-    fn notification_reason(&self, notice: &Notice) -> Option<String> {
-        let action = self.engine.graph.actions().find(|action| {
-            action.task() == "notify"
-                && action.full_key() == notice.key
-                && action.on_node() == notice.node
-        })?;
-        Some(notice.encode_reason(action.exit_reason.as_deref()?))
     }
 
     fn notice_of(&self, repeated: &RepeatedAction) -> Notice {

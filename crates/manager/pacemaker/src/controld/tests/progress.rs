@@ -38,6 +38,10 @@ impl Cluster {
             let now = self.now();
             self.nodes[1].core.handle_input(now, Input::ExecutorNotification(&result));
             self.drain(1);
+            if text("lrmd_rsc_action") == "notify" {
+                self.run();
+                continue;
+            }
             let written = self.nodes[1].cib[0].data.clone().unwrap();
             let mut state = written.child("node_state").unwrap().clone();
             let resource = state
@@ -151,4 +155,35 @@ fn repeated_failures_are_delayed_and_reported() {
     cluster.run();
     assert_eq!(cluster.executor_ends(1, None), 1);
     assert_eq!(attribute(&cluster), None);
+}
+
+#[test]
+fn a_failed_notification_does_not_abort_the_transition() {
+    let mut cluster = Cluster::new(2);
+    cluster.graph = START_D.replace("start", "notify");
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.executor_ends(5, None), 1);
+    cluster.wait(Duration::from_secs(5));
+    assert_eq!(cluster.states()[0], State::Idle, "{}", cluster.log(0));
+    assert_eq!(cluster.executor_ends(5, None), 0);
+}
+
+#[test]
+fn an_agent_that_sets_a_permanent_attribute_is_delayed_too() {
+    let mut cluster = Cluster::new(2);
+    cluster.graph = START_D.to_owned();
+    cluster.start();
+    let set = "/cib/configuration/nodes/node[@id='2']/instance_attributes[@id='nodes-2']";
+    let diff = created(set, Element::new("nvpair"));
+    let mut tries = 0;
+    for _ in 0..600 {
+        cluster.wait(Duration::from_millis(100));
+        if cluster.states()[0] == State::TransitionEngine {
+            let now = cluster.now();
+            cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+            tries += cluster.executor_ends(1, None);
+        }
+    }
+    assert!((14..=17).contains(&tries), "{tries} tries in a minute");
 }

@@ -28,8 +28,6 @@ pub struct GraphAction {
     /// Its result is known.
     pub confirmed: bool,
     pub failed: bool,
-    /// What the agent reported, if the action failed.
-    pub exit_reason: Option<String>,
     /// A failure does not block dependent synapses of priority `INFINITY`.
     pub can_fail: bool,
 }
@@ -68,7 +66,6 @@ impl GraphAction {
             executed: false,
             confirmed: false,
             failed: false,
-            exit_reason: None,
             can_fail: xml
                 .child("attributes")
                 .and_then(|attributes| attributes.get("CRM_meta_can_fail"))

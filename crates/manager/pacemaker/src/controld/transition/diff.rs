@@ -78,6 +78,14 @@ pub fn reactions(diff: &Element) -> Vec<Reaction> {
     found
 }
 
+/// The first changed path, if the patch changes no other configuration than the section `nodes`.
+pub fn node_change(diff: &Element) -> Option<&str> {
+    let paths = diff.children_named("change").filter_map(|change| change.get("path"));
+    let mut paths = paths.filter(|path| path.starts_with("/cib/configuration"));
+    let is_of_node = |path: &str| path.starts_with("/cib/configuration/nodes/");
+    paths.next().filter(|first| is_of_node(first) && paths.all(is_of_node))
+}
+
 /// Whether a patch creates the whole history of the node with this id, as the DC does after a join.
 pub fn brings_history(diff: &Element, node: &str) -> bool {
     diff.children_named("change").filter(|change| change.get("operation") == Some("create")).any(
