@@ -9,6 +9,11 @@ use rustix::fs::Mode;
 
 /// The build name shown after the version.
 pub const BUILD: &str = "quorate";
+
+/// Without a provider, Corosync reports quorum even to a node that is alone.
+pub(crate) const NO_QUORUM_PROVIDER: &str = "Corosync quorum is not configured: Pacemaker does not \
+    start, because this node could fence the majority. Add `provider: corosync_votequorum` to the \
+    section `quorum` of corosync.conf, then restart Corosync and Pacemaker";
 /// The feature set that `pacemakerd --features` prints. The controllers negotiate the one in use.
 pub const FEATURE_SET: &str = "3.16.1";
 

@@ -8,13 +8,18 @@ use super::{MODERN_CONF, Runner};
 const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
                       s.bind(('192.168.100.10', 5405)); time.sleep(3600)";
 
+/// A name server that never answers.
+const SILENT_DNS: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
+                          s.bind(('127.0.0.1', 53)); s.recv(1); print('asked', flush=True); \
+                          time.sleep(3600)";
+const CONF: &str = "/etc/corosync/corosync.conf";
+
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.power_on(1)?;
     pacemakerd_without_corosync(runner);
-    let conf = "/etc/corosync/corosync.conf";
     let line = format!(
-        "sed '0,/ring0_addr/s//ring0_adr/' {conf} >/tmp/misspelt; corosync -t -c /tmp/misspelt"
+        "sed '0,/ring0_addr/s//ring0_adr/' {CONF} >/tmp/misspelt; corosync -t -c /tmp/misspelt"
     );
     runner
         .step("a misspelt key is reported with its line and a suggestion", 1, &line)
@@ -23,11 +28,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .check();
     let line =
-        format!("printf '\\357\\273\\277' | cat - {conf} >/tmp/marked; corosync -t -c /tmp/marked");
+        format!("printf '\\357\\273\\277' | cat - {CONF} >/tmp/marked; corosync -t -c /tmp/marked");
     runner.step("a file with a byte-order mark is read", 1, &line).check();
-    let line = format!("sed 's/$/\\r/' {conf} >/tmp/dos; corosync -t -c /tmp/dos");
+    let line = format!("sed 's/$/\\r/' {CONF} >/tmp/dos; corosync -t -c /tmp/dos");
     runner.step("a file with CRLF line ends is read", 1, &line).check();
-    let line = format!("iconv -t UTF-16 {conf} >/tmp/wide; corosync -t -c /tmp/wide");
+    let line = format!("iconv -t UTF-16 {CONF} >/tmp/wide; corosync -t -c /tmp/wide");
     runner
         .step("the error for a UTF-16 file names the encoding", 1, &line)
         .has(&["saved as UTF-16"])
@@ -35,7 +40,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
 
     let line = format!(
-        "sed 's,to_syslog: no,to_logfile: yes\\n logfile: /var/log/no/such.log,' {conf} >/tmp/log; \
+        "sed 's,to_syslog: no,to_logfile: yes\\n logfile: /var/log/no/such.log,' {CONF} >/tmp/log; \
          quorate doctor -c /tmp/log"
     );
     runner
@@ -50,6 +55,69 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .within(10)
         .check();
+    without_quorum_provider(runner)?;
+    without_name_server(runner)
+}
+
+fn without_quorum_provider(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.reset(1, &MODERN_CONF.replace("provider:", "# provider:"))?;
+    runner.lab.power_on(1)?;
+    runner.lab.start_engine(1)?;
+    let line = "timeout 60 pacemakerd; test $? = 100 && cat /var/log/pacemaker/pacemaker.log";
+    runner
+        .step("Pacemaker does not start without a quorum provider", 1, line)
+        .has(&["provider: corosync_votequorum"])
+        .lacks(&["pacemaker-controld", "pacemaker-fenced"])
+        .check();
+    for line in ["quorate status", "quorate doctor"] {
+        let name = format!("  {line} names the line");
+        runner.step(&name, 1, line).has(&["quorum.provider"]).any_status().check();
+    }
+    Ok(())
+}
+
+fn without_name_server(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.reset(1, &MODERN_CONF.replace("192.168.100.11", "two.test"))?;
+    runner.lab.power_on(1)?;
+    let line = "rm -f /etc/resolv.conf; \
+                printf 'nameserver 127.0.0.1\noptions timeout:30 attempts:5\n' >/etc/resolv.conf; \
+                corosync -t";
+    runner
+        .step("a name that does not resolve is reported", 1, line)
+        .has(&["two.test"])
+        .fails()
+        .check();
+    let as_unit = ["env", "NOTIFY_SOCKET=/run/no-systemd", "corosync", "-f"];
+    runner.lab.start(1, &as_unit, "/var/log/corosync.out")?;
+    runner
+        .step("  the unit retries", 1, "cat /var/log/corosync.out")
+        .has(&["'two.test'; retrying"])
+        .within(60)
+        .check();
+    runner.lab.sh(1, "echo 192.168.100.11 two.test >>/etc/hosts")?;
+    let answers = "timeout 20 corosync-cmapctl nodelist";
+    runner.step("  it starts once the name resolves", 1, answers).within(60).check();
+
+    let rename = |from, to| format!("sed -i s/{from}/{to}/ {CONF}; timeout 20 corosync-cfgtool -R");
+    runner.lab.sh(1, "sed -i 's/11 two.test/12 three.test/' /etc/hosts")?;
+    let line = rename("192.168.100.12", "three.test");
+    runner.step("a reload keeps a known address, and resolves a new name", 1, &line).check();
+    let line = rename("three.test", "other.test");
+    runner
+        .step("  it rejects an unknown name", 1, &line)
+        .has(&["CS_ERR_INVALID_PARAM"])
+        .fails()
+        .check();
+    runner.lab.start(1, &["python3", "-c", SILENT_DNS], "/var/log/dns.out")?;
+    let line = "timeout 1 corosync-cfgtool -R; cat /var/log/dns.out";
+    runner
+        .step("a reload waits for a silent name server", 1, line)
+        .has(&["asked"])
+        .within(60)
+        .check();
+    runner.step("  the engine runs on", 1, answers).has(&["three.test"]).check();
+    let line = rename("other.test", "three.test");
+    runner.step("  a reload without the new name does not wait", 1, &line).check();
     Ok(())
 }
 

@@ -264,12 +264,8 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
         return Ok(Some(CrmExit::Ok));
     }
     prepare_env(&mut env, &mut cmap);
-    let quorum_provider = cmap.get_str("quorum.provider").ok().flatten();
-    if quorum_provider.is_none() {
-        base::error!(
-            "Corosync quorum is not configured: the controller will refuse to run. Set \
-             quorum.provider to corosync_votequorum in corosync.conf, then restart Corosync"
-        );
+    if matches!(cmap.get_str("quorum.provider"), Ok(None)) {
+        return Err((CrmExit::Fatal, daemon::NO_QUORUM_PROVIDER.to_owned()));
     }
     allow_cluster_group(&mut cmap, user);
     let service = Service::bind(IpcService::Pacemakerd)

@@ -6,6 +6,7 @@ use std::os::fd::BorrowedFd;
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::Cmap;
+use corosync_client::quorum::Quorum;
 use corosync_client::votequorum::{Event, FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use status::problems::{Link, Observed, Verdict, Votes, Witness};
@@ -42,7 +43,10 @@ pub(crate) struct Report {
 impl Report {
     /// Stores the report, or without one what is known then. Returns whether anything changed.
     pub fn store(report: Option<&Report>, observed: &mut Observed) -> bool {
+        let lacks_provider =
+            report.is_none() && Quorum::connect().is_ok_and(|it| !it.has_provider());
         replace(&mut observed.votes, report.map(|it| it.votes))
+            | replace(&mut observed.lacks_quorum_provider, lacks_provider)
             | replace(&mut observed.witness, report.and_then(|it| it.witness.clone()))
             | replace(&mut observed.links, report.map(|it| it.links.clone()).unwrap_or_default())
             | replace(&mut observed.sick, report.map(|it| it.sick.clone()).unwrap_or_default())

@@ -13,11 +13,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     }
     let listed = facts.listed().len() as u32;
     if facts.text("quorum.provider").as_deref() != Some("corosync_votequorum") {
-        found.push(Finding::warning(
+        let stops_pacemaker = facts.cluster.is_some() && facts.text("quorum.provider").is_none();
+        let level = if stops_pacemaker { Finding::problem } else { Finding::warning };
+        found.push(level(
             CHECK,
             "no quorum.provider is configured: every partition counts as quorate",
-            "add `quorum { provider: corosync_votequorum }`; otherwise both halves of a split \
-             cluster run the same services",
+            "add the line `provider: corosync_votequorum` to the section `quorum`, and restart \
+             corosync; Pacemaker does not start without a provider",
         ));
         return found;
     }

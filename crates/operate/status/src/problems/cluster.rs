@@ -55,6 +55,7 @@ fn restart_pending<'a>(node: Option<&'a str>, observed: &'a Observed) -> Option<
 pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     let node = observed.node.as_deref();
     let mut found = match observed.votes.filter(|_| observed.is_engine_only) {
+        None if observed.lacks_quorum_provider => vec![Finding::NoQuorumProvider { node }],
         None => vec![Finding::ClusterDown { node }],
         Some(votes) => {
             let absent = observed.absent.iter().map(|node| Finding::NodeAbsent { node });
@@ -73,7 +74,9 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
     for problem in problems.iter_mut().filter(|_| observed.is_engine_only) {
         match problem.kind {
-            Kind::ClusterDown => problem.command = Some("systemctl start corosync".into()),
+            Kind::ClusterDown if !observed.lacks_quorum_provider => {
+                problem.command = Some("systemctl start corosync".into())
+            }
             Kind::NoQuorum => problem.now = None,
             _ => {}
         }

@@ -12,6 +12,8 @@ pub struct Observed {
     pub node: Option<String>,
     /// `None` if votequorum does not respond.
     pub votes: Option<Votes>,
+    /// The engine runs without `quorum.provider`.
+    pub lacks_quorum_provider: bool,
     /// The quorum device, if one is configured.
     pub witness: Option<Witness>,
     /// The links from this node to each other node.

@@ -32,6 +32,7 @@ pub(super) enum Fencing {
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
     NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
+    NoQuorumProvider { node: Option<&'a str> },
     QuorumIgnored,
     QuorumAtRisk(Votes),
     WitnessLost(&'a super::Witness),
@@ -91,6 +92,14 @@ impl Finding<'_> {
                     .help("Check on another node whether the services run there. Then start the \
                            cluster on this node. If it stops again, quorate doctor looks for the cause.")
                     .command("crm cluster start", None)
+            }
+            Finding::NoQuorumProvider { node } => {
+                row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
+                    format!("The cluster does not run on {}: corosync was started without \
+                             quorum.provider.", node.unwrap_or("this node")))
+                    .help("Add the line \"provider: corosync_votequorum\" to the section quorum of \
+                           corosync.conf. Then restart the cluster on this node.")
+                    .command("crm cluster restart", None)
             }
             // Only `wait_for_all`, which `two_node` implies, withholds quorum despite enough votes.
             Finding::NoQuorum { node, votes: Some(votes) } if votes.needed > 0 && votes.total >= votes.needed => {

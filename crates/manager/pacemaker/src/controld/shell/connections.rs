@@ -109,13 +109,20 @@ impl Shell {
     }
 
     pub(super) fn join(&mut self) {
-        let followed = self.wire.join().and_then(|()| {
-            let mut quorum = Quorum::connect()?;
+        let followed = Quorum::connect().and_then(|mut quorum| {
+            if !quorum.has_provider() {
+                return Ok(None);
+            }
+            self.wire.join()?;
             quorum.track_start(TRACK_CHANGES | TRACK_CURRENT)?;
-            Ok(quorum)
+            Ok(Some(quorum))
         });
         match followed {
-            Ok(quorum) => {
+            Ok(None) => {
+                base::crit!("{}", daemon::NO_QUORUM_PROVIDER);
+                self.exit = Some(CrmExit::Fatal.code());
+            }
+            Ok(Some(quorum)) => {
                 self.watch(self.wire.fd(), CLUSTER);
                 self.watch(quorum.fd(), QUORUM);
                 self.quorum = Some(quorum);
@@ -123,7 +130,7 @@ impl Shell {
             Err(error) => {
                 base::crit!(
                     "Cannot join Corosync's process group or use its quorum service: {error}; \
-                     exiting. Check that Corosync runs and that corosync.conf sets quorum.provider"
+                     exiting. Check that Corosync runs"
                 );
                 self.exit = Some(CrmExit::Error.code());
             }
