@@ -9,6 +9,8 @@ pub(crate) struct Folder {
     pub mode: u32,
     pub user: String,
     pub group: String,
+    /// The line has `-` for mode, user and group: an existing folder stays as it is.
+    pub keeps_existing: bool,
 }
 
 /// Parses the lines of type `d` in a `tmpfiles.d(5)` file.
@@ -17,11 +19,15 @@ pub(crate) fn parse(text: &str) -> Vec<Folder> {
         .filter_map(|line| {
             let words: Vec<&str> = line.split_whitespace().collect();
             let ["d", path, mode, user, group, ..] = words[..] else { return None };
+            let keeps_existing = [mode, user, group] == ["-"; 3];
+            let (mode, user, group) =
+                if keeps_existing { ("0755", "root", "root") } else { (mode, user, group) };
             Some(Folder {
                 path: path.into(),
                 mode: u32::from_str_radix(mode, 8).ok()?,
                 user: user.into(),
                 group: group.into(),
+                keeps_existing,
             })
         })
         .collect()

@@ -48,6 +48,9 @@ impl Machine {
             }
             let path = below(&self.root, &folder.path);
             let is_new = !path.is_dir();
+            if !is_new && folder.keeps_existing {
+                continue;
+            }
             fs::DirBuilder::new()
                 .recursive(true)
                 .mode(0o755)
