@@ -17,8 +17,9 @@ demo test check: export CARGO_INCREMENTAL ?= 0
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
-	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c
+	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c -p stonith-c
 	@crates/ais/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
+	@cp -p $(OUT)/libstonith_c.so $(OUT)/libraries/libstonithd-quorate.so.1.0.0
 
 # The demo needs neither the C libraries nor quorate-dev.
 program:

@@ -4,6 +4,7 @@
 mod clock;
 mod configuration;
 mod disk;
+pub(crate) mod dlm;
 mod failover;
 mod fencing;
 mod key;
@@ -35,6 +36,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         clock::check,
         disk::check,
         selinux::check,
+        dlm::check,
         running::check,
         token::check,
         version::check,

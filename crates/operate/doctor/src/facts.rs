@@ -50,6 +50,8 @@ pub struct Facts {
     pub disks: Vec<Disk>,
     /// `None` unless SELinux is enforcing.
     pub selinux: Option<SelinuxLabel>,
+    /// The result of loading the library of `dlm_stonith`; `None` without that program.
+    pub dlm_library: Option<Result<(), String>>,
     /// Firewall rules that may drop the ring's packets.
     pub firewall: Vec<String>,
     /// `None` if corosync is not running or cannot be queried.

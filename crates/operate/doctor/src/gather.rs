@@ -39,6 +39,7 @@ pub(crate) fn facts(config: &Path) -> Facts {
         disks: disks(),
         firewall: firewall(),
         selinux: selinux(),
+        dlm_library: crate::dlm::load_library(),
         ..Facts::default()
     };
     read_config(config, &mut facts);

@@ -12,6 +12,7 @@
 pub mod apply;
 pub mod checks;
 mod command;
+mod dlm;
 pub mod facts;
 pub mod finding;
 mod gather;
@@ -37,6 +38,13 @@ pub fn token_findings() -> Vec<finding::Finding> {
 /// The file need not be installed yet.
 pub fn machine(conf: &Path) -> Vec<finding::Finding> {
     checks::machine(&gather::facts(conf))
+}
+
+/// Checks that DLM, if it is installed on this host, can request fencing.
+pub fn dlm_can_fence() -> Result<(), String> {
+    let explain =
+        |error: String| format!("{}; {}", checks::dlm::describe(&error), checks::dlm::ADVICE);
+    dlm::load_library().unwrap_or(Ok(())).map_err(explain)
 }
 
 /// Checks that this release can join the local host's cluster, whatever version runs there now.

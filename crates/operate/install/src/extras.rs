@@ -1,5 +1,6 @@
 //! The files that the executable does not contain, so that it can be built without them: the C
-//! libraries of the AIS services (`libSaLck` and others, as in OpenAIS), and `quorate-dev`.
+//! libraries of the AIS services (`libSaLck` and others, as in OpenAIS), the library for DLM
+//! (`stonith-c`), and `quorate-dev`.
 
 use std::borrow::Cow;
 use std::fs;
@@ -31,8 +32,10 @@ pub(crate) fn entries(root: &Path, prefix: &Prefix) -> io::Result<Vec<Entry>> {
     let program = crate::program::path()?;
     let (built, installed) =
         (program.with_file_name("libraries"), program.with_file_name("../lib"));
-    let mut entries =
-        from_folders(&[&built, &installed, &below(root, &prefix.path("lib"))], prefix)?;
+    let target = below(root, &prefix.path("lib"));
+    let folders = [built.as_path(), &installed, &target];
+    let mut entries = from_folders(&folders, prefix)?;
+    entries.extend(dlm_library(&folders, &target, prefix)?);
     let path = prefix.program().with_file_name(DEV_PROGRAM);
     let sources = [program.with_file_name(DEV_PROGRAM), below(root, &path)];
     if let Some(source) = sources.iter().find(|source| source.is_file()) {
@@ -61,6 +64,24 @@ fn from_folders(folders: &[&Path], prefix: &Prefix) -> io::Result<Vec<Entry>> {
     Ok(entries)
 }
 
+/// The library with its links. `target` is the folder where they will be installed.
+fn dlm_library(folders: &[&Path], target: &Path, prefix: &Prefix) -> io::Result<Vec<Entry>> {
+    const FILE: &str = "libstonithd-quorate.so.1.0.0";
+    const LOADED_AS: &str = "libstonithd.so.26";
+    let source = folders.iter().map(|folder| folder.join(FILE)).find(|path| path.is_file());
+    // Some distributions have Pacemaker's library in the same folder.
+    let is_taken = target.join(LOADED_AS).canonicalize().is_ok_and(|file| !file.ends_with(FILE));
+    let Some(source) = source.filter(|_| !is_taken) else { return Ok(Vec::new()) };
+    let text = Cow::Owned(fs::read(&source).map_err(with_path(&source))?);
+    let files = [
+        (FILE, Content::File { text, is_executable: false }),
+        ("libstonithd-quorate.so.1", Content::Link(FILE.into())),
+        (LOADED_AS, Content::Link(FILE.into())),
+    ];
+    let entry = |(file, content)| Entry { path: prefix.path(&format!("lib/{file}")), content };
+    Ok(files.map(entry).into())
+}
+
 fn pkg_config(name: &str, prefix: &Prefix) -> String {
     // The version is that of the last release of OpenAIS, which build scripts compare with.
     format!(
@@ -74,6 +95,17 @@ fn pkg_config(name: &str, prefix: &Prefix) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_library_for_dlm_does_not_replace_that_of_pacemaker() {
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = temporary.path();
+        let count = || dlm_library(&[folder], folder, &Prefix::default()).unwrap().len();
+        fs::write(folder.join("libstonithd-quorate.so.1.0.0"), "ours").unwrap();
+        assert_eq!(count(), 3);
+        fs::write(folder.join("libstonithd.so.26"), "theirs").unwrap();
+        assert_eq!(count(), 0);
+    }
 
     #[test]
     fn a_built_library_gets_its_links_and_a_pkg_config_file() {

@@ -62,11 +62,7 @@ fn stand_alone(runner: &mut Runner) -> io::Result<()> {
 
 /// The command with which `dlm_controld` has a node fenced that failed at `since`, a Unix time.
 pub(super) fn dlm_stonith(node_id: usize, since: &str) -> String {
-    // Debian 13's program loads the library under the name that it had in Pacemaker 2.
-    format!(
-        "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
-         LD_LIBRARY_PATH=/tmp timeout {LIMIT} dlm_stonith -n {node_id} -t {since}"
-    )
+    format!("timeout {LIMIT} dlm_stonith -n {node_id} -t {since}")
 }
 
 fn messages(runner: &mut Runner) {

@@ -120,7 +120,7 @@ impl Wanted {
                 return Err(format!("{program} is missing; install {package} on all nodes"));
             }
         }
-        Ok(())
+        doctor::dlm_can_fence()
     }
 
     pub(super) fn create(&self, location: &CibLocation) -> Result<(), String> {

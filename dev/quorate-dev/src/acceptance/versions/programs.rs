@@ -31,7 +31,7 @@ const COMMANDS: &[&str] = &[
     "attrd_updater -Q -A -n '#feature-set' | sort",
 ];
 
-/// Builds a tree (an overlay for `/usr`) that contains only our daemons.
+/// Builds a tree (an overlay for `/usr`) that contains only our daemons, and our library for DLM.
 pub(super) fn daemons(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     let daemons = lab.shared().join("daemons");
     if daemons.exists() {
@@ -49,6 +49,8 @@ pub(super) fn daemons(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
         let link = daemons.join("usr/lib/pacemaker").join(entry.file_name());
         std::os::unix::fs::symlink(fs::read_link(entry.path())?, link)?;
     }
+    let library = "usr/lib/libstonithd.so.26";
+    fs::copy(tree.join(library), daemons.join(library))?;
     Ok(daemons)
 }
 
