@@ -22,6 +22,10 @@ pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<
     for package in PACKAGES {
         let mut files = documents(package, release)?;
         files.extend(tree.iter().filter(|file| package.has(&file.path)).cloned());
+        for path in package.conffiles() {
+            let missing = || io::Error::other(format!("the tree lacks {path}; run `make packed`"));
+            files.push(tree.iter().find(|file| file.path == path).ok_or_else(missing)?.clone());
+        }
         let control_file = control(package, &files, release);
         let bytes = archive(package, &files, &control_file, release.time, release::COMPRESSES)?;
         let name =
@@ -151,7 +155,14 @@ fn archive(
     let mut control = Tar::new(time);
     control.folder("")?;
     control.file("control", control_file.as_bytes(), false)?;
-    let sums: String = files
+    let (settings, others): (Vec<&File>, Vec<&File>) =
+        files.iter().partition(|file| package.conffiles().contains(&file.path.as_str()));
+    if !settings.is_empty() {
+        control.file("conffiles", (package.conffiles().join("\n") + "\n").as_bytes(), false)?;
+    }
+    let text = |file| String::from_utf8_lossy(file_bytes(file).unwrap_or_default()).into_owned();
+    let defaults: Vec<_> = settings.into_iter().map(|file| (&file.path[..], text(file))).collect();
+    let sums: String = others
         .iter()
         .filter_map(|file| {
             let sum = hex(&Md5::digest(file_bytes(file)?));
@@ -165,7 +176,7 @@ fn archive(
         control.file("triggers", b"activate-noawait ldconfig\n", false)?;
     }
     for (name, script) in [
-        ("preinst", scripts::before_install(package)),
+        ("preinst", scripts::before_install(package, &defaults)),
         ("postinst", scripts::after_install(package)),
         ("prerm", scripts::before_removal(package)),
         ("postrm", scripts::after_removal(package)),

@@ -1,6 +1,7 @@
 //! Builds Debian or RPM packages from an installed tree, with no other tool than `strip`:
 //! `packages deb|rpm TREE FOLDER [REVISION]`.
 
+mod conffiles;
 mod deb;
 mod release;
 mod rpm;

@@ -60,6 +60,10 @@ fn build(rpm: &Rpm, tree: &[File], release: &Release) -> Result<rpm::Package, rp
             .recommends(Dependency::any(crate::table::TESTS))
             .recommends(Dependency::any("(/usr/sbin/semanage if selinux-policy)"));
     }
+    if rpm.name == "pacemaker" {
+        // `dlm_stonith` loads a library of this package at run time.
+        builder.recommends(Dependency::any("(pacemaker-libs if dlm)"));
+    }
     add_files(&mut builder, rpm, &parts, tree)?;
     add_scripts(&mut builder, rpm, &parts);
     builder.build()
@@ -131,8 +135,8 @@ fn add_files(
 
 /// The folders above these files that a system without cluster packages does not have.
 fn own_folders(paths: &[String]) -> BTreeSet<&str> {
-    const OURS: [&str; 7] =
-        ["corosync", "needrestart", "ocf", "openais", "pacemaker", "quorate", "snmp"];
+    const OURS: [&str; 8] =
+        ["corosync", "crm", "needrestart", "ocf", "openais", "pacemaker", "quorate", "snmp"];
     let all = paths.iter().flat_map(|path| path.match_indices('/').map(|(end, _)| &path[..end]));
     all.filter(|folder| folder.split('/').any(|name| OURS.contains(&name))).collect()
 }

@@ -3,6 +3,7 @@
 
 use cib::FeatureSet;
 
+use crate::conffiles;
 use crate::table::{PROGRAM, Package};
 
 /// If the package is not installed yet, `preinst` creates the file with this path plus `-SERVICE`.
@@ -49,22 +50,22 @@ pub fn prepare(settings: &[&str]) -> String {
     format!("quorate install --no-files --settings={}\n", settings.join(","))
 }
 
-/// `preinst`.
-pub fn before_install(package: &Package) -> Option<String> {
-    if package.name == PROGRAM {
-        return Some(format!("#!/bin/sh\nset -e\n{}", can_join()));
+/// `preinst`. `defaults` has the path and text of each conffile.
+pub fn before_install(package: &Package, defaults: &[(&str, String)]) -> Option<String> {
+    let mut text = if package.name == PROGRAM { can_join() } else { String::new() };
+    if let Some(service) = &package.service {
+        let name = service.name;
+        text += &format!("if [ \"$1\" = install ]; then : >{FIRST_INSTALL_MARKER}-{name}; fi\n");
     }
-    let service = package.service.as_ref()?;
-    Some(format!(
-        "#!/bin/sh\nset -e\nif [ \"$1\" = install ]; then : >{FIRST_INSTALL_MARKER}-{}; fi\n",
-        service.name
-    ))
+    text += &conffiles::divert(package, defaults);
+    let start = "#!/bin/sh\nset -e\n[ \"$1\" != abort-upgrade ] || exit 0\n";
+    (!text.is_empty()).then(|| format!("{start}{text}"))
 }
 
 /// `postinst`. Its second argument is the version that was configured before, also that of Debian's
 /// package. An update never restarts services: that could move resources on all nodes at once.
 pub fn after_install(package: &Package) -> Option<String> {
-    let settings = [package.settings, package.created].concat();
+    let settings = [&package.conffiles(), package.created].concat();
     if settings.is_empty() && package.service.is_none() {
         return None;
     }
@@ -92,9 +93,10 @@ pub fn after_install(package: &Package) -> Option<String> {
                  echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n";
     }
     Some(format!(
-        "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\nif {is_first}; then\n{first}else\n    \
+        "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\n{}if {is_first}; then\n{first}else\n    \
          # Recreate the empty folders that were removed with the previous package.\n    \
          {}fi\n{last}",
+        conffiles::restore(package),
         prepare(&[])
     ))
 }
@@ -119,8 +121,9 @@ pub fn before_removal(package: &Package) -> Option<String> {
 
 /// `postrm`. The user `hacluster` is kept, since it may own files anywhere.
 pub fn after_removal(package: &Package) -> Option<String> {
-    let state = [package.settings, package.created, package.state].concat();
-    if package.service.is_none() && state.is_empty() {
+    let state = [package.created, package.state].concat();
+    let restore = conffiles::restore(package);
+    if package.service.is_none() && state.is_empty() && restore.is_empty() {
         return None;
     }
     let mut text = String::from("#!/bin/sh\nset -e\n");
@@ -134,6 +137,12 @@ pub fn after_removal(package: &Package) -> Option<String> {
     if !state.is_empty() {
         let state = state.join(" ");
         text += &format!("if [ \"$1\" = purge ]; then rm -rf {state}; fi\n");
+    }
+    if !restore.is_empty() {
+        // In an upgrade to one of our versions, the diversions are those of its `preinst`.
+        text += "case $1 in\n    failed-upgrade) exit 0 ;;\n    \
+                 upgrade) dpkg --compare-versions \"$2\" lt 1:0 || exit 0 ;;\nesac\n";
+        text += &restore;
     }
     Some(text)
 }
@@ -161,6 +170,7 @@ mod tests {
     fn configure(name: &str, previous: &str) -> String {
         let package = crate::table::PACKAGES.iter().find(|package| package.name == name).unwrap();
         let mut script = after_install(package).unwrap().replace("deb-systemd-", "deb_");
+        script = script.replace(&conffiles::restore(package), "");
         script = script.replace(FIRST_INSTALL_MARKER, "/no/marker");
         for command in ["quorate", "systemctl", "deb_helper", "deb_invoke"] {
             script = format!("{command}() {{ echo {command} \"$@\"; }}\n{script}");

@@ -18,10 +18,12 @@ pub struct Package {
     pub suggests: &'static [&'static str],
     pub conflicts: &'static [&'static str],
     pub service: Option<Service>,
-    /// Default files in `/etc`. An RPM package contains them. The script of a Debian package creates
-    /// them at the first installation, so dpkg never asks whether to overwrite one.
+    /// Default files in `/etc`. The script of a Debian package creates them at the first
+    /// installation; see [`crate::conffiles`].
     pub settings: &'static [&'static str],
-    /// Further files that the Debian package creates in that way. RPM distributions have none.
+    /// Further settings of the Debian package. RPM distributions have none.
+    pub debian_settings: &'static [&'static str],
+    /// Files without a default that the Debian package creates at the first installation.
     pub created: &'static [&'static str],
     /// Further paths to delete when the package is purged.
     pub state: &'static [&'static str],
@@ -52,6 +54,7 @@ const DEFAULTS: Package = Package {
     conflicts: &[],
     service: None,
     settings: &[],
+    debian_settings: &[],
     created: &[],
     state: &[],
 };
@@ -135,7 +138,7 @@ pub static PACKAGES: &[Package] = &[
             "/etc/default/corosync",
             "/etc/logrotate.d/corosync",
         ],
-        created: &["/etc/corosync/corosync.conf"],
+        debian_settings: &["/etc/corosync/corosync.conf"],
         state: &[
             "/etc/corosync/corosync.conf*",
             "/etc/corosync/authkey",
@@ -208,6 +211,7 @@ pub static PACKAGES: &[Package] = &[
         depends: &["pacemaker-cli-utils"],
         recommends: &["pacemaker"],
         suggests: &["openssh-server"],
+        settings: &["/etc/crm/crm.conf"],
         ..DEFAULTS
     },
     Package {
@@ -305,7 +309,8 @@ pub static RPMS: &[Rpm] = &[
     Rpm {
         name: "pacemaker-cli",
         summary: "Commands and agents of the cluster resource manager",
-        requires: &[PROGRAM, "pacemaker-schemas"],
+        // The agents need `fuser`, `killall` and `ps`.
+        requires: &[PROGRAM, "pacemaker-schemas", "procps", "psmisc"],
         provides: &[],
     },
     Rpm {
@@ -328,6 +333,10 @@ impl Rpm {
     /// Whether a file outside `/etc` is in this package. A file that conflicting Debian packages
     /// share is in `pacemaker-cli`.
     pub fn has(&self, path: &str) -> bool {
+        // In `/usr/lib64`, the name that DLM loads belongs to the distribution's library.
+        if path.starts_with("/usr/lib/libstonithd") {
+            return false;
+        }
         let mut owners = PACKAGES.iter().filter(|package| package.has(path));
         match (owners.next(), owners.next()) {
             (Some(only), None) => only.rpm == self.name,
@@ -346,6 +355,10 @@ pub fn package_of(path: &str) -> Option<&'static Package> {
 }
 
 impl Package {
+    pub fn conffiles(&self) -> Vec<&'static str> {
+        [self.settings, self.debian_settings].concat()
+    }
+
     fn matches_path(&self, path: &str) -> bool {
         self.files.iter().any(|file| matches(file, path))
     }
