@@ -9,6 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use base::NodeId;
 
 use super::host::{Host, LocalAddress, same_network};
+use super::text::Conf;
 
 /// The fields of a nodelist entry that can identify the local node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +35,22 @@ pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
             None => find_resolved(entries, host),
         },
     })
+}
+
+/// The name that Pacemaker gives this host with `conf` as its `corosync.conf`. That is the host name
+/// only if the node list has no name for it.
+pub fn local_name(conf: &[u8], host: &dyn Host) -> String {
+    let nodes = Conf::parse(conf).map(|conf| conf.nodes()).unwrap_or_default();
+    let entries = Vec::from_iter((0..).zip(nodes).map(|(pos, node)| Entry {
+        pos,
+        addr: node.addresses.first().map(|(_, address)| address.clone()),
+        name: node.name,
+        id: None,
+    }));
+    let pos = if entries.is_empty() { None } else { find_local(&entries, host) };
+    let own = entries.into_iter().find(|entry| Some(entry.pos) == pos);
+    own.and_then(|own| own.name.or(own.addr.filter(|it| it.parse::<IpAddr>().is_err())))
+        .unwrap_or_else(|| host.nodename())
 }
 
 /// Names and addresses of the nodes' entries, with the entries' positions.

@@ -71,7 +71,7 @@ fn show(location: &CibLocation, part: &str) -> Result<(), String> {
         "sysconfig" => {
             let path = sbd::settings_path();
             let text =
-                std::fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+                std::fs::read(&path).map_err(|error| format!("cannot read {path}: {error}"))?;
             let text = String::from_utf8_lossy(&text);
             let lines =
                 text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'));

@@ -5,6 +5,7 @@
 mod hosts;
 mod levels;
 mod parameters;
+pub mod sbd_flaw;
 pub mod watchdog;
 
 pub use hosts::{host_map, is_host_name, is_map_value, targets};

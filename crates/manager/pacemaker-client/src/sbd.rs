@@ -8,6 +8,12 @@ use std::process::{Command, Stdio};
 use ::cib::fencing::watchdog::SbdTimeout;
 use base::paths;
 
+pub mod arguments;
+pub mod running;
+mod unit;
+
+pub use unit::settings_path;
+
 /// sbd is packaged separately.
 pub const PROGRAM: &str = "/usr/sbin/sbd";
 
@@ -16,7 +22,8 @@ pub fn pid() -> Option<u32> {
     let from_file =
         fs::read_to_string(&paths::SBD_PID).ok().and_then(|text| text.trim().parse().ok());
     if let Some(pid) = from_file
-        && fs::read_link(format!("/proc/{pid}/exe")).is_ok_and(|exe| exe.ends_with("sbd"))
+        && fs::read_link(format!("/proc/{pid}/exe"))
+            .is_ok_and(|exe| exe.ends_with("sbd") || exe.ends_with("sbd (deleted)"))
     {
         return Some(pid);
     }
@@ -33,8 +40,8 @@ pub fn pid() -> Option<u32> {
 
 /// The timeout in the files from which the daemons get their environment. sbd's own file wins.
 pub fn configured_timeout() -> SbdTimeout {
-    let files = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG, &paths::PACEMAKER_DEFAULT];
-    let texts = files.into_iter().filter_map(|file| fs::read(file.path()).ok());
+    let files = [settings_path(), paths::PACEMAKER_DEFAULT.to_string()];
+    let texts = files.into_iter().filter_map(|file| fs::read(file).ok());
     let mut timeouts = texts.map(|text| SbdTimeout::of_settings(&String::from_utf8_lossy(&text)));
     timeouts.find(|timeout| *timeout != SbdTimeout::Unset).unwrap_or_default()
 }
@@ -50,6 +57,15 @@ pub struct DiskTimeouts {
     pub loop_s: u32,
     /// A node counts as reset this long after the request was written.
     pub msgwait_s: u32,
+}
+
+/// The parameters of a fence device that replace `stonith-timeout`, with their values in seconds.
+/// They must be longer than [`DiskTimeouts::msgwait_s`].
+pub fn fencing_limits(device: &xml::Element) -> Vec<(String, u32)> {
+    let pairs = device.descendants().filter_map(|it| Some((it.get("name")?, it.get("value")?)));
+    let parameters = ::cib::fencing::Parameters::parse(pairs);
+    let limit = |action| Some((format!("pcmk_{action}_timeout"), parameters.timeout_s(action)?));
+    ["reboot", "off"].into_iter().filter_map(limit).collect()
 }
 
 /// Runs a program and returns its output. An error includes the last line of its stderr.
@@ -86,8 +102,7 @@ pub fn header(disk: &str) -> Result<(String, DiskTimeouts), String> {
 
 /// The header of the first readable disk in sbd's settings.
 pub fn disk_timeouts() -> Option<DiskTimeouts> {
-    let files = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
-    let text = files.into_iter().find_map(|file| fs::read(file.path()).ok())?;
+    let text = fs::read(settings_path()).ok()?;
     let disks = ::cib::fencing::watchdog::disks(&String::from_utf8_lossy(&text));
     disks.iter().find_map(|disk| Some(header(disk).ok()?.1))
 }

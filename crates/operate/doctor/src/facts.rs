@@ -135,6 +135,8 @@ pub struct Cluster {
     pub watchdog_wait_ms: i64,
     /// The fence devices that write to sbd's disks.
     pub sbd_devices: Vec<String>,
+    /// Their limits for a fencing: the device, the parameter, and its value in seconds.
+    pub sbd_limits: Vec<(String, String, u32)>,
     /// The Pacemaker Remote connections that the resources require.
     pub connections: Vec<Connection>,
     /// Why the Pacemaker Remote key is unusable. Only set if `connections` is not empty.

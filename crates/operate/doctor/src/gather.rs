@@ -68,8 +68,9 @@ pub(crate) fn facts(config: &Path) -> Facts {
     facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.options.watchdog) {
         let disk = sbd::disk_timeouts();
+        let running_s = sbd::pid().and_then(|pid| sbd::running::Device::of(pid).ok()??.timeout_s);
         let configured_s = sbd::configured_timeout().seconds();
-        facts.sbd_watchdog_s = Some(disk.map_or(configured_s, |it| it.watchdog_s));
+        facts.sbd_watchdog_s = running_s.or(disk.map(|it| it.watchdog_s)).or(Some(configured_s));
         facts.sbd_msgwait_s = disk.map(|it| it.msgwait_s);
     }
     facts
@@ -303,8 +304,22 @@ fn cluster(running: bool) -> Option<Cluster> {
     };
     let (document, source) = if running { live().or_else(stored) } else { stored() }?;
     let votes = running.then(admin::problems::votes).flatten();
-    let known = Known { votes, sbd: Some((Machine.nodename(), local_sbd(running))) };
+    let conf = corosync_conf::file::read().unwrap_or_default();
+    let own = corosync_conf::identity::local_name(&conf, &Machine);
+    let known = Known { votes, sbd: Some((own, local_sbd(running))) };
     Some(summarize_cib(&document, source, &known))
+}
+
+fn sbd_devices(document: &Element) -> impl Iterator<Item = &Element> {
+    let primitives = document.descendants().filter(|it| it.name() == "primitive");
+    primitives.filter(|it| {
+        it.get("type").is_some_and(|agent| status::coverage::SBD_AGENTS.contains(&agent))
+    })
+}
+
+fn limits(device: &Element) -> impl Iterator<Item = (String, String, u32)> {
+    let id = device.id().unwrap_or_default();
+    sbd::fencing_limits(device).into_iter().map(move |(name, limit_s)| (id.into(), name, limit_s))
 }
 
 pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -> Cluster {
@@ -326,14 +341,8 @@ pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -
         watchdog_wait_ms: Values::without_rules(document)
             .get(&cib::settings::FENCING_WATCHDOG_TIMEOUT)
             .0,
-        sbd_devices: document
-            .descendants()
-            .filter(|it| it.name() == "primitive")
-            .filter(|it| {
-                it.get("type").is_some_and(|agent| status::coverage::SBD_AGENTS.contains(&agent))
-            })
-            .filter_map(|it| it.id().map(str::to_owned))
-            .collect(),
+        sbd_devices: sbd_devices(document).filter_map(|it| it.id().map(str::to_owned)).collect(),
+        sbd_limits: sbd_devices(document).flat_map(limits).collect(),
         connections,
         remote_key_error: key.and_then(Result::err).map(|error| error.to_string()),
     }

@@ -531,8 +531,9 @@ fn leave(args: &Args) -> Result<(), String> {
         return Ok(());
     }
     println!("stopping cluster services; this takes about 30 s if no other node responds");
+    let name = machine::node_name();
     remove::leave(args.force)?;
-    println!("{} is no node any more", machine::name());
+    println!("{name} is no node any more");
     Ok(())
 }
 

@@ -137,7 +137,10 @@ pub fn join(
         (Role::Remote, Some(key)) => {
             remote::become_remote(key).map(|change| key_change = Some(change))
         }
-        _ => machine::become_node(&files),
+        _ => {
+            let sbd = files.sbd.as_deref().map(crate::sbd::local::with_own_watchdog).transpose();
+            sbd.and_then(|sbd| machine::become_node(&Files { sbd, ..files.clone() }))
+        }
     };
     if let Err(reason) = started {
         let after = match conn.call(&Request::Failed(reason.clone())) {

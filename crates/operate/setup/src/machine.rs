@@ -33,9 +33,19 @@ pub(crate) const TOOL: &str = "quorate";
 const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 const START_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// This host's node name (`uname -n`).
+/// The host name (`uname -n`), which a new node takes as its name.
 pub(crate) fn name() -> String {
     Machine.nodename()
+}
+
+/// This host's name in the node list of `conf`, or else the host name.
+pub(crate) fn name_in(conf: &[u8]) -> String {
+    corosync_conf::identity::local_name(conf, &Machine)
+}
+
+/// This host's name in its cluster.
+pub(crate) fn node_name() -> String {
+    name_in(&file::read().unwrap_or_default())
 }
 
 pub(crate) fn addresses() -> Vec<LocalAddress> {
@@ -154,7 +164,9 @@ pub(crate) fn files_for_remote() -> Result<Files, String> {
 pub(crate) fn files() -> Result<Files, String> {
     let remote_key = REMOTE_KEY.path().exists().then(|| read(&REMOTE_KEY)).transpose()?;
     let runs_sbd = sbd::local::is_enabled();
-    let sbd = runs_sbd.then(|| read(sbd::settings_path())).transpose()?;
+    let sbd = runs_sbd.then(|| read(&sbd::settings_path())).transpose()?;
+    // An older release would keep this node's name.
+    let sbd = sbd.map(|text| sbd::with_node(&text, None));
     let conf = file::read()?;
     let path = key_path(&conf);
     // An unencrypted ring has no key.
@@ -176,7 +188,7 @@ fn stage(files: &Files) -> Result<FileTransaction, String> {
     if !files.ring_key.is_empty() {
         new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
     }
-    new_files.extend(files.sbd.iter().flat_map(|text| sbd::restart::files(text)));
+    new_files.extend(files.sbd.iter().flat_map(|text| sbd::restart::files(text, &files.conf)));
     new_files.extend(files.witness.as_deref().map(witness_file));
     if let Some(key) = &files.remote_key {
         new_files.extend(remote_key_files(REMOTE_KEY.path(), key));
@@ -283,7 +295,7 @@ pub(crate) fn wait_until_online(
     conf: &[u8],
     is_interrupted: &dyn Fn() -> bool,
 ) -> Result<(), String> {
-    let own = name();
+    let own = name_in(conf);
     let has_others = crate::nodes::from_conf(conf)?.len() > 1;
     let started = Instant::now();
     loop {

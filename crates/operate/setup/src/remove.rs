@@ -235,7 +235,10 @@ fn await_fencing(name: &str) -> Result<(), String> {
 
 /// Removes the local host from its cluster. With `force`, the other nodes are not notified.
 pub fn leave(force: bool) -> Result<(), String> {
-    let own = machine::name();
+    let own = machine::node_name();
+    if !force && crate::sbd::local::stays_armed() {
+        return Err(crate::sbd::stays_armed(&own));
+    }
     proxmox::check_change(None)?;
     // A retired node has no corosync.conf, but may still have its CIB.
     let is_retired = !file::PATH.path().exists() && existing::conflict().is_some();

@@ -14,9 +14,12 @@ mod settings;
 
 pub use change::{Progress, change, enable, prepare, purge, reports, write};
 pub(crate) use change::{follow, is_used};
-pub use local::{Question, Report, State, dump_headers, settings_path};
+pub use local::{Question, Report, State, dump_headers};
 pub use options::{OPTIONS, devices};
+pub use pacemaker_client::sbd::settings_path;
+pub(crate) use plan::stays_armed;
 pub use plan::{Disks, Request};
 pub use settings::Settings;
+pub(crate) use settings::with_node;
 
 pub(crate) const UNIT: &str = "sbd.service";

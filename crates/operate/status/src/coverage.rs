@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::{Sbd, TimeoutError};
 use cib::fencing::{Delays, Topology, levels_of};
 use scheduler::ids::NodeIx;
@@ -58,6 +59,8 @@ pub enum Obstacle {
     /// It revokes a disk reservation that no node ever makes.
     NoUnfencing,
     NoSbd,
+    /// [`Risk::FlawedSbd`] has the cause.
+    FlawedSbd,
     NoWatchdogTimeout,
     /// The other nodes would not wait until the watchdog has reset the node.
     WaitTooShort,
@@ -86,7 +89,7 @@ pub enum Effect {
         unfences: bool,
     },
     Watchdog {
-        /// False if the node has not published whether sbd runs there.
+        /// False if the node has not published whether sbd runs there, or could not check it.
         sbd_runs: bool,
     },
 }
@@ -148,6 +151,8 @@ impl NodeCoverage {
 pub enum Risk {
     /// Pacemaker exits on this node, because its sbd cannot meet `stonith-watchdog-timeout`.
     DaemonsStop { node: String, error: TimeoutError },
+    /// The node's sbd runs, but might not reset it.
+    FlawedSbd { node: String, flaw: Flaw },
     /// Only a watchdog fences a node, and the cluster has two votes. `votes_known` is false if this
     /// is inferred from the number of nodes.
     WatchdogWithTwoVotes { votes_known: bool },
@@ -206,6 +211,7 @@ pub fn coverage(view: &View, known: &Known) -> Coverage {
         sched.node_order.iter().copied().filter(is_target).map(of_node).collect();
     let mut risks = watchdog.failures();
     if sched.options.fencing {
+        risks.extend(watchdog.flaws());
         risks.extend(devices.false_successes(&nodes));
         risks.extend(risks::of_partitions(view, &nodes, known.votes));
     }

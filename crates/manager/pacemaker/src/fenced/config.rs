@@ -36,6 +36,7 @@ pub fn is_affected_by(event: &Event) -> bool {
                     .any(|part| path.contains(part))
                     && !path.contains("/status")
             }) || matches!(element.name(), "resources" | "fencing-topology" | "configuration")
+                || element.get("name") == Some("validate-with")
         }),
         Event::Reply { .. } => false,
         _ => true,

@@ -75,6 +75,8 @@ pub enum Input<'a> {
     Configured(Config),
     /// The effective watchdog settings changed.
     Watchdog(Watchdog),
+    /// This node's sbd was checked.
+    SbdChecked(Option<cib::fencing::sbd_flaw::Flaw>),
 }
 
 #[derive(Debug, PartialEq)]
@@ -276,6 +278,7 @@ impl Core {
                 self.devices.extend(own_device.map(|device| (device.id.clone(), device)));
             }
             Input::Watchdog(watchdog) => self.on_watchdog(watchdog),
+            Input::SbdChecked(flaw) => self.on_sbd_checked(flaw),
         }
     }
 

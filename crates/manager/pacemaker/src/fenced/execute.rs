@@ -273,6 +273,16 @@ impl Core {
                 }
                 continue;
             }
+            if matches!(job.action.as_str(), "off" | "reboot")
+                && let Some(target) = &job.target
+                && let Some(flaw) = self.incarnations.flaw_of(target)
+                && let Some(outcome) = watchdog::unread_slot(device, target, flaw)
+            {
+                if let Some(job) = self.jobs.remove(&number) {
+                    self.job_done(now, job, &outcome, "");
+                }
+                continue;
+            }
             if job.until <= now.mono {
                 let outcome = Outcome::new(1, ExecStatus::Error).with_reason(
                     "Timed out while the device was busy with other actions; raise \

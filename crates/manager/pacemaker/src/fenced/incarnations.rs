@@ -4,10 +4,12 @@
 //! when peers join or leave. A peer that rejoins with the same id has not been powered off.
 //! Upstream's fencers send no id, so any of them that rejoins may have been powered off.
 //!
-//! The hello also says whether sbd runs on the node. Peers keep that after the node is lost.
+//! The hello also says whether sbd runs on the node, and names its flaw. Peers keep that after the
+//! node is lost, and pass the flaw on to fencers that start later.
 
 use std::collections::BTreeMap;
 
+use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::Sbd;
 use xml::Element;
 
@@ -19,6 +21,9 @@ pub struct PeerIncarnations {
     own_sbd: Option<Sbd>,
     /// By node name in lower case.
     sbd: BTreeMap<String, Sbd>,
+    pub own_flaw: Option<Flaw>,
+    /// By node name in lower case. `None` if the node has announced no flaw.
+    flaws: BTreeMap<String, Option<Flaw>>,
 }
 
 impl PeerIncarnations {
@@ -36,6 +41,14 @@ impl PeerIncarnations {
         self.sbd.get(&peer.to_ascii_lowercase())
     }
 
+    pub fn flaw_of(&self, peer: &str) -> Option<&Flaw> {
+        self.flaws.get(&peer.to_ascii_lowercase())?.as_ref()
+    }
+
+    pub fn knows_flaws(&self) -> bool {
+        self.flaws.values().any(Option::is_some)
+    }
+
     /// Upstream's `poke` message, which announces the node name, extended with our id.
     pub fn hello(&self) -> Element {
         let mut hello = Element::new("stonith_command")
@@ -45,10 +58,26 @@ impl PeerIncarnations {
         if let Some(sbd) = &self.own_sbd {
             hello.set("st_sbd", sbd.to_string());
         }
+        if let Some(flaw) = &self.own_flaw {
+            hello.set("st_sbd_flaw", flaw.code());
+            // Quorate 0.3.0 knows no flaws, and must not count on this sbd either.
+            hello.set("st_sbd", Sbd::Absent.to_string());
+        }
+        for (node, flaw) in self.flaws.iter().filter_map(|(node, it)| Some((node, it.as_ref()?))) {
+            hello.push(
+                Element::new("sbd_flaw").with("node", node.as_str()).with("code", flaw.code()),
+            );
+        }
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
     }
 
     pub fn record(&mut self, peer: &str, hello: &Element) {
+        self.flaws.insert(peer.to_ascii_lowercase(), hello.get("st_sbd_flaw").map(Flaw::parse));
+        for passed_on in hello.children_named("sbd_flaw") {
+            if let (Some(node), Some(code)) = (passed_on.get("node"), passed_on.get("code")) {
+                self.flaws.entry(node.to_owned()).or_insert_with(|| Some(Flaw::parse(code)));
+            }
+        }
         match hello.get("st_sbd") {
             Some(sbd) => self.sbd.insert(peer.to_ascii_lowercase(), Sbd::parse(sbd)),
             None => self.sbd.remove(&peer.to_ascii_lowercase()),

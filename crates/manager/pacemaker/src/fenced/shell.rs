@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use agents::AgentDirs;
@@ -14,14 +15,16 @@ use agents::fence::{Capabilities, FenceCall};
 use agents::process::Process;
 use base::log::Priority;
 use base::{CrmExit, Time};
+use cib::fencing::sbd_flaw::Flaw;
 use pacemaker_client::cib::Live;
 use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
-use super::config;
 use super::core::{Core, Input, Output};
+use super::sbd_watch::{Configuration, SbdWatch};
 use super::watchdog::{Settings, Watchdog};
+use super::{config, sbd_check, sbd_library};
 use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::Kind;
@@ -37,12 +40,15 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CLUSTER: Token = Token(3);
 const CIB: Token = Token(4);
+const SBD: Token = Token(5);
 /// The event loop token of a running agent is this value plus its run number.
 const RUNS: u64 = 1000;
 /// Metadata calls have run numbers above this value. Other runs use the core's job number.
 const METADATA_RUNS: u64 = 1 << 48;
 
 const CIB_RETRY: Duration = Duration::from_millis(200);
+/// How long the last message may wait for a membership to form.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(60);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running agent process.
@@ -72,6 +78,8 @@ struct Shell {
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
     cib: CibLink,
+    /// `None` without sbd.
+    sbd_watch: Option<SbdWatch>,
     /// The configuration has changed since it was read.
     stale: bool,
     /// The daemon ends with this status.
@@ -85,6 +93,11 @@ pub fn main(args: &[String]) -> i32 {
     if args.get(1).is_some_and(|word| word == "metadata") {
         print!("{}", daemon::fencer_metadata());
         return CrmExit::Ok.code();
+    }
+    if let [_, command, library] = args
+        && command == sbd_library::COMMAND
+    {
+        return sbd_library::main(library).code();
     }
     let stand_alone = args.iter().any(|arg| matches!(arg.as_str(), "-s" | "--stand-alone"));
     let args: Vec<String> = args
@@ -138,6 +151,10 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         }
         None => (host_name(), 0, NodeList::default()),
     };
+    let sbd_watch = sbd::sbd_pid().map(|_| SbdWatch::start(own.clone())).transpose()?;
+    if let Some(watch) = &sbd_watch {
+        lp.add(&watch.results, SBD, Interest::READ)?;
+    }
     let seed = qb::mainloop::now().as_nanos() ^ u64::from(own_id).rotate_left(32);
     let mut shell = Shell {
         lp,
@@ -156,6 +173,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         tickets: BTreeMap::new(),
         last_ticket: 0,
         cib: CibLink::new(None, CIB_RETRY),
+        sbd_watch,
         stale: false,
         exit: None,
         stale_at: None,
@@ -173,6 +191,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
                 IPC => shell.on_ipc(),
                 CLUSTER => shell.on_cluster(),
                 CIB => shell.on_cib(),
+                SBD => shell.on_sbd(),
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
@@ -181,6 +200,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
                                 agents::exit_status::signal_name(signal)
                             );
                             shell.service.refuse_new_clients();
+                            shell.announce_active_resources();
                             if let Some((wire, _)) = &mut shell.cluster {
                                 wire.leave();
                             }
@@ -487,6 +507,32 @@ impl Shell {
         }
     }
 
+    // --- sbd ------------------------------------------------------------------------------------
+
+    fn on_sbd(&mut self) {
+        while let Some(Ok(flaw)) = self.sbd_watch.as_ref().map(SbdWatch::next_result) {
+            self.input(Input::SbdChecked(flaw));
+        }
+    }
+
+    /// sbd does not reset a node after a clean shutdown. The peers must know if that matters.
+    fn announce_active_resources(&mut self) {
+        if self.sbd_watch.is_none() {
+            return;
+        }
+        let cib = Live::connect("cib_ro", "stonith-ng").ok().and_then(|mut it| it.document().ok());
+        if cib.is_some_and(|cib| !sbd_check::has_active_resources(&cib, &self.own)) {
+            return;
+        }
+        self.input(Input::SbdChecked(Some(Flaw::LeftActive)));
+        let Some((wire, group)) = &mut self.cluster else { return };
+        let until = qb::mainloop::now() + FAREWELL_TIMEOUT;
+        while let Some(at) = group.next_deadline().filter(|at| *at < until && !wire.is_lost()) {
+            std::thread::sleep(at.since(qb::mainloop::now()));
+            wire.flush(group);
+        }
+    }
+
     // --- the CIB --------------------------------------------------------------------------------
 
     fn on_cib(&mut self) {
@@ -505,7 +551,7 @@ impl Shell {
 
     /// Applies the watchdog settings. Exits if the local sbd cannot meet them, because peers would
     /// rely on a reset that never happens.
-    fn read_watchdog(&mut self, cib: &Element, clock: scheduler::Input) {
+    fn read_watchdog(&mut self, cib: &Arc<Element>, clock: scheduler::Input) {
         let settings = Settings::read(cib, &scheduler::rules::options(cib, clock));
         for text in &settings.ignored {
             base::error!("{text}");
@@ -526,6 +572,9 @@ impl Shell {
                 Watchdog::new(timeout(sbd.wait_ms(configured)), nodes)
             }
         };
+        if let Some(watch) = &self.sbd_watch {
+            watch.configure(Configuration { cib: Arc::clone(cib), wait: watchdog.wait_for(own) });
+        }
         self.input(Input::Watchdog(watchdog));
     }
 

@@ -16,6 +16,7 @@ use base::Now;
 use base::log::Priority;
 use cib::document::primitives;
 use cib::fencing::Parameters;
+use cib::fencing::sbd_flaw::{DISK_AGENTS, Flaw};
 use cib::fencing::watchdog::Sbd;
 pub use cib::fencing::watchdog::{AGENT, DEVICE};
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
@@ -115,6 +116,11 @@ impl Watchdog {
         Watchdog { timeout, nodes }
     }
 
+    /// How long the fencers wait for a node's watchdog, if they rely on it.
+    pub(super) fn wait_for(&self, node: &str) -> Option<Duration> {
+        self.guards(node).then_some(self.timeout)
+    }
+
     /// Whether a node is reset by its watchdog when it is lost.
     pub fn guards(&self, node: &str) -> bool {
         !self.timeout.is_zero()
@@ -123,6 +129,20 @@ impl Watchdog {
                 .as_ref()
                 .is_none_or(|nodes| nodes.iter().any(|known| known.eq_ignore_ascii_case(node)))
     }
+}
+
+fn refusal(node: &str, flaw: &Flaw) -> Outcome {
+    wire::no_device(format!(
+        "sbd on {node} {flaw}. Power the node off, and run `stonith_admin --confirm {node}`"
+    ))
+}
+
+/// The failure of a request on sbd's disks that the target would not see. The agent reports success
+/// if the slot exists.
+pub(super) fn unread_slot(device: &Device, target: &str, flaw: &Flaw) -> Option<Outcome> {
+    let slot = device.settings.alias(target).unwrap_or(target);
+    (DISK_AGENTS.contains(&device.agent.as_str()) && flaw.misses_slot(slot))
+        .then(|| refusal(target, flaw))
 }
 
 impl Core {
@@ -175,6 +195,32 @@ impl Core {
         self
     }
 
+    /// Announces whether the other fencers can rely on this node's sbd.
+    pub(super) fn on_sbd_checked(&mut self, flaw: Option<Flaw>) {
+        let flaw = flaw.filter(Flaw::is_certain);
+        if flaw == self.incarnations.own_flaw {
+            return;
+        }
+        match &flaw {
+            Some(flaw) => {
+                let advice = flaw.advice(&self.own);
+                self.log(
+                    Priority::Warning,
+                    format!("The watchdog does not count as fencing: sbd {flaw}. {advice}"),
+                );
+            }
+            None => self.log(Priority::Notice, "sbd has no known flaw any more"),
+        }
+        self.incarnations.own_flaw = flaw;
+        self.send(None, self.hello());
+    }
+
+    /// The failure of watchdog fencing, if the target's sbd has a flaw.
+    pub(super) fn watchdog_refusal(&self, target: &str) -> Option<Outcome> {
+        let flaw = self.incarnations.flaw_of(target).filter(|_| self.watchdog.guards(target))?;
+        Some(refusal(target, flaw))
+    }
+
     /// Whether a watchdog reset of the target would satisfy the operation. A node whose sbd cannot
     /// meet the timeout exits with its resources running, so it must not count as fenced.
     pub(super) fn watchdog_resets(&self, id: &str) -> bool {
@@ -183,6 +229,7 @@ impl Core {
             let sbd = self.incarnations.sbd_of(&op.target);
             op.action != "on"
                 && self.watchdog.guards(&op.target)
+                && self.incarnations.flaw_of(&op.target).is_none()
                 && sbd.is_none_or(|sbd| sbd.effective_timeout_ms(wait_ms).is_ok())
         })
     }

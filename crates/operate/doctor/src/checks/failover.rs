@@ -18,7 +18,20 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     if facts.node_count() < 2 {
         return Vec::new();
     }
-    sbd_margins(facts, &timeouts).into_iter().chain(sum(facts, cluster, &timeouts)).collect()
+    let sbd = sbd_margins(facts, &timeouts).into_iter().chain(short_limits(facts, cluster));
+    sbd.chain(sum(facts, cluster, &timeouts)).collect()
+}
+
+fn short_limits(facts: &Facts, cluster: &Cluster) -> impl Iterator<Item = Finding> {
+    cluster.sbd_limits.iter().filter_map(|(device, name, limit_s)| {
+        let msgwait_s = facts.sbd_msgwait_s.filter(|it| it >= limit_s)?;
+        let what = format!(
+            "{device} has {name}={limit_s}, but sbd's msgwait is {msgwait_s} s: fencing times out"
+        );
+        let needed_s = corosync_conf::timeouts::fencing_s(msgwait_s);
+        let advice = format!("run `crm resource param {device} set {name} {needed_s}`");
+        Some(Finding::problem(CHECK, what, advice))
+    })
 }
 
 fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Finding> {
@@ -132,5 +145,8 @@ mod tests {
         let found = findings("", "", device, (21, Some(20)));
         assert!(found[0].starts_with("PROBLEM: sbd's msgwait of 20 s"), "{found:?}");
         assert!(found[1].contains("delay 5.0 s + wait for the reset 20.0 s = 31.6 s"), "{found:?}");
+        let hasty = device.replace("pcmk_delay_base", "pcmk_reboot_timeout").replace("n1:5s", "60");
+        let found = findings("", "", &hasty, (21, Some(120)));
+        assert!(found[0].starts_with("PROBLEM: d has pcmk_reboot_timeout=60"), "{found:?}");
     }
 }

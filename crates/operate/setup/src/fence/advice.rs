@@ -168,6 +168,7 @@ mod tests {
         let watchdog = Watchdog {
             device: "/dev/watchdog0".into(),
             identity: "Software Watchdog".into(),
+            module: None,
             is_software: true,
             is_in_use: false,
         };

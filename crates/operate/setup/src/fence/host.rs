@@ -34,6 +34,8 @@ pub struct Watchdog {
     pub device: String,
     /// The name that the driver reports.
     pub identity: String,
+    /// The kernel module of the driver, if that is known.
+    pub module: Option<String>,
     /// A kernel timer, which does not fire if the kernel hangs.
     pub is_software: bool,
     pub is_in_use: bool,
@@ -133,18 +135,36 @@ fn bmc(root: &Path) -> Option<Bmc> {
     ipmi.iter().any(|path| has(path)).then_some(Bmc::Ipmi)
 }
 
+pub const SOFTDOG: &str = "softdog";
+pub const IPMI_WATCHDOG: &str = "ipmi_watchdog";
+
 fn watchdogs(root: &Path) -> Vec<Watchdog> {
     let dir = root.join("sys/class/watchdog");
     let watchdog = |name: String| {
         let identity = read_text(&dir.join(&name).join("identity"));
+        let is_software = identity == "Software Watchdog";
+        let module = dir.join(&name).join("device/driver/module").read_link().ok();
+        let module = module.and_then(|it| Some(it.file_name()?.to_str()?.to_owned()));
         Watchdog {
             device: format!("/dev/{name}"),
-            is_software: identity == "Software Watchdog",
+            module: module.or(is_software.then(|| SOFTDOG.into())),
+            is_software,
             is_in_use: read_text(&dir.join(&name).join("state")) == "active",
             identity,
         }
     };
-    names(&dir).into_iter().map(watchdog).collect()
+    // This driver is not in the class. It has `/dev/watchdog`, unless `watchdog0` has.
+    let has_ipmi = root.join("sys/module").join(IPMI_WATCHDOG).exists()
+        && root.join("sys/class/misc/watchdog").exists()
+        && !dir.join("watchdog0").exists();
+    let ipmi = has_ipmi.then(|| Watchdog {
+        device: "/dev/watchdog".into(),
+        identity: "IPMI".into(),
+        module: Some(IPMI_WATCHDOG.into()),
+        is_software: false,
+        is_in_use: false,
+    });
+    names(&dir).into_iter().map(watchdog).chain(ipmi).collect()
 }
 
 /// Infers a disk's bus from its sysfs path. Returns `None` for local disks.

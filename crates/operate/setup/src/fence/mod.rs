@@ -53,7 +53,7 @@ pub fn propose() -> String {
         cib.at(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().count())
     });
     let host = host::Host::detect(Path::new("/"));
-    let mut text = advice::text(&advice::proposals(&host, &machine::name(), count));
+    let mut text = advice::text(&advice::proposals(&host, &machine::node_name(), count));
     let without = cib.as_ref().map(added::without_device).unwrap_or_default();
     if !without.is_empty() {
         text.push_str(&format!("Nodes without a fence device: {}\n", without.join(", ")));

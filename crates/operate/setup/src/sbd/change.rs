@@ -14,11 +14,12 @@ use status::View;
 use status::problems::Votes;
 use xml::Element;
 
-use super::local::{self, Question, Report, SOFTDOG, State};
+use super::local::{self, Question, Report, State};
 use super::options;
 use super::plan::{self, Disks, Plan, Reports, Request};
 use super::settings::Settings;
 use crate::conf_commit::CommitMessage;
+use crate::fence::host::SOFTDOG;
 use crate::fence::{self, added};
 use crate::group::Group;
 use crate::machine::{self, TOOL};
@@ -57,8 +58,11 @@ fn ask(group: &mut Group, question: &Question) -> Result<Vec<(String, Report)>, 
     let mut replies = group.ask(&nodes, &request, REPLY_TIMEOUT, read)?.map_err(|names| {
         format!("no reply from {names}; check that quorate-member runs this release there")
     })?;
+    // An sbd with another node's name resets its host when that node stops, so it restarts first.
     // This node restarts last.
-    replies.sort_by_key(|(peer, _)| (peer.node == own.node, peer.node));
+    replies.sort_by_key(|(peer, it): &(_, Report)| {
+        (!it.has_wrong_name, peer.node == own.node, peer.node)
+    });
     let named = |(peer, report): (crate::conf_commit::Peer, _)| {
         Some((nodes.get(&peer.node)?.clone(), report))
     };
@@ -159,7 +163,7 @@ fn restart(node: &str, wanted: Option<&Settings>, progress: Progress) -> Result<
     progress(&format!("{node}: moving its resources away, and restarting the cluster services"));
     let report = retry(RESTART_TIMEOUT, || {
         // The node's own corosync may be the one that is down.
-        if let Some(why) = local::failure().filter(|_| node == machine::name()) {
+        if let Some(why) = local::failure().filter(|_| node == machine::node_name()) {
             return Ok(Err(why));
         }
         let found =
@@ -328,6 +332,9 @@ pub fn purge(progress: Progress) -> Result<(), String> {
     if running.is_empty() && before.child("configuration") == after.child("configuration") {
         return Err("the cluster does not use sbd".into());
     }
+    if let Some((node, _)) = reports.iter().find(|(_, it)| it.stays_armed) {
+        return Err(plan::stays_armed(node));
+    }
     running.iter().try_for_each(|node| check_restart(node, &reports))?;
     if edit_cib(options::remove)?? {
         progress(
@@ -347,7 +354,7 @@ fn plan_alone(request: &Request, conf: &[u8]) -> Result<(Plan, Report), String> 
     if report.watchdog.is_err() && request.watchdog.is_none() && report.state == State::Stopped {
         report.watchdog = ask(Some(SOFTDOG.into())).watchdog.or(report.watchdog);
     }
-    let reports = [(machine::name(), report.clone())];
+    let reports = [(machine::name_in(conf), report.clone())];
     let plan = Plan::new(request, disks, &reports, &timeouts_of(conf)?, &Element::new("cib"))?;
     Ok((plan, report))
 }
@@ -362,12 +369,13 @@ pub fn prepare(request: &Request, conf: &[u8]) -> Result<Vec<u8>, String> {
         }
     }
     let settings = plan.restarts.first().map_or(&report.settings, |(_, it)| it);
-    Ok(settings.written_to(&std::fs::read(local::settings_path()).unwrap_or_default()))
+    Ok(settings.written_to(&std::fs::read(super::settings_path()).unwrap_or_default()))
 }
 
 /// As [`prepare`], for a stopped node that has its `corosync.conf`. Also writes the settings.
 pub fn write(request: &Request) -> Result<(), String> {
-    let files = super::restart::files(&prepare(request, &file::read()?)?);
+    let conf = file::read()?;
+    let files = super::restart::files(&prepare(request, &conf)?, &conf);
     crate::files::FileTransaction::stage(&files)?.apply()?.commit();
     crate::units::systemctl(&["enable", "--quiet", super::UNIT])
 }
@@ -378,5 +386,5 @@ pub fn enable(request: &Request) -> Result<(), String> {
     if !report.runs() {
         return Err("sbd is not running; run the stage sbd before the stage cluster".into());
     }
-    edit_cib(|cib| plan.finish(cib, Some(&machine::name())))
+    edit_cib(|cib| plan.finish(cib, Some(&machine::node_name())))
 }

@@ -5,20 +5,20 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
-use base::paths::{self, HostPath};
-use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run};
+use base::paths;
+use pacemaker_client::sbd::running::{self, Device, Start};
+use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run, settings_path};
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Settings, Watchdog};
 use super::{UNIT, options};
-use crate::fence::host::{self, Host, has_sbd_header};
-use crate::units;
+use crate::fence::host::{self, Host, IPMI_WATCHDOG, SOFTDOG, has_sbd_header};
+use crate::{machine, units};
 
-/// The settings file's location depends on the distribution.
-static SETTINGS: [&HostPath; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
 /// The unit that restarts this node's cluster services.
 pub(super) const JOB: &str = "quorate-sbd-restart.service";
-pub(super) const SOFTDOG: &str = "softdog";
+/// The drivers that no hardware makes the kernel load at the next boot.
+const ON_REQUEST: [&str; 2] = [SOFTDOG, IPMI_WATCHDOG];
 /// sbd overwrites 511 sectors, which have up to 4 KB.
 const OVERWRITTEN: u64 = 4 << 20;
 
@@ -34,7 +34,8 @@ pub struct Question {
 pub enum State {
     NotInstalled,
     Stopped,
-    /// It runs, but its settings have changed since its start, or it is not enabled.
+    /// It runs, but its settings have changed since its start, it is not enabled, or it has the
+    /// wrong node name.
     Outdated,
     Running,
 }
@@ -71,20 +72,18 @@ pub struct Report {
     pub failure: Option<String>,
     /// Whether the node has the votes of all nodes and of the witness.
     pub has_all_votes: bool,
+    /// Whether the running sbd watches another name than the node's.
+    #[serde(default)]
+    pub has_wrong_name: bool,
+    /// Whether its watchdog would fire after sbd has stopped.
+    #[serde(default)]
+    pub stays_armed: bool,
 }
 
 impl Report {
     pub fn runs(&self) -> bool {
         matches!(self.state, State::Running | State::Outdated)
     }
-}
-
-/// The path of the settings file on this host. If none exists yet, it is in `/etc/default` if that
-/// folder exists, otherwise in `/etc/sysconfig`.
-pub fn settings_path() -> &'static str {
-    let existing = SETTINGS.into_iter().find(|place| place.path().exists());
-    let has_default = SETTINGS[0].path().parent().is_some_and(Path::exists);
-    existing.unwrap_or(SETTINGS[usize::from(!has_default)])
 }
 
 pub(crate) fn settings() -> Settings {
@@ -103,12 +102,15 @@ pub(super) fn failure() -> Option<String> {
     fs::read_to_string(paths::SBD_FAILURE.path()).ok()
 }
 
-fn state() -> State {
-    let changed = |path: &str| fs::metadata(path).and_then(|it| it.modified()).ok();
+pub(crate) fn stays_armed() -> bool {
+    sbd::pid().and_then(|pid| Device::of(pid).ok()?).is_some_and(|it| it.stays_armed)
+}
+
+fn state(has_wrong_name: bool) -> State {
     match sbd::pid() {
         None if is_installed() => State::Stopped,
         None => State::NotInstalled,
-        Some(_) if changed(settings_path()) > changed(&paths::SBD_PID) || !is_enabled() => {
+        Some(_) if has_wrong_name || running::has_changed(&settings_path()) || !is_enabled() => {
             State::Outdated
         }
         Some(_) => State::Running,
@@ -118,7 +120,10 @@ fn state() -> State {
 pub(crate) fn report(question: &Question) -> Report {
     // In this order, a restart that has just ended is reported with its result.
     let is_restarting = units::is_active(JOB);
-    let (state, settings) = (state(), settings());
+    let start = sbd::pid().and_then(Start::of);
+    let has_wrong_name =
+        start.is_some_and(|it| !it.node.eq_ignore_ascii_case(&machine::node_name()));
+    let (state, settings) = (state(has_wrong_name), settings());
     let used = sbd::pid().map(|_| &settings.watchdog);
     Report {
         has_agent: agents::find::AgentDirs::system().fence_agent(options::AGENT).is_some(),
@@ -127,6 +132,8 @@ pub(crate) fn report(question: &Question) -> Report {
         is_restarting,
         failure: failure(),
         has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
+        has_wrong_name,
+        stays_armed: stays_armed(),
         state,
         settings,
     }
@@ -136,9 +143,32 @@ pub(super) fn load(driver: &str) -> Result<(), String> {
     run("modprobe", &["--", driver]).map(drop)
 }
 
+/// Returns another node's settings file with a watchdog of this host, if possible of the same kind.
+pub(crate) fn with_own_watchdog(file: &[u8]) -> Result<Vec<u8>, String> {
+    let settings = Settings::read(file);
+    let Watchdog { device, driver } = &settings.watchdog;
+    let alike = watchdog(Some(driver.as_ref().unwrap_or(device)), None);
+    let found = match alike {
+        Ok(alike) if alike.driver == *driver => Ok(alike),
+        _ => watchdog(None, None).or(alike),
+    };
+    match found {
+        Ok(watchdog) => Ok(Settings { watchdog, ..settings }.written_to(file)),
+        // sbd may still accept it, and the fencer checks the result.
+        Err(_) if Path::new(device).exists() => Ok(file.to_vec()),
+        Err(why) => {
+            Err(format!("the cluster uses sbd, which needs a watchdog on this host: {why}"))
+        }
+    }
+}
+
 /// The device is never opened, because that would start its timer.
 fn watchdog(named: Option<&str>, used: Option<&Watchdog>) -> Result<Watchdog, String> {
     if let Some(driver) = named.filter(|it| !it.starts_with('/')) {
+        let module = run("modinfo", &["-n", "--", driver]).unwrap_or_default();
+        if module.starts_with('/') && !["watchdog", "wdt"].iter().any(|it| module.contains(it)) {
+            return Err(no_watchdog_of(driver));
+        }
         load(driver)?;
     }
     let chosen = choose(&Host::watchdogs(Path::new("/")), named, used)?;
@@ -151,14 +181,18 @@ fn watchdog(named: Option<&str>, used: Option<&Watchdog>) -> Result<Watchdog, St
     })
 }
 
+fn no_watchdog_of(driver: &str) -> String {
+    format!("the driver {driver} provides no watchdog here; `ls /dev/watchdog*` lists the devices")
+}
+
 fn choose(
     all: &[host::Watchdog],
     named: Option<&str>,
     used: Option<&Watchdog>,
 ) -> Result<Watchdog, String> {
     let find = |device: &str| {
-        let device = if device == "/dev/watchdog" { "/dev/watchdog0" } else { device };
-        all.iter().find(|it| it.device == device)
+        let alias = if device == "/dev/watchdog" { "/dev/watchdog0" } else { device };
+        all.iter().find(|it| it.device == device || it.device == alias)
     };
     let is_taken =
         |it: &host::Watchdog| it.is_in_use && used.and_then(|used| find(&used.device)) != Some(it);
@@ -167,13 +201,22 @@ fn choose(
             (device, used.filter(|it| it.device == device).and_then(|it| it.driver.as_deref()))
         }
         (None, Some(used)) => (&used.device[..], used.driver.as_deref()),
-        (driver, _) => {
-            let fitting = all.iter().filter(|it| it.is_software == (driver == Some(SOFTDOG)));
+        (Some(driver), _) => {
+            // The kernel does not name the driver of a watchdog that is on no bus.
+            let fitting = all.iter().filter(|it| match &it.module {
+                Some(module) => *module == driver.replace('-', "_"),
+                None => !ON_REQUEST.contains(&driver),
+            });
+            let found = fitting.min_by_key(|it| (it.module.is_none(), is_taken(it)));
+            (&found.ok_or_else(|| no_watchdog_of(driver))?.device[..], Some(driver))
+        }
+        (None, None) => {
+            let fitting = all.iter().filter(|it| !it.is_software);
             let found = fitting.min_by_key(|it| is_taken(it)).ok_or(
                 "no hardware watchdog was found. Name a device or a driver with --watchdog (crm: \
                  -w). The driver softdog needs no hardware, but fails if the kernel hangs",
             )?;
-            (&found.device[..], driver)
+            (&found.device[..], None)
         }
     };
     if find(device).is_some_and(is_taken) {
@@ -182,8 +225,8 @@ fn choose(
              RuntimeWatchdogSec from /etc/systemd/system.conf"
         ));
     }
-    // No hardware makes the kernel load softdog at the next boot.
-    let driver = driver.or(find(device).filter(|it| it.is_software).map(|_| SOFTDOG));
+    let module = find(device).and_then(|it| it.module.as_deref());
+    let driver = driver.or(module.filter(|it| ON_REQUEST.contains(it)));
     Ok(Watchdog { device: device.into(), driver: driver.map(str::to_owned) })
 }
 
@@ -259,6 +302,7 @@ mod tests {
         let watchdog = |number: u8, is_software, is_in_use| host::Watchdog {
             device: format!("/dev/watchdog{number}"),
             identity: String::new(),
+            module: Some(if is_software { SOFTDOG } else { "sp_wdt" }.into()),
             is_software,
             is_in_use,
         };
@@ -272,8 +316,23 @@ mod tests {
         }
         assert!(choose(&all[..2], None, None).unwrap_err().starts_with("another program"));
         assert!(choose(&all[1..2], None, None).unwrap_err().starts_with("no hardware"));
+        assert_eq!(choose(&all, Some("sp-wdt"), None), chosen("/dev/watchdog2", Some("sp-wdt")));
+        assert_eq!(choose(&all, Some("dummy"), None), Err(no_watchdog_of("dummy")));
         let used = chosen("/dev/watchdog", None);
         assert_eq!(choose(&all, None, used.as_ref().ok()), used);
+    }
+
+    #[test]
+    fn the_ipmi_watchdog_is_found_outside_the_watchdog_class() {
+        let root = tempfile::tempdir().unwrap();
+        for folder in ["sys/module/ipmi_watchdog", "sys/class/misc/watchdog"] {
+            fs::create_dir_all(root.path().join(folder)).unwrap();
+        }
+        let ipmi =
+            Ok(Watchdog { device: "/dev/watchdog".into(), driver: Some(IPMI_WATCHDOG.into()) });
+        for named in [None, Some(IPMI_WATCHDOG), Some("/dev/watchdog")] {
+            assert_eq!(choose(&Host::watchdogs(root.path()), named, None), ipmi);
+        }
     }
 
     #[test]

@@ -96,6 +96,11 @@ pub(super) fn adjust(cib: &mut Element, disks: &[String], wait_s: u32, previous_
         if disks.is_empty() || !is_disk_device(device) {
             return;
         }
+        for (name, limit_s) in pacemaker_client::sbd::fencing_limits(device) {
+            if u64::from(limit_s) < needed {
+                set_parameter(device, &name, &needed.to_string());
+            }
+        }
         if device.get("type") == Some(AGENT) {
             set_parameter(device, "devices", &disks.join(","));
             // Outside the fencer, the agent would give up after 30 s.

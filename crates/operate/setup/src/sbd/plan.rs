@@ -163,6 +163,14 @@ pub(super) fn check_votes(nodes: usize, votes: Votes, ignores_quorum: bool) -> R
     Ok(())
 }
 
+/// Why sbd must keep feeding the watchdog of `node`.
+pub(crate) fn stays_armed(node: &str) -> String {
+    format!(
+        "the watchdog of {node} cannot be turned off (nowayout), so it would reset the node. Set \
+         nowayout=0 for its driver in /etc/modprobe.d, reboot {node}, and repeat the command"
+    )
+}
+
 impl Plan {
     /// `reports` describe `disks`, and are in the order of the restarts.
     pub fn new(
@@ -205,6 +213,9 @@ impl Plan {
         let mut restarts = Vec::new();
         for (node, report) in &nodes {
             let watchdog = report.watchdog.clone().map_err(|why| format!("{node}: {why}"))?;
+            if report.stays_armed && watchdog.device != report.settings.watchdog.device {
+                return Err(stays_armed(node));
+            }
             let wanted = Settings { watchdog, ..settings.clone() };
             let is_current = report.state == State::Running && report.settings == wanted;
             if !is_current || used.iter().any(is_stale) {

@@ -25,6 +25,8 @@ fn nodes(disks: &str, timeout_s: u32) -> Vec<(String, Report)> {
         is_restarting: false,
         failure: None,
         has_all_votes: true,
+        has_wrong_name: false,
+        stays_armed: false,
     };
     vec![("m1".into(), report.clone()), ("m2".into(), report)]
 }
@@ -115,6 +117,25 @@ fn the_device_uses_only_disks_that_all_nodes_watch() {
     assert!(cib.to_text().contains(r#"value="/a,/b""#));
     assert_eq!(options::remove(&mut cib), Ok(true));
     assert_eq!((options_of(&cib).as_str(), cib.find_id("d")), ("stonith-enabled=false", None));
+}
+
+#[test]
+fn a_devices_own_limits_follow_msgwait() {
+    let device = "<primitive id='d' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
+                  <nvpair id='r' name='pcmk_reboot_timeout' value='1min'/><nvpair id='o' \
+                  name='pcmk_off_timeout' value='900'/></instance_attributes></primitive>";
+    let mut cib = cib("", device);
+    options::adjust(&mut cib, &names("/a"), 120, 0);
+    assert_eq!(["r", "o"].map(|id| cib.find_id(id).unwrap().get("value").unwrap()), ["180", "900"]);
+}
+
+#[test]
+fn a_watchdog_that_stays_armed_is_not_replaced() {
+    let (mut reports, cib) = (nodes("", 11), cib("", ""));
+    reports[1].1.stays_armed = true;
+    assert!(plan(Disks::Keep, &reports, 1000, &cib).is_ok());
+    reports[1].1.watchdog = Ok(Watchdog { device: "/dev/watchdog1".into(), driver: None });
+    assert_eq!(plan(Disks::Keep, &reports, 1000, &cib).unwrap_err(), stays_armed("m2"));
 }
 
 #[test]

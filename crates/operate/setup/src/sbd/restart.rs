@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use base::paths::{SBD_CONFIGURED, SBD_FAILURE, SBD_UNIT_ADDITION};
 use corosync_conf::{file, timeouts};
-use pacemaker_client::sbd::run;
+use pacemaker_client::sbd::{run, settings_path};
 
 use super::UNIT;
-use super::local::{self, JOB, settings_path};
-use super::settings::Settings;
+use super::local::{self, JOB};
+use super::settings::{Settings, with_node};
 use crate::files::{FileTransaction, NewFile};
 use crate::{machine, units};
 
@@ -41,7 +41,7 @@ pub(crate) fn perform(text: &str) -> Result<(), String> {
 fn restart(wanted: Option<&Settings>) -> Result<(), String> {
     let old = fs::read(settings_path()).unwrap_or_default();
     let new_files = match wanted {
-        Some(settings) => files(&settings.written_to(&old)),
+        Some(settings) => files(&settings.written_to(&old), &file::read()?),
         None => vec![NewFile::new(format!("{}.bak", settings_path()), &old, 0o644)],
     };
     let change = FileTransaction::stage(&new_files)?;
@@ -60,7 +60,7 @@ fn restart(wanted: Option<&Settings>) -> Result<(), String> {
         });
     }
     if wanted.is_none() {
-        machine::remove_file(settings_path())?;
+        machine::remove_file(&settings_path())?;
         machine::remove_file(&SBD_UNIT_ADDITION)?;
     }
     Ok(())
@@ -90,8 +90,9 @@ fn start(with_sbd: bool, others: &[String]) -> Result<(), String> {
     machine::wait_until_online(&file::read()?, &|| false)
 }
 
-/// The settings file with this text, and the addition to sbd's unit that runs [`before_start`].
-pub(crate) fn files(text: &[u8]) -> Vec<NewFile> {
+/// The settings file with this text and this node's name in `conf`, and the addition to sbd's unit
+/// that runs [`before_start`].
+pub(crate) fn files(text: &[u8], conf: &[u8]) -> Vec<NewFile> {
     let limit_s =
         timeouts::rejoin_s(Settings::read(text).reset_s()).saturating_add(START_TIMEOUT_S);
     let own = base::program::path().display().to_string();
@@ -101,7 +102,7 @@ pub(crate) fn files(text: &[u8]) -> Vec<NewFile> {
          [Service]\nExecStartPre=-{own} cluster sbd-start\nTimeoutStartSec={limit_s}\n"
     );
     vec![
-        NewFile::new(settings_path(), text, 0o644),
+        NewFile::new(settings_path(), &with_node(text, Some(&machine::name_in(conf))), 0o644),
         NewFile::new(SBD_UNIT_ADDITION.path(), addition.as_bytes(), 0o644),
         NewFile::new(SBD_CONFIGURED.path(), b"", 0o644),
     ]

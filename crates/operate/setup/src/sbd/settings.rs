@@ -1,6 +1,7 @@
 //! The values that Quorate manages in sbd's settings file. No I/O.
 
 use cib::fencing::watchdog::{SbdTimeout, setting};
+use pacemaker_client::sbd::arguments;
 use serde::{Deserialize, Serialize};
 
 /// The kernel module that provides the watchdog.
@@ -29,18 +30,28 @@ pub struct Watchdog {
     pub driver: Option<String>,
 }
 
-/// Splits `SBD_OPTS` into the value of `-C` and the other words.
-fn split_options(text: &str) -> (u32, Vec<&str>) {
-    let (mut crashdump_s, mut others) = (0, Vec::new());
-    let mut words = setting(text, "SBD_OPTS").unwrap_or_default().split_whitespace();
-    while let Some(word) = words.next() {
-        match word.strip_prefix("-C") {
-            Some("") => crashdump_s = words.next().and_then(|it| it.parse().ok()).unwrap_or(0),
-            Some(number) => crashdump_s = number.parse().unwrap_or(0),
-            None => others.push(word),
-        }
+fn options(text: &str) -> Vec<(char, &str)> {
+    arguments::options(setting(text, "SBD_OPTS").unwrap_or_default().split_whitespace())
+}
+
+/// Returns `file` with this value of an option in `SBD_OPTS`, or without the option.
+fn with_option(file: &[u8], letter: char, value: Option<&str>) -> Vec<u8> {
+    let text = String::from_utf8_lossy(file);
+    let mut options = options(&text);
+    if arguments::value(&options, letter) == value {
+        return file.to_vec();
     }
-    (crashdump_s, others)
+    options.retain(|it| it.0 != letter);
+    options.extend(value.map(|value| (letter, value)));
+    let words =
+        options.iter().map(|(letter, value)| format!("-{letter} {value}").trim_end().to_owned());
+    with_values(file, &[("SBD_OPTS", Vec::from_iter(words).join(" "))])
+}
+
+/// Returns `file` with the name under which sbd looks for its node and its slot. Without one, sbd
+/// takes the host name.
+pub(crate) fn with_node(file: &[u8], node: Option<&str>) -> Vec<u8> {
+    with_option(file, 'n', node)
 }
 
 impl Settings {
@@ -48,15 +59,19 @@ impl Settings {
         let text = String::from_utf8_lossy(file);
         let value = |name| setting(&text, name).filter(|it| !it.is_empty());
         let timeout_s = SbdTimeout::of_settings(&text).seconds();
+        let option = |letter| arguments::value(&options(&text), letter);
         Settings {
             disks: cib::fencing::watchdog::disks(&text),
             watchdog: Watchdog {
-                device: value("SBD_WATCHDOG_DEV").unwrap_or("/dev/watchdog").to_owned(),
+                device: option('w')
+                    .or(value("SBD_WATCHDOG_DEV"))
+                    .unwrap_or("/dev/watchdog")
+                    .to_owned(),
                 driver: value(DRIVER).map(str::to_owned),
             },
             timeout_s,
             is_derived: value(DERIVED) == Some(&timeout_s.to_string()),
-            crashdump_s: split_options(&text).0,
+            crashdump_s: option('C').and_then(|it| it.parse().ok()).unwrap_or(0),
             ignores_pacemaker: value("SBD_PACEMAKER").and_then(base::value::parse_bool)
                 == Some(false),
         }
@@ -83,14 +98,14 @@ impl Settings {
         if setting(&text, "SBD_SYNC_RESOURCE_STARTUP").is_none() {
             values.push(("SBD_SYNC_RESOURCE_STARTUP", "yes".into()));
         }
-        let (old_s, mut options) = split_options(&text);
-        if old_s != self.crashdump_s {
-            let option = format!("-C {}", self.crashdump_s);
-            options.extend((self.crashdump_s > 0).then_some(&option[..]));
+        let mut file = with_option(file, 'w', None);
+        if Settings::read(&file).crashdump_s != self.crashdump_s {
+            let seconds = (self.crashdump_s > 0).then(|| self.crashdump_s.to_string());
+            file = with_option(&file, 'C', seconds.as_deref());
             let action = if self.crashdump_s > 0 { "flush,crashdump" } else { "flush,reboot" };
-            values.extend([("SBD_OPTS", options.join(" ")), (ACTION, action.into())]);
+            values.push((ACTION, action.into()));
         }
-        with_values(file, &values)
+        with_values(&file, &values)
     }
 }
 
@@ -120,6 +135,15 @@ fn with_values(text: &[u8], values: &[(&str, String)]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_another_node_is_replaced() {
+        for options in ["-v", "\"-n v1 -v\"", "'-vnv1'\r", "\"-v -n 'v1'\""] {
+            let file = with_node(format!("SBD_OPTS={options}\n").as_bytes(), Some("v3"));
+            assert_eq!(file, b"SBD_OPTS=\"-v -n v3\"\n", "{options}");
+            assert_eq!(with_node(&file, None), b"SBD_OPTS=\"-v\"\n");
+        }
+    }
 
     #[test]
     fn settings_change_and_comments_stay() {

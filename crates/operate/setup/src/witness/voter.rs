@@ -1,6 +1,7 @@
 //! The witness's client on a node. It has its own thread in `quorate-member`, which never waits for
 //! the disk, a name server or Pacemaker.
 
+use std::sync::LazyLock;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -70,6 +71,9 @@ impl Voter {
     }
 }
 
+/// systemd is asked only once, because this service restarts whenever sbd does.
+static SBD_SETTINGS: LazyLock<String> = LazyLock::new(crate::sbd::settings_path);
+
 fn read_wanted() -> Result<Option<Wanted>, String> {
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
@@ -81,7 +85,8 @@ fn read_wanted() -> Result<Option<Wanted>, String> {
     let names = crate::nodes::from_conf(&text)?.into_iter().map(|(id, name)| (id.0, name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
-    let watchdog_s = crate::sbd::local::settings().reset_s();
+    let settings = std::fs::read(&*SBD_SETTINGS).unwrap_or_default();
+    let watchdog_s = crate::sbd::Settings::read(&settings).reset_s();
     Ok(Device::read(&conf, watchdog_s)?.map(|device| Wanted { device, credentials, nodes }))
 }
 

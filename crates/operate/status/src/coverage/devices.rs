@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use cib::fencing::sbd_flaw::DISK_AGENTS as SBD_AGENTS;
+use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::{self, Sbd};
 use cib::fencing::{Delays, HostCheck, Parameters};
 use scheduler::Input;
@@ -16,8 +18,6 @@ use crate::problems::{Service, is_serving, services};
 /// Agents that remove a node's key from a disk. They report success if the key is not there, so
 /// they cut nothing off unless unfencing has registered it.
 const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
-/// Agents that leave a request on a disk, which only the target's sbd carries out.
-pub const SBD_AGENTS: [&str; 2] = ["fence_sbd", "external/sbd"];
 /// The agents, without `fence_`, of management controllers. They switch the host at `ip`, whichever
 /// node the target is.
 const CONTROLLER_AGENTS: &str = "alom amt amt_ws drac idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh \
@@ -83,10 +83,11 @@ impl<'a> Devices<'a> {
     /// One entry for each device. `sbd` is the state of the target's sbd, if that is known.
     pub(super) fn means(&self, target: NodeIx, users: &Users, sbd: Option<&Sbd>) -> Vec<Means> {
         let name = &self.view.sched.nodes[target].name;
+        let flaw = super::watchdog::flaw_of(self.view, target);
         let best = |variants: &[Device]| {
             let all = variants.iter().map(|device| Means {
                 id: device.id.clone(),
-                effect: device.effect(name, users, sbd),
+                effect: device.effect(name, users, sbd, flaw.as_ref()),
             });
             all.max_by_key(|means| (means.verdict(), means.effect.err()))
         };
@@ -113,7 +114,7 @@ impl<'a> Devices<'a> {
             let has_this_address = |node: &&NodeCoverage| {
                 let target = self.view.sched.node_by_name(&node.node);
                 let users = target.map(|target| Users::of(self.view, target));
-                users.is_some_and(|users| device.effect(&node.node, &users, None).is_ok())
+                users.is_some_and(|users| device.effect(&node.node, &users, None, None).is_ok())
             };
             let targets =
                 all.iter().filter(|node| device.controls_one_host && is_chosen(node, None));
@@ -133,7 +134,13 @@ fn failed_on(view: &View, service: &Service) -> BTreeSet<NodeIx> {
 }
 
 impl Device {
-    fn effect(&self, target: &str, users: &Users, sbd: Option<&Sbd>) -> Result<Effect, Obstacle> {
+    fn effect(
+        &self,
+        target: &str,
+        users: &Users,
+        sbd: Option<&Sbd>,
+        flaw: Option<&Flaw>,
+    ) -> Result<Effect, Obstacle> {
         let require = |condition: bool, obstacle| if condition { Ok(()) } else { Err(obstacle) };
         let (check, is_listed) =
             (self.parameters.configured_host_check(), self.parameters.lists(target));
@@ -145,6 +152,9 @@ impl Device {
         let agent = self.agent.as_str();
         require(self.unfences || !RESERVATION_AGENTS.contains(&agent), Obstacle::NoUnfencing)?;
         require(sbd != Some(&Sbd::Absent) || !SBD_AGENTS.contains(&agent), Obstacle::NoSbd)?;
+        let slot = self.parameters.alias(target).unwrap_or(target);
+        let is_unread = SBD_AGENTS.contains(&agent) && flaw.is_some_and(|it| it.misses_slot(slot));
+        require(!is_unread, Obstacle::FlawedSbd)?;
         let mut present = users.present.iter().filter(is_allowed).peekable();
         require(present.peek().is_some(), Obstacle::UsersOffline)?;
         require(present.any(|node| !self.failed_on.contains(node)), Obstacle::Failed)?;

@@ -202,6 +202,20 @@ fn a_watchdog_needs_sbd_on_the_node_and_a_timeout() {
 }
 
 #[test]
+fn a_flawed_sbd_does_not_cover_its_node() {
+    let sbd = vec!["5", "5 #sbd-flaw=name:n1", "5 #sbd-flaw=unchecked"];
+    let cluster = Cluster { options: "stonith-watchdog-timeout=10", sbd, ..with(0, "") };
+    let verdicts = ["n1", "n2", "n3"].map(|node| cluster.verdict(node));
+    assert_eq!(verdicts, [Verdict::Yes, Verdict::No, Verdict::Unknown]);
+    let [risk] = &cluster.coverage().risks[..] else { panic!("expected one risk") };
+    assert_eq!(risk.to_string(), "sbd on n2 watches the node name n1");
+    assert!(risk.advice().contains("-n n2"));
+    let resources = device("f", "fence_sbd", "pcmk_host_list=n1,n2", "");
+    let disk = Cluster { options: "", resources, ..cluster };
+    assert_eq!((disk.verdict("n1"), disk.verdict("n2")), (Verdict::Yes, Verdict::No));
+}
+
+#[test]
 fn a_watchdog_alone_needs_three_votes_and_quorum() {
     let risks = |options, votes| {
         Cluster { options, votes, sbd: vec!["5", "5"], ..with(0, "") }.coverage().risks

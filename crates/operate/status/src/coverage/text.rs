@@ -18,6 +18,7 @@ impl Obstacle {
                 "cuts nothing off without the meta-attribute provides=unfencing"
             }
             Obstacle::NoSbd => "needs sbd, which does not run on the node",
+            Obstacle::FlawedSbd => "needs sbd, which might not reset the node",
             Obstacle::NoWatchdogTimeout => {
                 "is not used, because stonith-watchdog-timeout is not set"
             }
@@ -39,7 +40,7 @@ impl Display for Means {
             Err(obstacle) => write!(f, " {}", obstacle.words()),
             Ok(Effect::Watchdog { sbd_runs: true }) => Ok(()),
             Ok(Effect::Watchdog { sbd_runs: false }) => {
-                f.write_str(" (unknown whether sbd runs on the node)")
+                f.write_str(" (unknown whether sbd would reset the node)")
             }
             Ok(Effect::Device { lists_node, delays, unfences }) => {
                 let (base, max) = (delays.base.as_secs_f64(), delays.max.as_secs_f64());
@@ -104,6 +105,7 @@ impl Display for Risk {
         };
         match self {
             Risk::DaemonsStop { node, error } => write!(f, "Pacemaker exits on {node}: {error}"),
+            Risk::FlawedSbd { node, flaw } => write!(f, "sbd on {node} {flaw}"),
             Risk::WatchdogWithTwoVotes { votes_known } => write!(
                 f,
                 "a watchdog alone cannot fence safely with two votes: after a split, both nodes \
@@ -136,6 +138,7 @@ impl Risk {
     pub fn advice(&self) -> String {
         match self {
             Risk::DaemonsStop { .. } => way_out(),
+            Risk::FlawedSbd { node, flaw } => flaw.advice(node),
             Risk::WatchdogWithTwoVotes { .. } => "Add a third node, a quorum device, or a fence \
                                                   device for each node"
                 .into(),

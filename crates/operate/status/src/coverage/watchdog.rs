@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use cib::fencing::Parameters;
+use cib::fencing::sbd_flaw::{self, Flaw};
 use cib::fencing::watchdog::{AGENT, ATTRIBUTE, DEVICE, Sbd};
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout};
 use scheduler::Input;
@@ -11,6 +12,10 @@ use scheduler::ids::NodeIx;
 
 use super::{Effect, Known, Means, Obstacle, Risk, Users, is_member};
 use crate::View;
+
+pub(super) fn flaw_of(view: &View, node: NodeIx) -> Option<Flaw> {
+    view.sched.nodes[node].attrs.get(sbd_flaw::ATTRIBUTE).map(|code| Flaw::parse(code))
+}
 
 pub(super) struct Watchdog<'a> {
     view: &'a View,
@@ -61,11 +66,12 @@ impl<'a> Watchdog<'a> {
 
     /// `None` if nothing suggests that a watchdog is meant to fence the node.
     pub(super) fn means(&self, target: NodeIx, users: &Users) -> Option<Means> {
-        let sbd = self.sbd(target);
+        let (sbd, flaw) = (self.sbd(target), flaw_of(self.view, target));
         let effect = match sbd {
             Some(Sbd::Runs(_)) if self.timeout_ms == 0 => Err(Obstacle::NoWatchdogTimeout),
             _ if self.timeout_ms == 0 => return None,
             _ if !self.takes_part(target) => Err(Obstacle::NotListed),
+            _ if flaw.as_ref().is_some_and(Flaw::is_certain) => Err(Obstacle::FlawedSbd),
             None => Ok(Effect::Watchdog { sbd_runs: false }),
             Some(Sbd::Absent) => Err(Obstacle::NoSbd),
             Some(Sbd::Runs(own)) => {
@@ -76,11 +82,19 @@ impl<'a> Watchdog<'a> {
                 };
                 match users.all.iter().any(is_hasty) {
                     true => Err(Obstacle::WaitTooShort),
-                    false => Ok(Effect::Watchdog { sbd_runs: true }),
+                    false => Ok(Effect::Watchdog { sbd_runs: flaw.is_none() }),
                 }
             }
         };
         Some(Means { id: DEVICE.to_owned(), effect })
+    }
+
+    pub(super) fn flaws(&self) -> impl Iterator<Item = Risk> {
+        let view = self.view;
+        view.sched.node_order.iter().filter_map(move |node| {
+            let flaw = flaw_of(view, *node).filter(Flaw::is_certain)?;
+            Some(Risk::FlawedSbd { node: view.sched.nodes[*node].name.to_string(), flaw })
+        })
     }
 
     /// The nodes whose daemons exit. They do so even if fencing is disabled.

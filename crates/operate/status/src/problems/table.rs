@@ -173,7 +173,7 @@ impl Finding<'_> {
             }
             Finding::FencingUnsafe(risk) => {
                 let (level, subject) = match risk {
-                    Risk::DaemonsStop { node, .. } => (Act, on(node)),
+                    Risk::DaemonsStop { node, .. } | Risk::FlawedSbd { node, .. } => (Act, on(node)),
                     Risk::WatchdogWithTwoVotes { votes_known: true } | Risk::WatchdogIgnoresQuorum => (Act, cluster()),
                     Risk::WrongHost { device } | Risk::NoUnfencing { device } => (Act, Subject::Resource(device.clone())),
                     Risk::WatchdogWithTwoVotes { .. } | Risk::Race { .. } => (Watch, cluster()),

@@ -7,6 +7,8 @@
 
 use std::time::Duration;
 
+use cib::fencing::sbd_flaw::Flaw;
+
 use super::super::core::Input;
 use super::super::watchdog::Watchdog;
 use super::net::Net;
@@ -330,6 +332,60 @@ fn a_node_without_a_fitting_sbd_never_counts_as_fenced() {
         net.fence(("n2", 1), 5, "reboot", "n1");
         net.wait(60);
         assert_eq!(net.answer(("n2", 1), 5).unwrap().1, result);
+    }
+}
+
+#[test]
+fn a_flaw_of_sbd_fails_the_fencing_until_it_is_repaired() {
+    for (codes, result) in [
+        ("name:n2", "10/1"),
+        ("device", "10/1"),
+        ("cib", "10/1"),
+        ("left", "10/1"),
+        ("cib,", "0/0"),
+        ("unchecked", "0/0"),
+    ] {
+        let mut net = Net::new(3);
+        enable_watchdog(&mut net, 10, None);
+        for code in codes.split(',') {
+            net.input("n1", Input::SbdChecked((!code.is_empty()).then(|| Flaw::parse(code))));
+        }
+        net.wait(1);
+        net.kill("n1");
+        net.wait(2);
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        net.wait(60);
+        assert_eq!(net.answer(("n2", 1), 5).unwrap().1, result, "{codes}");
+    }
+}
+
+#[test]
+fn a_flaw_that_a_peer_passes_on_during_the_wait_fails_the_fencing() {
+    use super::super::incarnations::PeerIncarnations;
+    let (mut gone, mut peer) = (PeerIncarnations::default(), PeerIncarnations::default());
+    gone.own_flaw = Some(Flaw::LeftActive);
+    assert_eq!(gone.hello().get("st_sbd"), Some("absent"));
+    peer.record("n9", &gone.hello());
+    let mut net = Net::new(3);
+    enable_watchdog(&mut net, 10, None);
+    net.fence(("n2", 1), 5, "reboot", "n9");
+    net.wait(5);
+    assert_eq!(net.answer(("n2", 1), 5), None);
+    net.input("n2", Input::Peer { from: "n3", message: &peer.hello(), fresh_id: "id".into() });
+    net.wait(60);
+    assert_eq!(net.answer(("n2", 1), 5).unwrap().1, "10/1");
+}
+
+#[test]
+fn no_request_is_written_to_a_slot_that_sbd_does_not_read() {
+    for (hosts, is_fenced) in [(ANY, false), ("pcmk_host_map='n1:other'", true)] {
+        let mut net = Net::new(3);
+        net.device(&ALL, "d", "fence_sbd", hosts);
+        net.input("n1", Input::SbdChecked(Some(Flaw::WrongName("other".into()))));
+        net.wait(1);
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        net.wait(200);
+        assert_eq!(net.answer(("n2", 1), 5).unwrap().1 == "0/0", is_fenced, "{hosts}");
     }
 }
 

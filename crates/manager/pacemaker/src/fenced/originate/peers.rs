@@ -67,6 +67,9 @@ impl Core {
     pub(in crate::fenced) fn on_hello(&mut self, from: &str, message: &Element) {
         let before = self.incarnations.of(from).cloned();
         self.incarnations.record(from, message);
+        if self.incarnations.knows_flaws() && self.incarnations.of(from) != before.as_ref() {
+            self.send(Some(from), self.hello());
+        }
         let Some(incarnation) = self.incarnations.of(from) else { return };
         if before.as_ref() == Some(incarnation) {
             // The peer has not restarted, so it still coordinates its operations.

@@ -86,7 +86,9 @@ impl Core {
             if plan.all_answered() && by_watchdog && self.watchdog_resets(id) {
                 return self.await_watchdog(now, id, None);
             }
+            let refusal = self.watchdog_refusal(&target).filter(|_| by_watchdog);
             let Some(plan) = self.operations.get_mut(id).and_then(Operation::plan) else { return };
+            plan.obstacle = plan.obstacle.take().or(refusal);
             if plan.has_topology && plan.next_level() {
                 continue;
             }
@@ -278,9 +280,13 @@ impl Core {
         };
         match plan.step_state.clone() {
             StepState::Watchdog { until, .. } if until <= now.mono => {
+                let target = op.target.clone();
+                // The target may have shut down during the wait.
+                if let Some(outcome) = self.watchdog_refusal(&target) {
+                    return self.step_ended(now, id, outcome, false);
+                }
                 let text = format!(
-                    "Target {} is considered fenced: its watchdog timeout has expired | id={id}",
-                    op.target
+                    "Target {target} is considered fenced: its watchdog timeout has expired | id={id}"
                 );
                 self.log(Priority::Notice, text);
                 self.step_ended(now, id, wire::done(), false);
