@@ -145,6 +145,9 @@ fn watchdogs(root: &Path) -> Vec<Watchdog> {
         let is_software = identity == "Software Watchdog";
         let module = dir.join(&name).join("device/driver/module").read_link().ok();
         let module = module.and_then(|it| Some(it.file_name()?.to_str()?.to_owned()));
+        // Not all drivers link their device. "i6300ESB timer" belongs to i6300esb.
+        let named = identity.split_whitespace().next().map(str::to_lowercase);
+        let module = module.or(named.filter(|it| root.join("sys/module").join(it).exists()));
         Watchdog {
             device: format!("/dev/{name}"),
             module: module.or(is_software.then(|| SOFTDOG.into())),

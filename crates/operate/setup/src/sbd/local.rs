@@ -202,7 +202,7 @@ fn choose(
         }
         (None, Some(used)) => (&used.device[..], used.driver.as_deref()),
         (Some(driver), _) => {
-            // The kernel does not name the driver of a watchdog that is on no bus.
+            // The kernel does not name the driver of every watchdog.
             let fitting = all.iter().filter(|it| match &it.module {
                 Some(module) => *module == driver.replace('-', "_"),
                 None => !ON_REQUEST.contains(&driver),
