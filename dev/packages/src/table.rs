@@ -236,7 +236,7 @@ pub static PACKAGES: &[Package] = &[
         summary: "resource agents of the provider pacemaker",
         files: &["/usr/lib/ocf/resource.d/pacemaker/*", "/usr/lib/ocf/lib/*"],
         // Ubuntu has split the package of the agents.
-        // `IPaddr2` needs `ip`, `Filesystem` needs `fuser`, and the DLM agent `killall`.
+        // `IPaddr2` needs `ip`, and `Filesystem` needs `fuser`.
         depends: &["iproute2", "procps", "psmisc", "resource-agents | resource-agents-base"],
         recommends: &["pacemaker-cli-utils"],
         ..DEFAULTS

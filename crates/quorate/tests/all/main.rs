@@ -1,6 +1,7 @@
 //! The integration tests. They are one executable, because each one takes time to link.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
+mod agent_contract;
 mod agents;
 mod alerts;
 mod api_schemas;

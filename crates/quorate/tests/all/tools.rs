@@ -207,22 +207,6 @@ fn agents_reject_parameters_that_they_cannot_use() {
     }
 }
 
-/// Without `killall`, a running daemon would look dead, and the agent would fence its own node.
-#[test]
-fn the_dlm_agent_reports_a_missing_killall() {
-    let ocf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../share/usr/lib/ocf");
-    let programs = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tools-no-killall");
-    let _ = std::fs::remove_dir_all(&programs);
-    std::fs::create_dir_all(&programs).unwrap();
-    std::os::unix::fs::symlink("/bin/true", programs.join("dlm_controld")).unwrap();
-    std::os::unix::fs::symlink("/usr/bin/dirname", programs.join("dirname")).unwrap();
-    let mut command = Command::new(ocf.join("resource.d/pacemaker/controld"));
-    let output = command.arg("monitor").env("OCF_ROOT", &ocf).env("PATH", &programs).output();
-    let output = output.unwrap();
-    let reason = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(5) && reason.contains("psmisc"), "{reason}");
-}
-
 #[test]
 fn cibadmin_says_why_an_xpath_is_invalid() {
     let file = cib("invalid-xpath", "3.16.1", "", "");

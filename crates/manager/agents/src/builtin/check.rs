@@ -12,8 +12,7 @@ use base::{interval, paths};
 use super::probe::{self, Match, Pattern};
 use super::shell::{Completion, Shell};
 use super::{
-    failed, flag, instance, integer, meta, number, param, remove_state, time_for_commands, usage,
-    write_state,
+    Invalid, Params, failed, instance, meta, remove_state, time_for_commands, usage, write_state,
 };
 use crate::exit_status::ocf;
 
@@ -40,7 +39,7 @@ enum Test {
     Process(Pattern, RangeInclusive<usize>),
 }
 
-struct Settings {
+pub(super) struct Settings {
     test: Test,
     attribute: String,
     fall: u32,
@@ -49,73 +48,67 @@ struct Settings {
     starts_as_failed: bool,
 }
 
-fn test() -> Result<Test, String> {
-    match (param("command"), param("link"), param("file"), param("process")) {
+fn test(params: &Params) -> Result<Test, Invalid> {
+    match (params.get("command"), params.get("link"), params.get("file"), params.get("process")) {
         (Some(command), None, None, None) => {
-            let timeout = param("timeout").map(|text| match interval::parse(&text) {
-                Ok(time) if !time.is_zero() => Ok(time),
-                _ => {
-                    Err(format!("the parameter `timeout` must be a time such as 5s, not `{text}`"))
-                }
-            });
-            let user = param("user");
-            if let Some(user) = &user {
-                super::guard::find_user(user)?;
-            }
+            let timeout = params.parse("timeout", "a time such as 5s", |text| {
+                interval::parse(text).ok().filter(|time| !time.is_zero())
+            })?;
             Ok(Test::Command {
                 command,
-                timeout: timeout.transpose()?,
-                user,
-                needs: param("needs"),
+                timeout,
+                user: params.get("user"),
+                needs: params.get("needs"),
             })
         }
         (None, Some(card), None, None) => Ok(Test::Link(card)),
         (None, None, Some(path), None) => {
-            let limit = integer("limit")?.unwrap_or(1_000_000);
+            let limit = params.integer("limit")?.unwrap_or(1_000_000);
             Ok(Test::File {
                 path: path.into(),
-                scale: integer("multiplier")?.map(|multiplier| (multiplier, limit)),
-                initial: integer("initial")?,
-                overwrites: flag("overwrite")?,
+                scale: params.integer("multiplier")?.map(|multiplier| (multiplier, limit)),
+                initial: params.integer("initial")?,
+                overwrites: params.flag("overwrite")?,
             })
         }
         (None, None, None, Some(process)) => {
-            let by = match param("match").as_deref() {
+            let by = match params.word("match") {
                 None | Some("name") => Match::Name,
                 Some("program") => Match::Program,
                 Some("exact") => Match::Exact,
                 Some("partial") => Match::Partial,
                 Some("initial") => Match::Initial,
-                Some(other) => {
-                    return Err(format!(
-                        "the parameter `match` must be name, program, exact, partial or initial, \
-                         not `{other}`"
-                    ));
+                Some(_) => {
+                    return Err(params.invalid("match", "name, program, exact, partial or initial"));
                 }
             };
             let pattern =
-                Pattern { process, arguments: param("arguments").unwrap_or_default(), by };
-            let count = integer("min")?.unwrap_or(1)..=integer("max")?.unwrap_or(usize::MAX);
+                Pattern { process, arguments: params.get("arguments").unwrap_or_default(), by };
+            let count =
+                params.integer("min")?.unwrap_or(1)..=params.integer("max")?.unwrap_or(usize::MAX);
             Ok(Test::Process(pattern, count))
         }
         _ => {
-            Err("set exactly one of the parameters `command`, `link`, `file` and `process`".into())
+            let why = "set exactly one of the parameters `command`, `link`, `file` and `process`";
+            Err(Invalid { name: "command", why: why.into() })
         }
     }
 }
 
-fn attribute() -> String {
+fn attribute(params: &Params) -> String {
     // Instances of a clone share the attribute's name.
-    param("name").unwrap_or_else(|| instance().split(':').next().unwrap_or_default().to_owned())
+    params
+        .get("name")
+        .unwrap_or_else(|| instance().split(':').next().unwrap_or_default().to_owned())
 }
 
-fn settings() -> Result<Settings, String> {
+pub(super) fn settings(params: &Params) -> Result<Settings, Invalid> {
     Ok(Settings {
-        test: test()?,
-        attribute: attribute(),
-        fall: number("fall")?,
-        rise: number("rise")?,
-        starts_as_failed: flag("init_fail")?,
+        test: test(params)?,
+        attribute: attribute(params),
+        fall: params.number("fall")?,
+        rise: params.number("rise")?,
+        starts_as_failed: params.flag("init_fail")?,
     })
 }
 
@@ -184,6 +177,7 @@ pub(super) fn value_of(id: &str) -> Option<String> {
 
 pub(super) fn main(args: &[String]) -> i32 {
     let file = state_file(&instance());
+    let params = Params::of_operation();
     let action = match args.get(1).map(String::as_str) {
         Some("meta-data") => {
             print!("{METADATA}");
@@ -191,16 +185,22 @@ pub(super) fn main(args: &[String]) -> i32 {
         }
         // A stop must succeed even if the parameters have become invalid.
         Some("stop") => {
-            attrd_updater(&["-n", &attribute(), "-D"]);
+            attrd_updater(&["-n", &attribute(&params), "-D"]);
             return remove_state(&file);
         }
+        Some("monitor" | "status") if !file.exists() => return ocf::NOT_RUNNING,
         Some(action @ ("start" | "reload-agent" | "monitor" | "status" | "validate-all")) => action,
         other => return usage("Check", other),
     };
-    let settings = match settings() {
+    let settings = match settings(&params) {
         Ok(settings) => settings,
-        Err(why) => return failed(ocf::NOT_CONFIGURED, &why),
+        Err(invalid) => return failed(ocf::NOT_CONFIGURED, &invalid.why),
     };
+    if let Test::Command { user: Some(user), .. } = &settings.test
+        && let Err(why) = super::guard::find_user(user)
+    {
+        return failed(ocf::NOT_CONFIGURED, &why);
+    }
     match action {
         "start" => start(&settings, &file),
         "monitor" | "status" => monitor(&settings, &file),
@@ -321,7 +321,7 @@ fn run(test: &Test, file: &Path, before: Option<Value>) -> Value {
 
 /// Runs `attrd_updater`. Its errors are only logged, because the cluster may not be running.
 fn attrd_updater(args: &[&str]) {
-    let mut command = super::applet("attrd_updater");
+    let mut command = base::program::command("attrd_updater");
     if let Err(error) = command.args(args).stdin(Stdio::null()).stdout(Stdio::null()).status() {
         eprintln!("cannot run attrd_updater: {error}; the node attribute was not updated");
     }

@@ -38,7 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The guard locks the file `lock`, if it exists. So a resource's next command waits until all
 /// processes of a killed one are gone.
 pub(super) fn command(command: &str, user: Option<&str>, lock: &Path) -> Command {
-    let mut guard = super::applet("Script");
+    let mut guard = base::program::command("Script");
     guard.arg(ACTION).stdin(Stdio::piped());
     guard.env(COMMAND, command).env(USER, user.unwrap_or("")).env(LOCK, lock);
     crate::start::with_default_signals(&mut guard);

@@ -3,12 +3,13 @@
 use std::fs;
 use std::io;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
 
 use base::paths;
 
-use super::rtnetlink::{Address, Interface, Rtnetlink};
-use super::{arp, failed, param, usage};
+use super::address::{Settings, address_in, can_float, width};
+use super::own_address::{MARKER_PREFIX, OwnAddresses, check_host, marker};
+use super::rtnetlink::{Address, Flags, Interface, Rtnetlink};
+use super::{Invalid, Params, arp, failed, instance, usage};
 use crate::exit_status::ocf;
 
 /// The number of ARP announcements after a start.
@@ -25,7 +26,7 @@ If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, su
 <shortdesc lang="en">Floating IP address, built in</shortdesc>
 <parameters>
 <parameter name="ip" required="1" unique-group="address">
-<longdesc lang="en">The address, such as 192.168.1.70 or fd00::70.</longdesc>
+<longdesc lang="en">The address, such as 192.168.1.70, 192.168.1.70/24 or fd00::70. It must not be a node's own address.</longdesc>
 <shortdesc lang="en">Address</shortdesc>
 <content type="string"/>
 </parameter>
@@ -35,9 +36,9 @@ If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, su
 <content type="string"/>
 </parameter>
 <parameter name="cidr_netmask">
-<longdesc lang="en">Length of the network prefix. By default that of the interface's address in the same network; without such an address, 32 for IPv4 and 128 for IPv6.</longdesc>
+<longdesc lang="en">Length of the network prefix, such as 24, or a netmask, such as 255.255.255.0. By default that of the interface's address in the same network; without such an address, 32 for IPv4 and 128 for IPv6.</longdesc>
 <shortdesc lang="en">Prefix length</shortdesc>
-<content type="integer"/>
+<content type="string"/>
 </parameter>
 <parameter name="iflabel">
 <longdesc lang="en">A label for the address; the command "ip address" shows it as INTERFACE:LABEL.</longdesc>
@@ -55,13 +56,6 @@ If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, su
 </resource-agent>
 "#;
 
-struct Settings {
-    address: IpAddr,
-    nic: Option<String>,
-    prefix: Option<u8>,
-    label: Option<String>,
-}
-
 pub(super) fn main(args: &[String]) -> i32 {
     let action = args.get(1).map(String::as_str);
     match action {
@@ -72,18 +66,15 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some("start" | "stop" | "monitor" | "status" | "validate-all") => {}
         other => return usage("IPaddr", other),
     }
-    let settings = match settings() {
-        Ok(settings) => settings,
-        Err(reason) => return failed(ocf::NOT_CONFIGURED, &reason),
-    };
-    let done = match (action, marker(settings.address)) {
-        (Some("validate-all"), _) => Ok(ocf::OK),
-        (Some("start"), Some(marker)) => fs::write(marker, "").map(|()| ocf::OK),
-        (Some("start"), None) => start(&settings),
-        (Some("stop"), Some(marker)) => remove_marker(&marker),
-        (Some("stop"), None) => stop(&settings),
-        (_, Some(marker)) => Ok(if marker.exists() { ocf::OK } else { ocf::NOT_RUNNING }),
-        (_, None) => monitor(&settings),
+    let params = Params::of_operation();
+    let done = match action {
+        Some("stop") => stop(&params),
+        Some("monitor" | "status") => monitor(&params),
+        _ => match validate(&params) {
+            Err(invalid) => Ok(failed(ocf::NOT_CONFIGURED, &invalid.why)),
+            Ok(settings) if action == Some("start") => start(&settings),
+            Ok(_) => Ok(ocf::OK),
+        },
     };
     done.unwrap_or_else(|error| {
         let code = match error.kind() {
@@ -93,55 +84,111 @@ pub(super) fn main(args: &[String]) -> i32 {
         };
         failed(
             code,
-            &format!("{} of {} failed: {error}", action.unwrap_or("action"), settings.address),
+            &format!(
+                "{} of {} failed: {error}",
+                action.unwrap_or("action"),
+                params.word("ip").unwrap_or("the address")
+            ),
         )
     })
 }
 
-/// The file that marks a loopback address as active, for nodes that share one machine.
-fn marker(address: IpAddr) -> Option<PathBuf> {
-    let is_shared = paths::is_relocated() && address.is_loopback();
-    is_shared.then(|| paths::RUN.path().join(format!("quorate-IPaddr-{address}")))
+/// Whether the address is only marked and never added, for nodes that share one machine.
+fn is_simulated(address: IpAddr) -> bool {
+    paths::is_relocated() && address.is_loopback()
 }
 
-fn remove_marker(marker: &Path) -> io::Result<i32> {
-    match fs::remove_file(marker) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(ocf::OK),
-    }
+fn validate(params: &Params) -> Result<Settings, Invalid> {
+    let settings = Settings::parse(params)?;
+    OwnAddresses::default().check_links(settings.address)?;
+    // The web server validates in a sandbox. Without netlink, a start fails later.
+    let present = Rtnetlink::open().and_then(|mut it| it.addresses()).unwrap_or_default();
+    check_host(&settings, &present).map(|()| settings)
 }
 
-fn settings() -> Result<Settings, String> {
-    let ip = param("ip").ok_or("the parameter `ip` is missing")?;
-    let address: IpAddr = ip.parse().map_err(|_| {
-        format!("the parameter `ip` must be an IP address without a prefix length, not `{ip}`")
-    })?;
-    let longest = if address.is_ipv4() { 32 } else { 128 };
-    let prefix = match param("cidr_netmask") {
-        None => None,
-        Some(text) => match text.parse() {
-            Ok(prefix) if prefix <= longest => Some(prefix),
-            _ => {
-                return Err(format!(
-                    "the parameter `cidr_netmask` must be 0 to {longest}, not `{text}`"
-                ));
-            }
-        },
-    };
-    Ok(Settings { address, nic: param("nic"), prefix, label: param("iflabel") })
-}
-
-/// The entries for the configured address, one for each interface that has it.
-fn present(socket: &mut Rtnetlink, settings: &Settings) -> io::Result<Vec<Address>> {
+/// The entries for an address, one for each interface that has it.
+fn present(socket: &mut Rtnetlink, wanted: IpAddr) -> io::Result<Vec<Address>> {
     let mut addresses = socket.addresses()?;
-    addresses.retain(|address| address.address == settings.address);
+    addresses.retain(|address| address.address == wanted);
     Ok(addresses)
 }
 
-fn monitor(settings: &Settings) -> io::Result<i32> {
-    let mut socket = Rtnetlink::open()?;
-    let exists = !present(&mut socket, settings)?.is_empty();
-    Ok(if exists { ocf::OK } else { ocf::NOT_RUNNING })
+fn is_active(address: IpAddr) -> io::Result<bool> {
+    if is_simulated(address) {
+        return Ok(marker(address).exists());
+    }
+    Ok(!present(&mut Rtnetlink::open()?, address)?.is_empty())
+}
+
+/// What the parameter `ip` refers to on this node.
+enum Found {
+    Floating(IpAddr),
+    /// An own address that is not that of a link, so that other nodes would add it.
+    Unlisted(Invalid),
+    Nothing,
+}
+
+fn find(params: &Params) -> io::Result<Found> {
+    let address = params.word("ip").and_then(address_in).filter(|it| can_float(*it));
+    let Some(address) = address else { return Ok(Found::Nothing) };
+    if !is_active(address)? {
+        return Ok(Found::Nothing);
+    }
+    if marker(address).exists() {
+        return Ok(Found::Floating(address));
+    }
+    if OwnAddresses::default().check_links(address).is_err() {
+        return Ok(Found::Nothing);
+    }
+    // The other parameters may have been valid at the start.
+    let settings = Settings::parse(params).unwrap_or_else(|_| Settings {
+        address,
+        nic: params.get("nic"),
+        prefix: Some(width(address)),
+        label: None,
+    });
+    let checked = check_host(&settings, &Rtnetlink::open()?.addresses()?);
+    Ok(checked.map_or_else(Found::Unlisted, |()| Found::Floating(address)))
+}
+
+/// The addresses that are marked as this resource's, whatever its parameters are now.
+fn marked() -> Vec<IpAddr> {
+    // Calls by hand have no id, and are unrelated to each other.
+    if std::env::var_os("OCF_RESOURCE_INSTANCE").is_none() {
+        return Vec::new();
+    }
+    let files = fs::read_dir(paths::RUN.path()).into_iter().flatten().flatten();
+    let all =
+        files.filter_map(|it| it.file_name().to_str()?.strip_prefix(MARKER_PREFIX)?.parse().ok());
+    all.filter(|address| is_marked(*address)).collect()
+}
+
+fn is_marked(address: IpAddr) -> bool {
+    fs::read_to_string(marker(address)).is_ok_and(|id| id == instance())
+}
+
+fn mark(address: IpAddr) -> io::Result<()> {
+    if is_marked(address) { Ok(()) } else { fs::write(marker(address), instance()) }
+}
+
+fn monitor(params: &Params) -> io::Result<i32> {
+    match find(params)? {
+        Found::Floating(address) => {
+            // Another agent or release may have added it.
+            let _ = mark(address);
+            return Ok(ocf::OK);
+        }
+        // Only this result keeps the other nodes from starting it. The stop that follows succeeds.
+        Found::Unlisted(invalid) => return Ok(failed(ocf::NOT_CONFIGURED, &invalid.why)),
+        Found::Nothing => {}
+    }
+    for address in marked() {
+        if is_active(address)? {
+            let why = format!("the former address {address} is still active; a stop removes it");
+            return Ok(failed(ocf::UNKNOWN_ERROR, &why));
+        }
+    }
+    Ok(ocf::NOT_RUNNING)
 }
 
 /// Chooses the interface and prefix length for the address.
@@ -150,7 +197,7 @@ fn choose_interface(
     interfaces: &[Interface],
     addresses: &[Address],
 ) -> Option<(Interface, u8)> {
-    let widest = if settings.address.is_ipv4() { 32 } else { 128 };
+    let widest = width(settings.address);
     let neighbour = addresses.iter().find(|address| {
         address.network_has(settings.address)
             && address.prefix < widest
@@ -169,6 +216,9 @@ fn choose_interface(
 }
 
 fn start(settings: &Settings) -> io::Result<i32> {
+    if is_simulated(settings.address) {
+        return mark(settings.address).map(|()| ocf::OK);
+    }
     let mut socket = Rtnetlink::open()?;
     let interfaces = socket.interfaces()?;
     let addresses = socket.addresses()?;
@@ -184,7 +234,12 @@ fn start(settings: &Settings) -> io::Result<i32> {
             };
             return Err(io::Error::new(io::ErrorKind::NotFound, text));
         };
-        let address = Address { interface: interface.index, address: settings.address, prefix };
+        let address = Address {
+            interface: interface.index,
+            address: settings.address,
+            prefix,
+            flags: Flags::default(),
+        };
         let label = settings.label.as_ref().map(|label| format!("{}:{label}", interface.name));
         match socket.add(&address, label.as_deref()) {
             // Another process added the address first, which is fine.
@@ -192,7 +247,9 @@ fn start(settings: &Settings) -> io::Result<i32> {
             other => other?,
         }
     }
-    let added = present(&mut socket, settings)?;
+    // A full /run must not prevent a failover. The parameters also identify the address.
+    let _ = mark(settings.address);
+    let added = present(&mut socket, settings.address)?;
     let Some(address) = added.first() else {
         return Err(io::Error::other(
             "the address was added, but disappeared at once; check whether a network manager \
@@ -218,15 +275,26 @@ fn start(settings: &Settings) -> io::Result<i32> {
     Ok(ocf::OK)
 }
 
-fn stop(settings: &Settings) -> io::Result<i32> {
+fn stop(params: &Params) -> io::Result<i32> {
+    if let Found::Floating(address) = find(params)? {
+        remove(address)?;
+    }
+    marked().into_iter().try_for_each(remove).map(|()| ocf::OK)
+}
+
+fn remove(address: IpAddr) -> io::Result<()> {
+    if is_simulated(address) {
+        return fs::remove_file(marker(address));
+    }
     let mut socket = Rtnetlink::open()?;
-    for address in present(&mut socket, settings)? {
-        match socket.remove(&address) {
+    for entry in present(&mut socket, address)? {
+        match socket.remove(&entry) {
             Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => {}
             other => other?,
         }
     }
-    Ok(ocf::OK)
+    let _ = fs::remove_file(marker(address));
+    Ok(())
 }
 
 #[cfg(test)]
@@ -240,6 +308,7 @@ mod tests {
         let address = |interface, text: &str, prefix| Address {
             interface,
             address: text.parse().unwrap(),
+            flags: Flags::default(),
             prefix,
         };
         let addresses =

@@ -5,13 +5,19 @@
 //! An agent is an applet, that is, a program within the multi-call executable. `argv[1]` is the
 //! action, parameters are in the environment, and the exit status is the result.
 //!
+//! Invalid parameters fail only `start`, `validate-all` and the monitor of a running resource,
+//! because a failed stop gets the node fenced.
+//!
 //! Source: `spec/agents.md` §2.
 
+mod address;
 mod arp;
 mod check;
 mod guard;
 mod ipaddr;
 mod notify;
+mod own_address;
+mod params;
 mod probe;
 mod processes;
 mod rtnetlink;
@@ -19,16 +25,17 @@ mod script;
 mod shell;
 mod web;
 
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::str::FromStr;
 use std::time::Duration;
 use std::{env, fs, io};
 
 use base::Applet;
 
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
+
+pub use address::address_in;
+pub use own_address::OwnAddresses;
+pub use params::{Invalid, Params};
 
 /// Where the links to these agents are installed.
 const DIR: &str = "lib/ocf/resource.d/quorate";
@@ -54,28 +61,17 @@ fn meta(name: &str) -> Option<Duration> {
     text.parse().ok().map(Duration::from_millis)
 }
 
-/// A parameter that is a number above 0; 1 when it is not set.
-fn number(name: &str) -> Result<u32, String> {
-    match param(name).map(|text| text.parse::<u32>()) {
-        None => Ok(1),
-        Some(Ok(number)) if number > 0 => Ok(number),
-        Some(_) => Err(format!("the parameter `{name}` must be a whole number above 0")),
+/// Checks the parameters of `ocf:quorate:AGENT` as its start does, except for what depends on the
+/// node, such as users and interfaces.
+pub fn validate(agent: &str, params: &Params) -> Result<(), Invalid> {
+    match agent {
+        "IPaddr" => address::Settings::parse(params).map(drop),
+        "Web" => web::settings(params).map(drop),
+        "Check" => check::settings(params).map(drop),
+        "Script" => script::validate(params),
+        "Notify" => notify::settings(params).map(drop),
+        _ => Ok(()),
     }
-}
-
-/// A parameter that is a whole number.
-fn integer<N: FromStr>(name: &str) -> Result<Option<N>, String> {
-    let parse = |text: String| {
-        text.parse().map_err(|_| format!("invalid number `{text}` in the parameter `{name}`"))
-    };
-    param(name).map(parse).transpose()
-}
-
-/// A parameter that is true or false; false when it is not set.
-fn flag(name: &str) -> Result<bool, String> {
-    let Some(text) = param(name) else { return Ok(false) };
-    base::value::parse_bool(&text)
-        .ok_or_else(|| format!("the parameter `{name}` must be true or false, not `{text}`"))
 }
 
 /// The operation's timeout, less what the agent needs to kill a command and to report.
@@ -84,14 +80,17 @@ fn time_for_commands() -> Option<Duration> {
     meta("timeout").map(|time| time.saturating_sub(MARGIN).max(time / 2))
 }
 
-/// A command that runs another applet of this executable.
-fn applet(name: &str) -> Command {
-    // Prefer the real path, which names the process in `ps`. `/proc/self/exe` still works after an
-    // upgrade has replaced the file.
-    let exe = env::current_exe().ok().filter(|path| path.exists());
-    let mut command = Command::new(exe.unwrap_or_else(|| PathBuf::from("/proc/self/exe")));
-    command.arg0(name);
-    command
+/// The file with the parameters that this resource was started with.
+fn start_file(agent: &str) -> PathBuf {
+    base::paths::RUN.path().join(format!("quorate-started-{agent}-{}", instance()))
+}
+
+/// Not fatal if it fails: the file is needed only if the parameters become invalid.
+fn record_start(agent: &str, params: &Params) {
+    let file = start_file(agent);
+    if let Err(error) = params.save(&file) {
+        eprintln!("cannot write {}: {error}; check its directory", file.display());
+    }
 }
 
 /// Writes a state file, and returns the operation's exit status.
@@ -117,11 +116,6 @@ fn remove_state(file: &Path) -> i32 {
         }
         _ => ocf::OK,
     }
-}
-
-/// A parameter that is set and not empty.
-fn param(name: &str) -> Option<String> {
-    env::var(format!("OCF_RESKEY_{name}")).ok().filter(|value| !value.is_empty())
 }
 
 /// The resource id, sanitized for use in a file name.

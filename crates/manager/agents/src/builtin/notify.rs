@@ -12,7 +12,10 @@ use std::time::Instant;
 use base::paths;
 
 use super::shell::{Completion, Shell};
-use super::{check, failed, meta, param, remove_state, time_for_commands, usage, write_state};
+use super::{
+    Invalid, Params, check, failed, meta, record_start, remove_state, start_file,
+    time_for_commands, usage, write_state,
+};
 use crate::exit_status::ocf;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
@@ -120,9 +123,9 @@ fn transitions(now: State, event: Event, by_checks: Option<State>) -> Vec<State>
     }
 }
 
-fn state_by_checks() -> Option<State> {
+fn state_by_checks(params: &Params) -> Option<State> {
     let mut state = Some(State::Backup);
-    for fault in param("faults").unwrap_or_default().split_whitespace() {
+    for fault in params.get("faults").unwrap_or_default().split_whitespace() {
         let (id, value) = fault.split_once('=').unwrap_or((fault, "0"));
         match check::value_of(id) {
             Some(result) if result == value => return Some(State::Fault),
@@ -138,6 +141,25 @@ fn file(name: &str, kind: &str) -> PathBuf {
     paths::RUN.path().join(format!("quorate-Notify-{}.{kind}", name.replace('/', "_")))
 }
 
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    Service,
+    Node,
+}
+
+/// The parameters `name` and `part`.
+pub(super) fn settings(params: &Params) -> Result<(String, Part), Invalid> {
+    /// What [`file`] leaves of the 255 bytes of a file name.
+    const NAME_MAX: usize = 234;
+    let name = params.get("name").filter(|name| name.len() <= NAME_MAX);
+    let name = name.ok_or_else(|| params.invalid("name", &format!("at most {NAME_MAX} bytes")))?;
+    match params.word("part") {
+        None | Some("service") => Ok((name, Part::Service)),
+        Some("node") => Ok((name, Part::Node)),
+        Some(_) => Err(params.invalid("part", "service or node")),
+    }
+}
+
 pub(super) fn main(args: &[String]) -> i32 {
     let action = match args.get(1).map(String::as_str) {
         Some("meta-data") => {
@@ -149,35 +171,50 @@ pub(super) fn main(args: &[String]) -> i32 {
         ) => action,
         other => return usage("Notify", other),
     };
-    let part = param("part").unwrap_or_else(|| "service".to_owned());
-    let Some(name) = param("name").filter(|_| matches!(part.as_str(), "service" | "node")) else {
-        let why = "the parameter `name` must be set, and `part` must be service or node";
-        return if action == "stop" { ocf::OK } else { failed(ocf::NOT_CONFIGURED, why) };
+    let mut params = Params::of_operation();
+    if matches!(action, "stop" | "monitor" | "status") && settings(&params).is_err() {
+        params = Params::load(&start_file("Notify")).unwrap_or(params);
+    }
+    let code = run(action, &params);
+    match (action, code) {
+        ("start", ocf::OK) => record_start("Notify", &params),
+        ("stop", ocf::OK) => drop(fs::remove_file(start_file("Notify"))),
+        _ => {}
+    }
+    code
+}
+
+fn run(action: &str, params: &Params) -> i32 {
+    let (name, part) = match (settings(params), action) {
+        (Ok(settings), _) => settings,
+        (Err(_), "stop") => return ocf::OK,
+        (Err(_), "monitor" | "status") => return ocf::NOT_RUNNING,
+        (Err(invalid), _) => return failed(ocf::NOT_CONFIGURED, &invalid.why),
     };
     let marker = file(&name, "node");
     let is_probe = meta("interval").unwrap_or_default().is_zero();
-    match (part.as_str(), action) {
+    match (part, action) {
         (_, "reload-agent" | "validate-all") => ocf::OK,
-        ("service", "start") => handle(&name, Event::ServiceStarts),
-        ("service", "stop") => handle(&name, Event::ServiceStops),
-        ("service", _) if State::read(&file(&name, "state")) == State::Master => ocf::OK,
-        ("service", _) => ocf::NOT_RUNNING,
+        (Part::Service, "start") => handle(params, &name, Event::ServiceStarts),
+        (Part::Service, "stop") => handle(params, &name, Event::ServiceStops),
+        (Part::Service, _) if State::read(&file(&name, "state")) == State::Master => ocf::OK,
+        (Part::Service, _) => ocf::NOT_RUNNING,
         (_, "start") => match write_state(&marker, "") {
-            ocf::OK => handle(&name, Event::NodeRuns),
+            ocf::OK => handle(params, &name, Event::NodeRuns),
             code => code,
         },
-        (_, "stop") if marker.exists() => match handle(&name, Event::NodeStops) {
+        (_, "stop") if marker.exists() => match handle(params, &name, Event::NodeStops) {
             ocf::OK => remove_state(&marker),
             code => code,
         },
         (_, "stop") => ocf::OK,
         _ if !marker.exists() => ocf::NOT_RUNNING,
         _ if is_probe => ocf::OK,
-        _ => handle(&name, Event::NodeRuns),
+        _ => handle(params, &name, Event::NodeRuns),
     }
 }
 
-fn handle(name: &str, event: Event) -> i32 {
+fn handle(params: &Params, name: &str, event: Event) -> i32 {
     let begun = Instant::now();
     let (state_file, lock_file) = (file(name, "state"), file(name, "lock"));
     // The operations of the two resources can run at the same time.
@@ -192,12 +229,12 @@ fn handle(name: &str, event: Event) -> i32 {
             return failed(ocf::UNKNOWN_ERROR, &why);
         }
     };
-    for state in transitions(State::read(&state_file), event, state_by_checks()) {
+    for state in transitions(State::read(&state_file), event, state_by_checks(params)) {
         let code = write_state(&state_file, state.name());
         if code != ocf::OK {
             return code;
         }
-        let Some(command) = param(state.name()) else { continue };
+        let Some(command) = params.get(state.name()) else { continue };
         let timeout = time_for_commands().map(|time| time.saturating_sub(begun.elapsed()));
         match (Shell { user: None, lock: &state_file, timeout }).run(&command, Stdio::inherit) {
             Ok(Completion::Ended(0)) => {}

@@ -22,6 +22,8 @@ const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
 /// Skips duplicate address detection, so that a moved address is usable at once.
 const IFA_F_NODAD: u8 = 2;
+const IFA_F_SECONDARY: u8 = 1;
+const IFA_F_PERMANENT: u8 = 0x80;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Interface {
@@ -37,6 +39,16 @@ pub(super) struct Address {
     pub(super) interface: u32,
     pub(super) address: IpAddr,
     pub(super) prefix: u8,
+    pub(super) flags: Flags,
+}
+
+/// What the kernel reports about an address. Ignored in requests.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Flags {
+    /// It was added after another IPv4 address of the same network.
+    pub(super) is_secondary: bool,
+    /// It expires, as those from DHCP and router advertisements do.
+    pub(super) is_leased: bool,
 }
 
 impl Address {
@@ -120,7 +132,10 @@ fn address(kind: u16, body: &[u8]) -> Option<Address> {
         attributes.iter().find(|(kind, _)| *kind == wanted).and_then(|(_, value)| ip(value))
     };
     let address = value(IFA_LOCAL).or_else(|| value(IFA_ADDRESS))?;
-    Some(Address { interface: u32_at(body, 4)?, address, prefix: *body.get(1)? })
+    let bits = body.get(2)?;
+    let flags =
+        Flags { is_secondary: bits & IFA_F_SECONDARY != 0, is_leased: bits & IFA_F_PERMANENT == 0 };
+    Some(Address { interface: u32_at(body, 4)?, address, flags, prefix: *body.get(1)? })
 }
 
 fn address_message(
@@ -164,6 +179,7 @@ mod tests {
             interface: 1,
             address: address.parse().unwrap(),
             prefix,
+            flags: Flags::default(),
         };
         for (address, prefix, other, want) in [
             ("192.168.1.5", 24, "192.168.1.100", true),
@@ -202,7 +218,12 @@ mod tests {
     #[test]
     fn an_ipv4_address_gets_its_label_with_any_prefix() {
         for prefix in [24, 31, 32] {
-            let address = Address { interface: 1, address: [10, 0, 0, 1].into(), prefix };
+            let address = Address {
+                interface: 1,
+                address: [10, 0, 0, 1].into(),
+                prefix,
+                flags: Flags::default(),
+            };
             let message = |label| {
                 format!("{:?}", address_message(RTM_NEWADDR, Operation::Create, &address, label))
             };

@@ -6,8 +6,10 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{Completion, Shell};
-use super::{failed, guard, instance, param, usage, write_state};
+use super::shell::{Completion, Shell, has_syntax_error, missing_program};
+use super::{
+    Invalid, Params, failed, guard, instance, record_start, start_file, usage, write_state,
+};
 use crate::exit_status::ocf;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
@@ -61,40 +63,51 @@ enum StatusMode {
     Text,
 }
 
-struct Settings {
-    start: String,
-    stop: String,
-    status: Option<String>,
-    status_mode: StatusMode,
-    user: Option<String>,
-}
-
-impl Settings {
-    /// Commands have no timeout of their own: the executor ends the operation.
-    fn shell<'a>(&'a self, marker: &'a Path) -> Shell<'a> {
-        Shell { user: self.user.as_deref(), lock: marker, timeout: None }
+fn status_mode(params: &Params) -> Result<StatusMode, Invalid> {
+    match params.word("says") {
+        None | Some("exit") => Ok(StatusMode::Exit),
+        Some("text") => Ok(StatusMode::Text),
+        Some(_) => Err(params.invalid("says", "exit or text")),
     }
 }
 
-fn settings() -> Result<Settings, String> {
-    let user = param("user");
-    if let Some(user) = &user {
-        guard::find_user(user)?;
+fn command(params: &Params, name: &'static str) -> Result<String, Invalid> {
+    let command = params.get(name).ok_or_else(|| params.invalid(name, "a command"))?;
+    if has_syntax_error(&command) {
+        let why = format!("the parameter `{name}` is not a valid shell command; check its quotes");
+        return Err(Invalid { name, why });
     }
-    let status_mode = match param("says").as_deref() {
-        None | Some("exit") => StatusMode::Exit,
-        Some("text") => StatusMode::Text,
-        Some(other) => {
-            return Err(format!("the parameter `says` must be exit or text, not `{other}`"));
-        }
-    };
-    Ok(Settings {
-        start: param("start").ok_or("the parameter `start` is missing")?,
-        stop: param("stop").ok_or("the parameter `stop` is missing")?,
-        status: param("status"),
-        status_mode,
-        user,
-    })
+    Ok(command)
+}
+
+pub(super) fn validate(params: &Params) -> Result<(), Invalid> {
+    command(params, "start")?;
+    command(params, "stop")?;
+    if params.get("status").is_some() {
+        command(params, "status")?;
+    }
+    status_mode(params).map(drop)
+}
+
+fn check_user(params: &Params) -> Result<(), String> {
+    params.word("user").map_or(Ok(()), |user| guard::find_user(user).map(drop))
+}
+
+/// The command in the parameter `name`, if this node can run it.
+fn runnable(params: &Params, name: &'static str) -> Result<String, String> {
+    check_user(params)?;
+    let command = command(params, name).map_err(|invalid| invalid.why)?;
+    match missing_program(&command) {
+        Some(program) => Err(format!(
+            "{program} is not an executable program; install it, or fix the parameter `{name}`"
+        )),
+        None => Ok(command),
+    }
+}
+
+/// Commands have no timeout of their own: the executor ends the operation.
+fn shell<'a>(params: &'a Params, marker: &'a Path) -> Shell<'a> {
+    Shell { user: params.word("user"), lock: marker, timeout: None }
 }
 
 pub(super) fn main(args: &[String]) -> i32 {
@@ -108,26 +121,43 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some("start" | "stop" | "monitor" | "status" | "validate-all") => {}
         other => return usage("Script", other),
     }
-    let settings = match settings() {
-        Ok(settings) => settings,
-        Err(why) => return failed(ocf::NOT_CONFIGURED, &why),
-    };
+    let params = Params::of_operation();
     let marker = paths::RUN.path().join(format!("quorate-Script-{}", instance()));
     match action {
-        Some("start") => start(&settings, &marker),
-        Some("stop") => stop(&settings, &marker),
-        Some("validate-all") => ocf::OK,
-        _ if is_active(&settings, &marker) => ocf::OK,
-        _ => ocf::NOT_RUNNING,
+        Some("stop") => stop(params, &marker),
+        Some("monitor" | "status") => monitor(&params, &marker),
+        _ => match validate(&params).map_err(|it| it.why).and_then(|()| check_user(&params)) {
+            Err(why) => failed(ocf::NOT_CONFIGURED, &why),
+            Ok(()) if action == Some("start") => start(&params, &marker),
+            Ok(()) => ocf::OK,
+        },
     }
 }
 
-fn is_active(settings: &Settings, marker: &Path) -> bool {
-    let Some(status) = &settings.status else { return marker.exists() };
-    let shell = settings.shell(marker);
-    match settings.status_mode {
-        StatusMode::Exit => shell.run(status, Stdio::null) == Ok(Completion::Ended(0)),
-        StatusMode::Text => shell.output(status).is_ok_and(|text| reports_active(&text)),
+/// The result of the status command; `None` without one, or if the parameters are invalid.
+fn status(params: &Params, marker: &Path) -> Option<bool> {
+    let status = command(params, "status").ok()?;
+    check_user(params).ok()?;
+    let shell = shell(params, marker);
+    Some(match status_mode(params).ok()? {
+        StatusMode::Exit => shell.run(&status, Stdio::null) == Ok(Completion::Ended(0)),
+        StatusMode::Text => shell.output(&status).is_ok_and(|text| reports_active(&text)),
+    })
+}
+
+fn is_active(params: &Params, marker: &Path) -> bool {
+    status(params, marker).unwrap_or_else(|| marker.exists())
+}
+
+fn monitor(params: &Params, marker: &Path) -> i32 {
+    match status(params, marker) {
+        Some(true) => ocf::OK,
+        None if marker.exists() && params.get("status").is_none() => ocf::OK,
+        None if marker.exists() => failed(
+            ocf::NOT_CONFIGURED,
+            "cannot run the status command; check the parameters `status`, `says` and `user`",
+        ),
+        _ => ocf::NOT_RUNNING,
     }
 }
 
@@ -141,24 +171,37 @@ fn reports_active(text: &str) -> bool {
     })
 }
 
-fn start(settings: &Settings, marker: &Path) -> i32 {
-    if is_active(settings, marker) {
+fn start(params: &Params, marker: &Path) -> i32 {
+    if is_active(params, marker) {
         return ocf::OK;
     }
+    // Starting what cannot be stopped would get the node fenced later.
+    let command = match (runnable(params, "start"), runnable(params, "stop")) {
+        (Ok(command), Ok(_)) => command,
+        (Err(why), _) | (_, Err(why)) => return failed(ocf::NOT_INSTALLED, &why),
+    };
+    record_start("Script", params);
     // Write the marker first: a start that fails halfway still needs a stop.
     match write_state(marker, "") {
-        ocf::OK => run_checked(&settings.start, settings.shell(marker)),
+        ocf::OK => run_checked(&command, shell(params, marker)),
         code => code,
     }
 }
 
-fn stop(settings: &Settings, marker: &Path) -> i32 {
-    if !marker.exists() && !is_active(settings, marker) {
+fn stop(mut params: Params, marker: &Path) -> i32 {
+    if !marker.exists() && !is_active(&params, marker) {
         return ocf::OK;
     }
-    let code = run_checked(&settings.stop, settings.shell(marker));
+    if runnable(&params, "stop").is_err() {
+        params = Params::load(&start_file("Script")).unwrap_or(params);
+    }
+    let code = match command(&params, "stop") {
+        Ok(command) => run_checked(&command, shell(&params, marker)),
+        Err(invalid) => failed(ocf::NOT_CONFIGURED, &invalid.why),
+    };
     if code == ocf::OK {
         let _ = fs::remove_file(marker);
+        let _ = fs::remove_file(start_file("Script"));
     }
     code
 }

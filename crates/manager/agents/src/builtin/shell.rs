@@ -2,10 +2,10 @@
 //! with the operation that runs it; see [`guard`].
 
 use std::fs::File;
-use std::io::{self, Read as _, Seek as _};
+use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -69,6 +69,40 @@ impl Shell<'_> {
         wait(&mut guard, Some(KILL_TIMEOUT))?;
         Ok(Completion::TimedOut)
     }
+}
+
+/// Whether `sh` runs and fails with this script, which the process list does not show.
+fn sh_fails(option: &str, script: &str) -> bool {
+    let mut sh = Command::new("/bin/sh");
+    sh.arg(option).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    let Ok(mut sh) = sh.spawn() else { return false };
+    if let Some(mut pipe) = sh.stdin.take() {
+        // The shell stops reading at the first error.
+        let _ = pipe.write_all(script.as_bytes());
+    }
+    sh.wait().is_ok_and(|status| status.code().is_some_and(|code| code != 0))
+}
+
+/// Only parses the command.
+pub(super) fn has_syntax_error(command: &str) -> bool {
+    sh_fails("-n", command)
+}
+
+/// The program of a command, if it is not installed and the command runs nothing else.
+pub(super) fn missing_program(command: &str) -> Option<&str> {
+    let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
+    let program = command.split_whitespace().next().filter(|word| word.chars().all(is_plain))?;
+    let is_missing = || match program.contains('/') {
+        // The command's user may have access where root has none, as on NFS.
+        true if std::fs::metadata(program)
+            .is_err_and(|it| it.kind() == io::ErrorKind::PermissionDenied) =>
+        {
+            false
+        }
+        true => !super::probe::is_installed(program),
+        false => sh_fails("-s", &format!("command -v -- {program}")),
+    };
+    (!command.trim().contains([';', '|', '&', '\n']) && is_missing()).then_some(program)
 }
 
 fn cannot_run(command: &str, error: &io::Error) -> String {

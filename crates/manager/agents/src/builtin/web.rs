@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use base::paths;
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{failed, instance, param, usage};
+use super::{Invalid, Params, address_in, failed, instance, usage};
 use crate::exit_status::ocf;
 
 const PORT: u16 = 80;
@@ -70,24 +70,15 @@ pub(super) fn main(args: &[String]) -> i32 {
         Some("start" | "stop" | "monitor" | "status" | "validate-all" | "serve") => {}
         other => return usage("Web", other),
     }
-    let port = match param("port").map(|text| text.parse::<u16>()) {
-        None => PORT,
-        Some(Ok(port)) if port != 0 => port,
-        Some(_) => {
-            return failed(
-                ocf::NOT_CONFIGURED,
-                "the parameter `port` must be a number from 1 to 65535",
-            );
-        }
-    };
-    let ip = match param("ip").map(|text| text.parse::<IpAddr>()).transpose() {
-        Ok(ip) => ip,
-        Err(_) => return failed(ocf::NOT_CONFIGURED, "the parameter `ip` must be an IP address"),
-    };
     let pidfile = paths::RUN.path().join(format!("quorate-Web-{}.pid", instance()));
+    let (ip, port) = match (action, settings(&Params::of_operation())) {
+        (Some("stop"), _) => return stop(&pidfile),
+        (Some("monitor" | "status"), _) if running(&pidfile).is_none() => return ocf::NOT_RUNNING,
+        (_, Err(invalid)) => return failed(ocf::NOT_CONFIGURED, &invalid.why),
+        (_, Ok(settings)) => settings,
+    };
     match action {
         Some("start") => start(args, port, &pidfile),
-        Some("stop") => stop(&pidfile),
         Some("validate-all") => ocf::OK,
         Some("serve") => match serve(ip, port, &pidfile) {
             Ok(()) => ocf::OK,
@@ -95,8 +86,16 @@ pub(super) fn main(args: &[String]) -> i32 {
                 failed(ocf::UNKNOWN_ERROR, &format!("cannot serve on port {port}: {error}"))
             }
         },
-        _ => monitor(ip, port, &pidfile),
+        _ => monitor(ip, port),
     }
+}
+
+/// The address and port to listen on.
+pub(super) fn settings(params: &Params) -> Result<(Option<IpAddr>, u16), Invalid> {
+    let port = params.parse("port", "a number from 1 to 65535", |text| {
+        text.parse().ok().filter(|port| *port != 0)
+    })?;
+    Ok((params.parse("ip", "an IP address", address_in)?, port.unwrap_or(PORT)))
 }
 
 /// The server's process, if it runs.
@@ -111,10 +110,7 @@ fn running(pidfile: &Path) -> Option<Pid> {
         .flatten()
 }
 
-fn monitor(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> i32 {
-    if running(pidfile).is_none() {
-        return ocf::NOT_RUNNING;
-    }
+fn monitor(ip: Option<IpAddr>, port: u16) -> i32 {
     let local = SocketAddr::from((ip.unwrap_or(Ipv4Addr::LOCALHOST.into()), port));
     match TcpStream::connect_timeout(&local, CLIENT_TIMEOUT) {
         Err(error)
@@ -142,7 +138,7 @@ fn start(args: &[String], port: u16, pidfile: &Path) -> i32 {
     }
     let _ = fs::remove_file(pidfile);
     let name = args.first().map_or("Web", String::as_str);
-    let mut server = super::applet(name);
+    let mut server = base::program::command(name);
     server.arg("serve").stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
     crate::start::with_default_signals(&mut server);
     crate::start::in_own_session(&mut server);
@@ -209,7 +205,10 @@ fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
             .or_else(|_| TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)))?,
     };
     let host = paths::host_name();
-    let page = param("content").unwrap_or_else(|| CONTENT.to_owned()).replace("%h", &host);
+    let page = Params::of_operation()
+        .get("content")
+        .unwrap_or_else(|| CONTENT.to_owned())
+        .replace("%h", &host);
     let answer = format!(
         "HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-8\r\nContent-Length: {}\r\n\
          Cache-Control: no-store\r\nConnection: close\r\n\r\n{page}\n",

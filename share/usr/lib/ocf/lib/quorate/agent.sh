@@ -72,11 +72,15 @@ create_state_file() {
     return "$OCF_ERR_GENERIC"
 }
 
-# Without killall, a running daemon would look dead.
-require_killall() {
-    have_binary killall && return
-    ocf_exit_reason "killall is not installed; install the package psmisc"
-    return "$OCF_ERR_INSTALLED"
+# Removes such a file. An invalid path, such as a directory or a device, is left alone.
+remove_state_file() {
+    [ ! -f "$1" ] || rm -f -- "$1"
+    return "$OCF_SUCCESS"
+}
+
+# The ids of the processes of a program. The kernel keeps 15 bytes of its name.
+pids_of() {
+    grep -lsxF -- "$(printf %.15s "${1##*/}")" /proc/[0-9]*/comm | cut -d/ -f3
 }
 
 # ---- metadata ----------------------------------------------------------------------------------
