@@ -372,7 +372,8 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
         return Outcome::Done;
     }
     session.resolve_all_shared();
-    let valid = live::verify_for_commit(session.cib()) & passes_checks(session, agents);
+    let valid =
+        live::verify_for_commit(session.original(), session.cib()) & passes_checks(session, agents);
     if !valid && !force {
         let anyway = interactive && console::confirm("Do you still want to commit", false);
         if !anyway {

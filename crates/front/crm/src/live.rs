@@ -1,14 +1,16 @@
 //! Access to the CIB in use: reads it, verifies an edited copy, and commits the difference.
 
+use std::io::{self, IsTerminal};
+
 use admin::change::{self, CibStore, CommitError};
 use admin::cluster::Cluster;
 use admin::params::{self, Kind, Parameter};
-use admin::review::Force;
+use admin::review::{Consent, Force};
 use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
 use admin::wait_idle;
 use crm_language::running;
-use scheduler::model::{MessageKind, Severity};
+use scheduler::model::{Message, MessageKind, Severity};
 use status::Wording;
 use xml::Element;
 
@@ -53,8 +55,9 @@ pub fn verify(cib: &Element) -> bool {
 }
 
 /// Like [`verify`], but silent if the configuration is valid. As long as there are no resources,
-/// warnings and missing fencing are accepted.
-pub fn verify_for_commit(cib: &Element) -> bool {
+/// warnings and missing fencing are accepted. So is deleting the last fence device of `original`,
+/// which the commit reviews.
+pub fn verify_for_commit(original: &Element, cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
     }
@@ -66,6 +69,22 @@ pub fn verify_for_commit(cib: &Element) -> bool {
         found.messages.retain(|message| {
             message.kind != MessageKind::NoFencing && message.severity == Severity::ConfigError
         });
+    }
+    let lacks_fencing = |message: &Message| message.kind == MessageKind::NoFencing;
+    let before = original.at(&["configuration", "resources"]);
+    if found.messages.iter().any(lacks_fencing)
+        && before
+            .into_iter()
+            .flat_map(cib::document::primitives)
+            .any(|it| it.get("class") == Some("stonith"))
+    {
+        found
+            .messages
+            .extract_if(.., |it| {
+                lacks_fencing(it)
+                    || matches!(it.severity, Severity::Warning | Severity::ConfigWarning)
+            })
+            .for_each(|it| console::warning(&it.text));
     }
     found.is_clean() || print_findings(&found, wording)
 }
@@ -139,15 +158,37 @@ pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     })
 }
 
+/// At a terminal, a dangerous change needs a confirmation. A script only gets a warning.
+pub(crate) fn consent(location: &CibLocation, force: Force) -> Consent {
+    fn ask(dangers: &[String]) -> bool {
+        dangers.iter().for_each(|text| console::warning(text));
+        let is_attended = io::stdin().is_terminal() && io::stdout().is_terminal();
+        !is_attended || console::confirm("Do you still want to make this change", false)
+    }
+    // A plan lists the dangers itself.
+    let ask = if admin::plan::is_dry_run(location) { |_: &[String]| true } else { ask };
+    Consent::Ask(ask).or_forced(force == Force::Yes)
+}
+
 /// Writes the session's changes, preserving concurrent changes by others. On error, nothing is
 /// written and the session is unchanged.
 pub fn commit(location: &CibLocation, session: &mut Session, force: Force) -> Result<(), String> {
     let mut store = open(location, OpenMode::ReadWrite)?;
-    let review = change::commit_reviewed(&mut store, session.original(), session.cib(), force)
-        .map_err(report)?;
+    let review = change::commit_reviewed(
+        &mut store,
+        session.original(),
+        session.cib(),
+        consent(location, force),
+    )
+    .map_err(report)?;
     // A plan lists these itself.
     if !admin::plan::is_dry_run(location) {
-        review.refusals.iter().chain(&review.warnings).for_each(|text| console::warning(text));
+        review
+            .refusals
+            .iter()
+            .chain(&review.dangers)
+            .chain(&review.warnings)
+            .for_each(|text| console::warning(text));
     }
     match store.read() {
         Ok(cib) => session.set_baseline(cib),

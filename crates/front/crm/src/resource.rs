@@ -139,11 +139,15 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             match (*what, value) {
                 // The other kinds are operations.
                 ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, Some(parameter), shell.options.force.into());
+                    c.guard(
+                        id,
+                        Some(parameter),
+                        live::consent(&shell.location, shell.options.force.into()),
+                    );
                     params::set(c, &wanted, value, progress)
                 }),
                 ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
-                    c.guard(id, None, shell.options.force.into());
+                    c.guard(id, None, live::consent(&shell.location, shell.options.force.into()));
                     params::delete(c, &wanted, progress)
                 }),
                 ("show", []) => {
@@ -185,7 +189,11 @@ fn perform(shell: &mut Shell, op: &Op, options: Options<'_>) -> Outcome {
         if matches!(op, Op::Clear { .. }) { ignore_progress } else { print_progress };
     let outcome = with_cluster(&shell.location, &mut progress, |cluster, progress| {
         if let Op::Set { resource: Some(id), name, value, .. } = op {
-            cluster.guard(id, value.as_ref().map(|_| name.as_str()), shell.options.force.into());
+            cluster.guard(
+                id,
+                value.as_ref().map(|_| name.as_str()),
+                live::consent(&shell.location, shell.options.force.into()),
+            );
         }
         op.run_on_resource(cluster, options, progress)?;
         let is_parameter = matches!(op, Op::Set { section: Some(Section::Parameter), .. });
@@ -392,7 +400,7 @@ fn relocate(shell: &mut Shell, op: &Op, mut options: Options<'_>, words: &[&str]
         return Outcome::Failed;
     }
     let outcome = with_cluster(&shell.location, &mut print_progress, |cluster, progress| {
-        cluster.guard(id, None, shell.options.force.into());
+        cluster.guard(id, None, live::consent(&shell.location, shell.options.force.into()));
         op.run_on_resource(cluster, options, progress)
     });
     if outcome == Outcome::Done {

@@ -245,15 +245,17 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         }
     }
     let section = xpath.clone().or(scope.filter(|scope| scope != "all"));
-    let answer = source
-        .call(&Call {
-            op,
-            section: section.as_deref(),
-            data: input.as_ref(),
-            options,
-            host: parsed.value("node"),
-        })
-        .map_err(|rc| failed(out, rc, None))?;
+    let request = Call {
+        op,
+        section: section.as_deref(),
+        data: input.as_ref(),
+        options,
+        host: parsed.value("node"),
+    };
+    if command != "query" && source.is_live() {
+        admin::review::warn_about(&mut source, &request);
+    }
+    let answer = source.call(&request).map_err(|rc| failed(out, rc, None))?;
     if answer.rc != ResultCode::OK {
         // Already having the newest schema is not an error.
         if command == "upgrade" && answer.rc == ResultCode::SCHEMA_UNCHANGED {

@@ -6,7 +6,7 @@ mod list_options;
 use admin::attributes::{self, Lifetime};
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Section, Selector};
-use admin::review::Rehearsal;
+use admin::review::{Consent, Rehearsal};
 use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
@@ -185,7 +185,7 @@ fn review(
         && !parsed.has("force")
         && let Ok(before) = source.document()
     {
-        let mut rehearsal = Rehearsal::new(before.into());
+        let mut rehearsal = Rehearsal::new(before.into(), Consent::WARN);
         change(&mut rehearsal.copy);
         rehearsal.permit()?;
     }

@@ -14,6 +14,7 @@ use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::moves::{self, Clear, Move};
 use admin::progress::{OnProgress, Progress};
+use admin::review::Consent;
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
@@ -372,7 +373,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     // A restart stops a fence device only until it starts it again.
     if let Some(resource) = job.name().filter(|_| name != "restart") {
         let attribute = argument.filter(|_| name == "set-parameter");
-        job.cluster.guard(resource, attribute, parsed.has("force").into());
+        job.cluster.guard(resource, attribute, Consent::WARN.or_forced(parsed.has("force")));
     }
     match name {
         "list" => list::all(&mut job),

@@ -161,7 +161,7 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     if changes.is_empty() && effects.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }
-    let Review { refusals, warnings, fencing } = Review::of(&before, &after, None);
+    let Review { refusals, dangers, warnings, fencing } = Review::of(&before, &after, None);
     let state = State::new(before, is_live);
     let predicted = Prediction::new((&state.cib, &after), ops, effects, state.input(), &secrets);
     let is_requested =
@@ -174,7 +174,7 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     let sections = [
         ("This would change (nothing was changed now)", changes),
         ("This would be done (nothing was done now)", requests.cloned().collect()),
-        ("Dangers", refusals.iter().map(|text| secrets.redact(text)).collect()),
+        ("Dangers", refusals.iter().chain(&dangers).map(|text| secrets.redact(text)).collect()),
         ("Not achieved", predicted.unmet),
         ("Warnings", [warnings, predicted.warnings].concat()),
         ("Fencing", fencing),

@@ -132,7 +132,7 @@ fn in_times(cib: &Element) -> Vec<InvalidValue> {
 }
 
 /// The names and values of a set, whatever its rule says. References are followed.
-fn pairs<'a>(cib: &'a Element, set: &'a Element) -> impl Iterator<Item = (&'a str, &'a str)> {
+pub fn pairs<'a>(cib: &'a Element, set: &'a Element) -> impl Iterator<Item = (&'a str, &'a str)> {
     let resolved = |element: &'a Element| {
         let target = element.get("id-ref").and_then(|id| cib.child("configuration")?.find_id(id));
         target.unwrap_or(element)

@@ -7,7 +7,7 @@ use cib::ResultCode;
 use cib::merge::{self, Conflict};
 use xml::Element;
 
-use crate::review::{Force, Refusal, Review};
+use crate::review::{Consent, Refusal, Review};
 use crate::source::{Call, Source, call};
 
 /// The limit is high because every concurrent CIB update forces a retry, and a busy cluster records
@@ -91,9 +91,9 @@ pub fn commit_reviewed(
     store: &mut dyn CibStore,
     read: &Element,
     wanted: &Element,
-    force: Force,
+    consent: Consent,
 ) -> Result<Review, CommitError> {
-    commit_if(store, read, wanted, |now, merged| Review::of(now, merged, None).permit(force))
+    commit_if(store, read, wanted, |now, merged| Review::of(now, merged, None).permit(consent))
 }
 
 fn commit_if<T: Default>(

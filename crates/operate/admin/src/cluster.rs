@@ -10,9 +10,10 @@ use status::View;
 use status::clock::now;
 use xml::Element;
 
+use crate::agent_values::Agent;
 use crate::error::AdminError;
 use crate::log;
-use crate::review::{Force, Rehearsal};
+use crate::review::{Consent, Force, Rehearsal};
 use crate::source::{Call, CibLocation, OpenMode, Source};
 
 pub struct Cluster {
@@ -167,15 +168,19 @@ impl Cluster {
     }
 
     /// Makes [`Cluster::change`] refuse what [`crate::review`] refuses. That is worth its cost
-    /// only if `resource` contains a fence device, or if the attribute `name` is a time.
-    pub fn guard(&mut self, resource: &str, name: Option<&str>, force: Force) {
+    /// only if `resource` contains a fence device or an agent whose parameters are checked, or if
+    /// the attribute `name` is a time.
+    pub fn guard(&mut self, resource: &str, name: Option<&str>, consent: Consent) {
         let sched = &self.view.sched;
-        let has_device = self.configured_as(resource).is_ok_and(|rsc| {
-            sched.leaves(sched.top_of(rsc, true)).iter().any(|it| sched.rscs[*it].fence_device)
-        });
+        let is_checked =
+            |it: &RscIx| sched.rscs[*it].fence_device || Agent::of(&sched.rscs[*it].xml).is_some();
+        let has_checked = self
+            .configured_as(resource)
+            .is_ok_and(|rsc| sched.leaves(sched.top_of(rsc, true)).iter().any(is_checked));
         let is_time = name.is_some_and(|name| cib::invalid::TIMES.contains(&name));
-        self.rehearsal = ((has_device || is_time) && force == Force::No)
-            .then(|| Rehearsal::new(self.view.cib.clone()));
+        self.rehearsal = ((has_checked || is_time)
+            && !matches!(consent, Consent::Force(Force::Yes)))
+        .then(|| Rehearsal::new(self.view.cib.clone(), consent));
     }
 
     /// Performs a CIB operation. Any result other than OK is an error.

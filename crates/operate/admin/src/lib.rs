@@ -4,6 +4,7 @@
 //! cluster state. Operations report [`progress`] through a callback and return a typed
 //! [`error`](mod@error). A `tool` parameter is the client name used in requests to daemons.
 
+mod agent_values;
 pub mod attributes;
 pub mod change;
 pub mod cleanup;

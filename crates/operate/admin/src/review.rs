@@ -7,6 +7,7 @@ use status::problems::Votes;
 use status::{View, clock};
 use xml::Element;
 
+use crate::agent_values::{self, Agent};
 use crate::source::{Call, Source};
 
 /// The findings for a change. They are clauses without a full stop.
@@ -14,6 +15,8 @@ use crate::source::{Call, Source};
 pub struct Review {
     /// Why the change is written only if it is forced.
     pub refusals: Vec<String>,
+    /// Like `refusals`, but the change is valid and upstream's tools write it; see [`Consent`].
+    pub dangers: Vec<String>,
     /// What becomes unsafe, but may be a step towards a complete configuration.
     pub warnings: Vec<String>,
     /// What would fence the nodes for which that changes, besides those named above.
@@ -38,6 +41,63 @@ impl From<bool> for Force {
     }
 }
 
+/// Decides whether a change is written despite its review.
+#[derive(Clone, Copy)]
+pub enum Consent {
+    /// Refusals and dangers both need force.
+    Force(Force),
+    /// For upstream's tools, whose scripts must keep working. The function gets the dangers,
+    /// reports them, and returns whether to go on.
+    Ask(fn(&[String]) -> bool),
+}
+
+impl Consent {
+    /// For a tool that never asks: prints the dangers and goes on.
+    pub const WARN: Consent = Consent::Ask(|dangers| {
+        warn(dangers);
+        true
+    });
+
+    pub fn or_forced(self, is_forced: bool) -> Consent {
+        if is_forced { Force::Yes.into() } else { self }
+    }
+}
+
+impl From<Force> for Consent {
+    fn from(force: Force) -> Consent {
+        Consent::Force(force)
+    }
+}
+
+fn warn(dangers: &[String]) {
+    dangers.iter().for_each(|text| crate::log::print_error(&format!("warning: {text}")));
+}
+
+/// Prints the dangers of a request that is about to be sent unchecked. To keep other requests
+/// fast, it reviews only those that delete, replace, or name a fence device.
+pub fn warn_about(source: &mut Source, call: &Call<'_>) {
+    let query = Call {
+        op: "cib_query",
+        section: Some("/cib/configuration/resources//primitive[@class='stonith']"),
+        options: crate::source::call::XPATH | crate::source::call::SCOPE_LOCAL,
+        ..Call::default()
+    };
+    let Some(devices) = source.call(&query).ok().and_then(|answer| answer.output) else { return };
+    let text = call.data.map(Element::to_pretty).unwrap_or_default() + call.section.unwrap_or("");
+    let mut ids = devices.descendants().chain([&devices]).filter_map(Element::id);
+    let removes = matches!(call.op, "cib_delete" | "cib_replace" | "cib_erase");
+    if (removes || ids.any(|id| text.contains(id)))
+        && let Ok(before) = source.document()
+    {
+        let mut copy = Source::in_memory(before.clone().into());
+        if copy.call(call).is_ok()
+            && let Ok(after) = copy.document()
+        {
+            warn(&Review::of(&before, &after, None).dangers);
+        }
+    }
+}
+
 impl Review {
     /// Compares two CIBs. `after` is judged with the status of `before`. What was wrong before is
     /// not reported, so it does not stand in the way of other changes.
@@ -45,6 +105,12 @@ impl Review {
         let invalid = cib::invalid::entered(before, after);
         let mut review = Review::default();
         review.refusals.extend(invalid.iter().map(ToString::to_string));
+        for (agent, error) in agent_values::entered(before, after) {
+            match agent {
+                Agent::Ours(_) => review.refusals.push(error),
+                Agent::OtherAddress => review.dangers.push(error),
+            }
+        }
         let mut changed = before.clone();
         if let Some(configuration) = after.child("configuration") {
             changed.child_or_new("configuration").clone_from(configuration);
@@ -68,7 +134,7 @@ impl Review {
             let old = before.node(&node.node);
             let was = old.filter(|_| before.is_enabled).map(NodeCoverage::verdict);
             if old.is_some_and(|old| loses_last_means(old, node, after)) {
-                self.refusals.push(format!("after this change, {node}"));
+                self.dangers.push(format!("after this change, {node}"));
             } else if node.verdict().is_possible() {
                 if was.is_none() || old != Some(node) {
                     self.fencing.push(node.to_string());
@@ -79,10 +145,16 @@ impl Review {
         }
     }
 
-    pub fn permit(self, force: Force) -> Result<Review, Refusal> {
-        match force {
-            Force::No if !self.refusals.is_empty() => Err(Refusal(self.refusals)),
-            Force::No | Force::Yes => Ok(self),
+    /// Returns the findings that are still to be reported, if the change may be written.
+    pub fn permit(mut self, consent: impl Into<Consent>) -> Result<Review, Refusal> {
+        match consent.into() {
+            Consent::Force(Force::Yes) => Ok(self),
+            _ if self.refusals.is_empty() && self.dangers.is_empty() => Ok(self),
+            Consent::Ask(ask) if self.refusals.is_empty() && ask(&self.dangers) => {
+                self.dangers.clear();
+                Ok(self)
+            }
+            _ => Err(Refusal([self.refusals, self.dangers].concat())),
         }
     }
 }
@@ -111,19 +183,22 @@ fn loses_last_means(old: &NodeCoverage, new: &NodeCoverage, after: &Coverage) ->
 /// Tries requests on a copy of a CIB, to review them before they are sent.
 pub struct Rehearsal {
     before: Arc<Element>,
+    consent: Consent,
     /// The copy, for the requests to work on.
     pub copy: Source,
 }
 
 impl Rehearsal {
-    pub fn new(before: Arc<Element>) -> Rehearsal {
-        Rehearsal { copy: Source::in_memory(before.clone()), before }
+    pub fn new(before: Arc<Element>, consent: Consent) -> Rehearsal {
+        Rehearsal { copy: Source::in_memory(before.clone()), before, consent }
     }
 
-    /// Reviews all that was done to the copy.
+    /// Reviews what was done to the copy since the last review.
     pub fn permit(&mut self) -> Result<(), Refusal> {
         let Ok(after) = self.copy.document() else { return Ok(()) };
-        Review::of(&self.before, &after, None).permit(Force::No).map(drop)
+        Review::of(&self.before, &after, None).permit(self.consent)?;
+        self.before = after.into();
+        Ok(())
     }
 
     /// Performs a request on the copy and reviews the result. If the request fails there, the real
@@ -169,7 +244,7 @@ mod tests {
 
     fn counts(before: &Element, after: &Element) -> (usize, usize) {
         let review = Review::of(before, after, None);
-        (review.refusals.len(), review.warnings.len())
+        (review.refusals.len() + review.dangers.len(), review.warnings.len())
     }
 
     #[test]
@@ -188,7 +263,7 @@ mod tests {
     fn a_cluster_can_be_built_step_by_step() {
         let first = Review::of(&cib("", &[]), &cib("", &[ONLY_A]), None);
         assert_eq!(first.fencing, ["a would be fenced by f"]);
-        assert_eq!((first.refusals.len(), first.warnings.len()), (0, 0));
+        assert_eq!((first.refusals.len() + first.dangers.len(), first.warnings.len()), (0, 0));
         assert_eq!(counts(&cib("", &[("f", "")]), &cib("", &[ONLY_A])), (0, 2));
         assert_eq!(counts(&cib(OFF, &[ONLY_A]), &cib("", &[ONLY_A])), (0, 2));
     }

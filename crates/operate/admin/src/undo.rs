@@ -80,7 +80,7 @@ pub fn undo(
     status::jobs::keep(&after, &mut before);
     let mut not_restored = Vec::new();
     keep_passwords(&mut before, &after, &mut not_restored);
-    change::commit_reviewed(store, &after, &before, force)?;
+    change::commit_reviewed(store, &after, &before, force.into())?;
     Ok(not_restored)
 }
 

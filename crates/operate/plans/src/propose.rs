@@ -80,7 +80,7 @@ pub(crate) fn review(
             error.more.needs_force = true;
             error
         })?;
-    Ok([review.refusals, review.warnings].concat())
+    Ok([review.refusals, review.dangers, review.warnings].concat())
 }
 
 /// Makes a plan, without an id. Errors locate their cause with the JSON pointer `/do/INDEX/FIELD`.

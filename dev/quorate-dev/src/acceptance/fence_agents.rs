@@ -139,7 +139,7 @@ fn shared_disk(runner: &mut Runner) -> io::Result<()> {
         .has(&all)
         .within(LIMIT)
         .check();
-    let line = "crm -F resource stop disk && crm_resource --wait && crm configure delete disk";
+    let line = "crm resource stop disk && crm_resource --wait && crm configure delete disk";
     runner.step("  the device is removed", 1, line).check();
     Ok(())
 }

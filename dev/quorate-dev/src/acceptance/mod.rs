@@ -117,7 +117,7 @@ const SCENARIOS: &[Scenario] = &[
     ("quick-reset", "a host is back from its reset within a second", fencing::quick_reset),
     ("database", "PostgreSQL fails over under load; no acknowledged row is lost", database::run),
     ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with Debian's", fence_devices::run),
-    ("safeguards", "changes that would stop all daemons; a CIB that cannot be saved", safeguards::run),
+    ("safeguards", "typing errors and dangerous changes; a CIB that cannot be saved", safeguards::run),
     ("fence-agents", "Debian's fence_scsi, fence_ipmilan and dlm_stonith", fence_agents::run),
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),

@@ -31,6 +31,13 @@ async fn an_invalid_value_or_a_fatal_timeout_needs_force() {
 }
 
 #[tokio::test]
+async fn an_invalid_address_is_refused() {
+    let ops = configure("primitive typo ocf:quorate:IPaddr params ip=10.0.0.1000");
+    let refused = Cluster::new().plan(ops).await;
+    assert!(refused.status == 422 && refused.text.contains("`ip` must be"), "{}", refused.text);
+}
+
+#[tokio::test]
 async fn each_operation_predicts_its_steps_and_names_its_command() {
     let cluster = Cluster::new();
     let before = cluster.cib();
