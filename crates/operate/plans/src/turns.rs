@@ -264,7 +264,7 @@ mod tests {
         assert_eq!(changed(&settled(&returning, &["db_start_0@n2=1"]), ("n1", "")), None);
         let behind = settled(&load(&returning, "node n2 attributes master-db=-1"), &[]);
         assert_eq!(changed(&behind, ("n1", "")), None);
-        assert_eq!(Turn::of(&changed(&settled(&returning, &[]), ("n1", "")).unwrap()), None);
+        assert_eq!(Turn::of(&changed(&settled(&returning, &[]), ("n1", "")).unwrap()), Ok(None));
     }
 
     #[test]
