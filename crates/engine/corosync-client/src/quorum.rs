@@ -4,6 +4,7 @@
 //! here.
 
 use crate::call::{Connection, Fields, client_methods};
+use crate::cmap::Cmap;
 use crate::request::quorum as request;
 use crate::{CsError, RingId};
 use base::NodeId;
@@ -116,6 +117,32 @@ fn parse(bytes: &[u8]) -> Result<Event, CsError> {
         }
         _ => return Err(CsError::LIBRARY),
     })
+}
+
+/// Whether a configuration with these keys lacks the `quorum.provider` that its peers likely have.
+/// Such a node always has quorum, and could fence them. A file of Corosync 1 has neither a node
+/// list nor quorum settings, and no node of its cluster has a provider.
+pub fn is_provider_missing<'a>(keys: impl IntoIterator<Item = &'a str>) -> bool {
+    let mut needs_one = false;
+    for key in keys {
+        if key == "quorum.provider" {
+            return false;
+        }
+        needs_one |= VOTE_SECTIONS.iter().any(|section| key.starts_with(section));
+    }
+    needs_one
+}
+
+const VOTE_SECTIONS: [&str; 2] = ["quorum.", "nodelist.node."];
+
+/// [`is_provider_missing`] for the running engine.
+pub fn engine_lacks_provider() -> Result<bool, CsError> {
+    let mut cmap = Cmap::connect()?;
+    let mut keys = Vec::new();
+    for section in VOTE_SECTIONS {
+        keys.extend(cmap.keys(section)?);
+    }
+    Ok(is_provider_missing(keys.iter().map(|(key, _)| key.as_str())))
 }
 
 #[cfg(test)]

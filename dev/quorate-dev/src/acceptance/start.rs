@@ -56,7 +56,20 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .within(10)
         .check();
     without_quorum_provider(runner)?;
+    with_file_of_corosync_1(runner)?;
     without_name_server(runner)
+}
+
+fn with_file_of_corosync_1(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.reset(1, include_str!("../../conf/deployment.conf"))?;
+    runner.lab.power_on(1)?;
+    runner.lab.start_cluster(1)?;
+    runner
+        .step("a file of Corosync 1 needs no quorum provider", 1, "crm_mon -1")
+        .has(&["Online: [ pacemaker01 ]"])
+        .within(90)
+        .check();
+    Ok(())
 }
 
 fn without_quorum_provider(runner: &mut Runner) -> io::Result<()> {

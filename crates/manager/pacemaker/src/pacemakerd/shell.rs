@@ -265,7 +265,13 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
     }
     prepare_env(&mut env, &mut cmap);
     if matches!(cmap.get_str("quorum.provider"), Ok(None)) {
-        return Err((CrmExit::Fatal, daemon::NO_QUORUM_PROVIDER.to_owned()));
+        if corosync_client::quorum::engine_lacks_provider() != Ok(false) {
+            return Err((CrmExit::Fatal, daemon::NO_QUORUM_PROVIDER.to_owned()));
+        }
+        base::warning!(
+            "This corosync.conf of Corosync 1 has no quorum provider, so every partition has \
+             quorum. Convert it with `quorate import`"
+        );
     }
     allow_cluster_group(&mut cmap, user);
     let service = Service::bind(IpcService::Pacemakerd)

@@ -6,7 +6,7 @@ use std::os::fd::BorrowedFd;
 use base::NodeId;
 use corosync_client::cfg::Cfg;
 use corosync_client::cmap::Cmap;
-use corosync_client::quorum::Quorum;
+use corosync_client::quorum::engine_lacks_provider;
 use corosync_client::votequorum::{Event, FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use status::problems::{Link, Observed, Verdict, Votes, Witness};
@@ -43,8 +43,7 @@ pub(crate) struct Report {
 impl Report {
     /// Stores the report, or without one what is known then. Returns whether anything changed.
     pub fn store(report: Option<&Report>, observed: &mut Observed) -> bool {
-        let lacks_provider =
-            report.is_none() && Quorum::connect().is_ok_and(|it| !it.has_provider());
+        let lacks_provider = report.is_none() && engine_lacks_provider() == Ok(true);
         replace(&mut observed.votes, report.map(|it| it.votes))
             | replace(&mut observed.lacks_quorum_provider, lacks_provider)
             | replace(&mut observed.witness, report.and_then(|it| it.witness.clone()))

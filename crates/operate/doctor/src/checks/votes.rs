@@ -1,6 +1,8 @@
 //! Checks the quorum settings: the cluster should survive the loss of a node, and two partitions
 //! must never both be quorate.
 
+use corosync_client::quorum::is_provider_missing;
+
 use crate::facts::Facts;
 use crate::finding::Finding;
 
@@ -8,18 +10,23 @@ const CHECK: &str = "votes";
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
-    if facts.map().is_none() {
-        return found;
-    }
+    let Some(map) = facts.map() else { return found };
     let listed = facts.listed().len() as u32;
     if facts.text("quorum.provider").as_deref() != Some("corosync_votequorum") {
-        let stops_pacemaker = facts.cluster.is_some() && facts.text("quorum.provider").is_none();
+        let stops_pacemaker =
+            facts.cluster.is_some() && is_provider_missing(map.iter("").map(|(key, _)| key));
         let level = if stops_pacemaker { Finding::problem } else { Finding::warning };
+        let harm = match stops_pacemaker {
+            true => "Pacemaker does not start without a provider",
+            false => "otherwise both halves of a split cluster run the same services",
+        };
         found.push(level(
             CHECK,
             "no quorum.provider is configured: every partition counts as quorate",
-            "add the line `provider: corosync_votequorum` to the section `quorum`, and restart \
-             corosync; Pacemaker does not start without a provider",
+            format!(
+                "add the line `provider: corosync_votequorum` to the section `quorum`, and restart \
+                 corosync; {harm}"
+            ),
         ));
         return found;
     }

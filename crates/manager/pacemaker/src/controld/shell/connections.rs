@@ -110,7 +110,7 @@ impl Shell {
 
     pub(super) fn join(&mut self) {
         let followed = Quorum::connect().and_then(|mut quorum| {
-            if !quorum.has_provider() {
+            if !quorum.has_provider() && quorum::engine_lacks_provider()? {
                 return Ok(None);
             }
             self.wire.join()?;
