@@ -7,8 +7,9 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixStream};
 use std::time::Duration;
 
-/// Size limit for received messages. systemd's replies are a few hundred bytes.
-const MESSAGE_MAX: usize = 1 << 20;
+/// Size limit for received messages. It is the protocol's: systemd lists all processes of a unit,
+/// with their command lines, in one reply.
+const MESSAGE_MAX: usize = 1 << 27;
 /// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
 const AUTH_REPLY_MAX: usize = 512;
 
@@ -415,8 +416,10 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
     };
     let length = Message::length(&head).ok_or_else(invalid_message)?;
     let mut bytes = head.to_vec();
-    bytes.resize(length, 0);
-    stream.read_exact(&mut bytes[head.len()..])?;
+    stream.take((length - head.len()) as u64).read_to_end(&mut bytes)?;
+    if bytes.len() < length {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
     Message::decode(&bytes).map(Some).ok_or_else(invalid_message)
 }
 
@@ -652,6 +655,13 @@ mod tests {
         assert_eq!(Message::length(&head), Some(bytes.len()));
         assert_eq!(Message::decode(&bytes).as_ref(), Some(&message));
         assert_eq!(read_message(&mut bytes.as_slice()).unwrap(), Some(message));
+    }
+
+    #[test]
+    fn a_reply_of_megabytes_is_read() {
+        let body = vec![Value::Str("x".repeat(4 << 20))];
+        let message = Message { body, ..Message::new(Kind::Return) };
+        assert!(read_message(&mut message.encode().as_slice()).unwrap() == Some(message));
     }
 
     #[test]
