@@ -25,7 +25,8 @@ pub const QUIET: Duration = Duration::from_secs(1);
 pub enum Step {
     /// The text follows "Waiting for".
     Wait(String),
-    /// Sends the requests, then writes this CIB.
+    /// Writes this CIB, then sends the requests. Sent first, they would outdate the write, and the
+    /// step would repeat.
     Change(Vec<Effect>, Element),
 }
 
@@ -100,11 +101,13 @@ impl Watch {
         match step {
             Step::Wait(what) => waiting(&what),
             Step::Change(requests, cib) => {
+                if !self.write(&cib)? {
+                    return Ok(());
+                }
                 let host = Local(self.location.clone());
                 for failed in requests.iter().filter_map(|it| effects::perform(&host, it).err()) {
                     base::warning!("{failed}");
                 }
-                self.write(&cib)?;
             }
         }
         Ok(())

@@ -13,6 +13,7 @@ const HAS_NO_JOB: &str = "! cibadmin -Q | grep quorate-job";
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     apply(runner)?;
+    lasting_failure(runner);
     maintain(runner)?;
     moves(runner);
     lost_node(runner)
@@ -51,6 +52,22 @@ fn apply(runner: &mut Runner) -> io::Result<()> {
         .check();
     is_as_before(runner, 1);
     Ok(())
+}
+
+/// The cleanup after a revert must not repeat while the service keeps failing.
+fn lasting_failure(runner: &mut Runner) {
+    let primitive = "primitive db ocf:quorate:Script params stop=true \
+                     start=\"echo >>/run/lab/starts; test ! -e /run/lab/broken\"";
+    let line = format!("echo '{primitive}' | {APPLY} -");
+    runner.step("a second service starts", 1, &line).check();
+    let changed = primitive.replace("stop=true", "stop=:");
+    let line = format!("touch /run/lab/broken; rm /run/lab/starts; echo '{changed}' | {APPLY} -");
+    runner.step("  a revert does not repair it", 1, &line).has(&["reverted"]).fails().check();
+    // After the change, after the revert, and after the cleanup.
+    let line = "wc -l /run/lab/starts; test $(wc -l </run/lab/starts) -le 9";
+    runner.step("  each node tries at most three starts", 1, line).check();
+    let line = "crm configure delete db && crm_resource --cleanup && crm_resource --wait";
+    runner.step("  it is deleted", 1, line).check();
 }
 
 fn is_as_before(runner: &mut Runner, host: usize) {
