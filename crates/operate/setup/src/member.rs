@@ -167,7 +167,9 @@ pub(crate) fn run() -> Result<(), String> {
         report_failures(&mut group, &failures)?;
         match group_event {
             Some(GroupEvent::Message(_, CommitMessage::Leave(node))) if NodeId(node) == own => {
-                let left = machine::leave(true, &mut || group.send(&CommitMessage::Left(node)));
+                let left = sbd::local::check_can_stop().and_then(|()| {
+                    machine::leave(true, &mut || group.send(&CommitMessage::Left(node)))
+                });
                 if let Err(reason) = left {
                     group.send(&CommitMessage::LeaveFailed(node, reason))?;
                 }

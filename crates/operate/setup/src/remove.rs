@@ -11,7 +11,7 @@ use corosync_conf::{file, proxmox};
 use crate::conf_commit::CommitMessage;
 use crate::group::{self, Group, GroupEvent};
 use crate::machine::{self, TOOL};
-use crate::{existing, layout, units};
+use crate::{existing, layout, units, witness};
 
 /// How long to wait for a lost node to be fenced.
 const FENCING_TIMEOUT: Duration = Duration::from_secs(30);
@@ -120,6 +120,19 @@ pub fn remove_nodes(
     if named.contains(&group.own.node) {
         let name = situation.names(&[group.own.node]).concat();
         return Err(format!("{name} is the local node; use `quorate cluster leave` instead"));
+    }
+    let leaves_two_votes = listed.len() - named.len() == 2 && !witness::is_configured(&conf);
+    if leaves_two_votes
+        && !force
+        && pacemaker_client::sbd::pid().is_some()
+        && witness::fences_by_watchdog()?
+    {
+        return Err(
+            "two nodes would remain, and a watchdog alone is not safe with two votes. Join \
+                    another node or run `quorate cluster add-witness` first. To accept the risk, \
+                    run `quorate cluster remove --force`"
+                .into(),
+        );
     }
     for step in situation.plan(&named, force)? {
         let names = situation.names(&step.removed);
@@ -236,8 +249,8 @@ fn await_fencing(name: &str) -> Result<(), String> {
 /// Removes the local host from its cluster. With `force`, the other nodes are not notified.
 pub fn leave(force: bool) -> Result<(), String> {
     let own = machine::node_name();
-    if !force && crate::sbd::local::stays_armed() {
-        return Err(crate::sbd::stays_armed(&own));
+    if !force {
+        crate::sbd::local::check_can_stop()?;
     }
     proxmox::check_change(None)?;
     // A retired node has no corosync.conf, but may still have its CIB.

@@ -17,7 +17,6 @@ pub(crate) use change::{follow, is_used};
 pub use local::{Question, Report, State, dump_headers};
 pub use options::{OPTIONS, devices};
 pub use pacemaker_client::sbd::settings_path;
-pub(crate) use plan::stays_armed;
 pub use plan::{Disks, Request};
 pub use settings::Settings;
 pub(crate) use settings::with_node;

@@ -12,7 +12,7 @@ mod settings;
 mod stream;
 pub(crate) mod voter;
 
-pub(crate) use change::with_timeouts;
 pub use change::{Request, add, remove};
+pub(crate) use change::{fences_by_watchdog, with_timeouts};
 pub(crate) use settings::is_configured;
 pub use settings::is_ours;

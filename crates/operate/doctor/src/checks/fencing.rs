@@ -65,6 +65,7 @@ fn of_risk(risk: &Risk) -> Finding {
         Risk::Race { .. } | Risk::WatchdogWithTwoVotes { votes_known: false } => {
             Finding::warning(CHECK, what, advice)
         }
+        Risk::FlawedSbd { flaw, .. } if !flaw.is_certain() => Finding::warning(CHECK, what, advice),
         _ => Finding::problem(CHECK, what, advice),
     }
 }

@@ -102,7 +102,12 @@ pub(super) fn failure() -> Option<String> {
     fs::read_to_string(paths::SBD_FAILURE.path()).ok()
 }
 
-pub(crate) fn stays_armed() -> bool {
+/// Fails if the watchdog would reset this host after sbd has stopped.
+pub(crate) fn check_can_stop() -> Result<(), String> {
+    if stays_armed() { Err(super::plan::stays_armed(&machine::node_name())) } else { Ok(()) }
+}
+
+fn stays_armed() -> bool {
     sbd::pid().and_then(|pid| Device::of(pid).ok()?).is_some_and(|it| it.stays_armed)
 }
 

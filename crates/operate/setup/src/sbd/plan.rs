@@ -164,7 +164,7 @@ pub(super) fn check_votes(nodes: usize, votes: Votes, ignores_quorum: bool) -> R
 }
 
 /// Why sbd must keep feeding the watchdog of `node`.
-pub(crate) fn stays_armed(node: &str) -> String {
+pub(super) fn stays_armed(node: &str) -> String {
     format!(
         "the watchdog of {node} cannot be turned off (nowayout), so it would reset the node. Set \
          nowayout=0 for its driver in /etc/modprobe.d, reboot {node}, and repeat the command"

@@ -227,24 +227,18 @@ pub fn add(request: &Request) -> Result<String, String> {
     Ok(format!("all nodes have the vote of the witness {host}"))
 }
 
-/// Without a witness, a split would reset both of two nodes that fence by watchdog.
-fn check_no_watchdog() -> Result<(), String> {
+/// Two such nodes need a witness: without one, a split would reset both.
+pub(crate) fn fences_by_watchdog() -> Result<bool, String> {
     let view = admin::query::cluster_state(&CibLocation::local(), machine::TOOL);
     // Until the node has joined a DC, its configuration may be outdated.
     let view = view.ok().filter(|view| view.sched.dc.is_some()).ok_or(
-        "cannot determine whether the two nodes fence by watchdog, which needs the witness: \
+        "cannot determine whether the two nodes fence by watchdog, which needs a witness: \
          Pacemaker does not run here, or has no DC yet. Nothing was changed. Repeat the command \
          when `crm status` shows this node online",
     )?;
     let options = view.cib.descendants().find(|it| it.name() == "crm_config");
-    if options
-        .is_some_and(|it| Values::without_rules(it).get(&FENCING_WATCHDOG_TIMEOUT) != Timeout(0))
-    {
-        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
-                    fence device, and run `crm configure property stonith-watchdog-timeout=0` first"
-            .into());
-    }
-    Ok(())
+    Ok(options
+        .is_some_and(|it| Values::without_rules(it).get(&FENCING_WATCHDOG_TIMEOUT) != Timeout(0)))
 }
 
 /// Removes the quorum device from a running cluster.
@@ -254,8 +248,10 @@ pub fn remove() -> Result<String, String> {
         return Err("the cluster has no witness".into());
     }
     let nodes = nodes::from_conf(&old)?;
-    if nodes.len() == 2 && !base::paths::is_engine_only() {
-        check_no_watchdog()?;
+    if nodes.len() == 2 && !base::paths::is_engine_only() && fences_by_watchdog()? {
+        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
+                    fence device, and run `crm configure property stonith-watchdog-timeout=0` first"
+            .into());
     }
     let new = without_witness(&old).map_err(|error| error.to_string())?;
     let was_ours = is_ours();

@@ -207,7 +207,8 @@ fn a_flawed_sbd_does_not_cover_its_node() {
     let cluster = Cluster { options: "stonith-watchdog-timeout=10", sbd, ..with(0, "") };
     let verdicts = ["n1", "n2", "n3"].map(|node| cluster.verdict(node));
     assert_eq!(verdicts, [Verdict::Yes, Verdict::No, Verdict::Unknown]);
-    let [risk] = &cluster.coverage().risks[..] else { panic!("expected one risk") };
+    let [risk, unknown] = &cluster.coverage().risks[..] else { panic!("expected two risks") };
+    assert_eq!(unknown.to_string(), "sbd on n3 could not be checked");
     assert_eq!(risk.to_string(), "sbd on n2 watches the node name n1");
     assert!(risk.advice().contains("-n n2"));
     let resources = device("f", "fence_sbd", "pcmk_host_list=n1,n2", "");

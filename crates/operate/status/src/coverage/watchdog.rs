@@ -92,7 +92,7 @@ impl<'a> Watchdog<'a> {
     pub(super) fn flaws(&self) -> impl Iterator<Item = Risk> {
         let view = self.view;
         view.sched.node_order.iter().filter_map(move |node| {
-            let flaw = flaw_of(view, *node).filter(Flaw::is_certain)?;
+            let flaw = flaw_of(view, *node)?;
             Some(Risk::FlawedSbd { node: view.sched.nodes[*node].name.to_string(), flaw })
         })
     }

@@ -171,6 +171,10 @@ impl Finding<'_> {
                     .help("Repair its fence device, or add one.")
                     .command("quorate cluster add-fence", None)
             }
+            Finding::FencingUnsafe(risk @ Risk::FlawedSbd { node, flaw }) if !flaw.is_certain() => {
+                row(Watch, Kind::FencingUnsafe, on(node), format!("Fencing may be unsafe: {risk}."))
+                    .help(format!("{}.", risk.advice()))
+            }
             Finding::FencingUnsafe(risk) => {
                 let (level, subject) = match risk {
                     Risk::DaemonsStop { node, .. } | Risk::FlawedSbd { node, .. } => (Act, on(node)),
