@@ -200,6 +200,11 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         .step("  systemd received the D-Bus calls", host, "cat /var/log/lab-systemd.out")
         .has(&["LoadUnit lab-unit.service", "StartUnit lab-unit.service", "Reload"])
         .check();
+    runner
+        .step("  its start is no longer watched", host, "pgrep -f 'systemd-unit watc[h]'")
+        .fails()
+        .within(30)
+        .check();
     runner.step("the process is killed", host, &format!("kill $({find_process})")).check();
     runner
         .step("  the failure is detected, counted and recovered", host, "crm_mon -1 -f")

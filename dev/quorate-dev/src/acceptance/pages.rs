@@ -32,9 +32,13 @@ const RECIPES: &[(&str, &str)] =
     &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
 
 /// Pages whose blocks in the `crm` language must load, in order, into a copy of the CIB.
-/// `tests/machines/manual` runs these services.
-const DEFINITIONS: &[(&str, &str)] =
-    &[page!("configuring-services.md"), page!("postgresql.md"), page!("agents.md")];
+/// `tests/machines/first-cluster` and `manual` run these services.
+const DEFINITIONS: &[(&str, &str)] = &[
+    page!("first-cluster.md"),
+    page!("configuring-services.md"),
+    page!("postgresql.md"),
+    page!("agents.md"),
+];
 
 /// Pages whose commands run in order on the live cluster.
 const PROCEDURES: &[(&str, &str)] = &[page!("maintenance.md"), page!("backup.md")];
@@ -187,11 +191,13 @@ fn recipes(runner: &mut Runner) {
             runner.step(&name, 1, &format!("{copy}; {}", in_lab(&line))).check();
         }
     }
-    let units = "mkdir -p /etc/systemd/system && for unit in shop mailer cache worker; do printf \
+    let units = "mkdir -p /etc/systemd/system && for unit in nginx shop mailer cache worker; do printf \
                  '[Service]\\nExecStart=sleep 1000\\n' >/etc/systemd/system/$unit.service; done";
     runner.step("the examples' systemd units are installed", 1, units).check();
     for (page, text) in DEFINITIONS {
         for (index, block) in definitions(text).enumerate() {
+            // The lab already has a resource of this name.
+            let block = block.replace("group web ", "group site ");
             let load = format!("{copy}; crm configure load update - <<'END'\n{block}END\n");
             let name = format!("{page}: example {} loads", index + 1);
             runner.step(&name, 1, &in_lab(&load)).lacks(&["WARNING", "ERROR"]).check();

@@ -1,9 +1,9 @@
 //! A mock systemd for lab hosts: a D-Bus server that provides only systemd's manager and units.
 //!
 //! `quorate-dev lab-systemd` listens on the system bus socket and implements what the executor uses:
-//! LoadUnit, StartUnit, StopUnit, RestartUnit, Reload, Subscribe, a unit's ActiveState, and the
-//! JobRemoved signal. A unit is a file in `/etc/systemd/system`; starting it runs the first
-//! `ExecStart=` in a shell. Every request is logged to standard output.
+//! LoadUnit, StartUnit, StopUnit, RestartUnit, GetUnitProcesses, Reload, Subscribe, a unit's
+//! ActiveState, and the JobRemoved signal. A unit is a file in `/etc/systemd/system`; starting it
+//! runs the first `ExecStart=` in a shell. Every request is logged to standard output.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Write};
@@ -135,11 +135,26 @@ fn answer(call: &Message, units: &mut Units) -> (Message, Option<Message>) {
         "AddMatch" | "Subscribe" | "Reload" => (returned(vec![]), None),
         // As in systemd, a unit without a file can be loaded, but is never active.
         "LoadUnit" => (returned(vec![Value::Path(format!("{PREFIX}{}", escaped(&arg)))]), None),
-        "Get" => {
+        method @ ("Get" | "GetAll") => {
             let object = call.path.strip_prefix(PREFIX).unwrap_or("").to_owned();
             let unit = unescaped(&object);
             let state = Value::Str(units.state(&unit).to_owned());
-            (returned(vec![Value::Variant(Box::new(state))]), None)
+            let mut value = Value::Variant(Box::new(state));
+            if method == "GetAll" {
+                value = Value::Array(vec![Value::Struct(vec![
+                    Value::Str("ActiveState".into()),
+                    value,
+                ])]);
+            }
+            (returned(vec![value]), None)
+        }
+        "GetUnitProcesses" => {
+            let is_active = units.state(&arg) == "active";
+            let entry = units.running.get(&arg).filter(|_| is_active).map(|process| {
+                let text = || Value::Str(arg.clone());
+                Value::Struct(vec![text(), Value::U32(process.id()), text()])
+            });
+            (returned(vec![Value::Array(Vec::from_iter(entry))]), None)
         }
         "StartUnit" | "StopUnit" | "RestartUnit" if !Units::exists(&arg) => {
             let words = format!("Unit {arg} not found.");
