@@ -139,6 +139,23 @@ fn a_script_is_active_between_start_and_stop() {
 }
 
 #[test]
+fn a_script_whose_only_start_command_failed_counts_as_stopped() {
+    for (start, status, code) in [
+        ("touch typo/up", "", 0),
+        ("touch typo/up 2>&1", "test -e typo/up", 0),
+        // These may have left something behind.
+        ("touch up typo/up", "test -e up", 1),
+        ("touch up && touch typo/up", "test -e typo/up", 1),
+        ("touch up", "test -e typo/up", 1),
+    ] {
+        let node = Node::new("mistyped");
+        let params = [("start", start), ("stop", "rm typo/up"), ("status", status)];
+        node.run("Script", "start", &params);
+        assert_eq!(node.run("Script", "stop", &params), code, "{start}");
+    }
+}
+
+#[test]
 fn the_first_result_of_a_check_counts_at_once() {
     let node = Node::new("first");
     let params = [("command", "test -e ready"), ("fall", "10"), ("rise", "2")];

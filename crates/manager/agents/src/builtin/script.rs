@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{Completion, Shell, has_syntax_error, missing_program};
+use super::shell::{Completion, Shell, has_syntax_error, is_single, missing_program};
 use super::{
     Invalid, Params, failed, guard, instance, record_start, start_file, usage, write_state,
 };
@@ -55,6 +55,9 @@ A resource defined by a start command, a stop command and an optional status com
 </actions>
 </resource-agent>
 "#;
+
+/// The marker's content after a start that was a single command, and failed.
+const NEVER_STARTED: &str = "never started";
 
 /// How the status command reports its result (the parameter `says`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -181,11 +184,17 @@ fn start(params: &Params, marker: &Path) -> i32 {
         (Err(why), _) | (_, Err(why)) => return failed(ocf::NOT_INSTALLED, &why),
     };
     record_start("Script", params);
+    let was_stopped = !marker.exists();
     // Write the marker first: a start that fails halfway still needs a stop.
-    match write_state(marker, "") {
+    let code = match write_state(marker, "") {
         ocf::OK => run_checked(&command, shell(params, marker)),
-        code => code,
+        code => return code,
+    };
+    // Of several commands, an earlier one may have mounted a disk.
+    if code != ocf::OK && was_stopped && is_single(&command) {
+        write_state(marker, NEVER_STARTED);
     }
+    code
 }
 
 fn stop(mut params: Params, marker: &Path) -> i32 {
@@ -195,7 +204,14 @@ fn stop(mut params: Params, marker: &Path) -> i32 {
     if runnable(&params, "stop").is_err() {
         params = Params::load(&start_file("Script")).unwrap_or(params);
     }
+    let never_started = fs::read_to_string(marker).is_ok_and(|it| it == NEVER_STARTED)
+        && status(&params, marker) != Some(true);
     let code = match command(&params, "stop") {
+        // The command only cleans up. It usually has the same typing error as the start.
+        Ok(command) if never_started => {
+            let _ = shell(&params, marker).run(&command, Stdio::inherit);
+            ocf::OK
+        }
         Ok(command) => run_checked(&command, shell(&params, marker)),
         Err(invalid) => failed(ocf::NOT_CONFIGURED, &invalid.why),
     };

@@ -88,6 +88,11 @@ pub(super) fn has_syntax_error(command: &str) -> bool {
     sh_fails("-n", command)
 }
 
+/// Whether a command runs one program and waits for it.
+pub(super) fn is_single(command: &str) -> bool {
+    !command.trim().replace(">&", ">").contains([';', '|', '&', '\n'])
+}
+
 /// The program of a command, if it is not installed and the command runs nothing else.
 pub(super) fn missing_program(command: &str) -> Option<&str> {
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
@@ -102,7 +107,7 @@ pub(super) fn missing_program(command: &str) -> Option<&str> {
         true => !super::probe::is_installed(program),
         false => sh_fails("-s", &format!("command -v -- {program}")),
     };
-    (!command.trim().contains([';', '|', '&', '\n']) && is_missing()).then_some(program)
+    (is_single(command) && is_missing()).then_some(program)
 }
 
 fn cannot_run(command: &str, error: &io::Error) -> String {
