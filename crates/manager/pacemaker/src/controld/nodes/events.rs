@@ -140,7 +140,7 @@ impl Nodes {
     pub fn departed(&mut self, peer: &Peer, local: Circumstances) -> Verdict {
         let node = self.node(peer.id);
         let verdict = match (local.down_action, node.state) {
-            (Some(DownAction::Fencing), _) => return Verdict::AwaitsFencing,
+            (Some(DownAction::Fencing), _) => Verdict::AwaitsFencing,
             (Some(DownAction::Shutdown { .. }), _) if peer.online => {
                 return Verdict::ShutDown { completes: None };
             }

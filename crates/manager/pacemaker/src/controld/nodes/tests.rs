@@ -181,6 +181,20 @@ fn a_departure_that_the_transition_ordered_is_not_a_failure() {
     assert_eq!(verdict(&dc.leave_ring(11)), Some(Verdict::ShutDown { completes: Some(7) }));
 }
 
+/// Otherwise its failed stop stays in the CIB, and the DC fences it after each boot.
+#[test]
+fn a_fenced_node_that_boots_before_the_ring_drops_it_joins_again() {
+    use JoinStep::{Accepted, Acknowledged, Confirmed, Offered};
+    let mut dc = Dc::new(Some(DownAction::Fencing));
+    for step in [Offered, Accepted, Acknowledged, Confirmed] {
+        dc.nodes.join_step(N, step);
+    }
+    dc.controller(10, false);
+    dc.controller(10, true);
+    assert_eq!(dc.nodes.fenced(at(10), N, None), FencingEffect::AlreadyRejoined);
+    assert_eq!(dc.nodes.phase(N), Phase::None);
+}
+
 #[test]
 fn marking_a_node_down_keeps_the_pending_changes_of_other_nodes() {
     let mut dc = Dc::new(None);
