@@ -216,11 +216,17 @@ fn check_uniqueness(
             }
         }
         for names in groups.values() {
-            let mut users: BTreeMap<Vec<Option<&str>>, Vec<&Element>> = BTreeMap::new();
+            let mut users: BTreeMap<Vec<Option<String>>, Vec<&Element>> = BTreeMap::new();
             for one in &all {
                 let given = parameters_of(one, session.cib());
-                let value = |name: &&str| given.iter().find(|(n, _)| n == name).map(|(_, v)| *v);
-                let values: Vec<Option<&str>> = names.iter().map(value).collect();
+                let value = |name: &&str| {
+                    let (_, value) = given.iter().find(|(n, _)| n == name)?;
+                    // This agent takes several spellings of one address.
+                    let address = agents::builtin::address_in(value)
+                        .filter(|_| agent == "ocf:quorate:IPaddr");
+                    Some(address.map_or_else(|| (*value).to_owned(), |it| it.to_string()))
+                };
+                let values: Vec<Option<String>> = names.iter().map(value).collect();
                 if values.iter().any(Option::is_some) {
                     users.entry(values).or_default().push(one);
                 }
@@ -230,8 +236,10 @@ fn check_uniqueness(
                     continue;
                 }
                 let ids: Vec<&str> = users.iter().filter_map(|one| one.id()).collect();
-                let of =
-                    names.iter().zip(&values).filter_map(|(name, value)| Some((name, (*value)?)));
+                let of = names
+                    .iter()
+                    .zip(&values)
+                    .filter_map(|(name, value)| Some((name, value.as_ref()?)));
                 for (name, value) in of {
                     notes.push(Note::Warning(format!(
                         "Resources {} violate uniqueness for parameter \"{name}\": \"{value}\"",

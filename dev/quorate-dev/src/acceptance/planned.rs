@@ -40,6 +40,15 @@ fn apply(runner: &mut Runner) -> io::Result<()> {
     runner.step("  nor does the export", 3, line).has(&["Nothing to change."]).check();
     let line = "quorate apply --check /run/lab/bad.crm; echo status $?";
     runner.step("  --check reports a difference", 1, line).has(&["status 2"]).check();
+    let line = format!(
+        "printf 'primitive %s ocf:quorate:IPaddr params ip=%s\\n' \
+         a 10.9.0.9 b 10.9.0.9/24 | {APPLY} -"
+    );
+    runner
+        .step("  two spellings of one address are refused", 1, &line)
+        .has(&["violate uniqueness"])
+        .fails()
+        .check();
     let line = "quorate apply /run/lab/bad.crm </dev/null";
     runner.step("  a script needs --yes", 1, line).has(&["Add --yes"]).fails().check();
     runner
