@@ -333,7 +333,7 @@ pub fn purge(progress: Progress) -> Result<(), String> {
         return Err("the cluster does not use sbd".into());
     }
     if let Some((node, _)) = reports.iter().find(|(_, it)| it.stays_armed) {
-        return Err(plan::stays_armed(node));
+        return Err(local::why_sbd_must_run(node));
     }
     running.iter().try_for_each(|node| check_restart(node, &reports))?;
     if edit_cib(options::remove)?? {

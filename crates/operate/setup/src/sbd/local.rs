@@ -104,7 +104,15 @@ pub(super) fn failure() -> Option<String> {
 
 /// Fails if the watchdog would reset this host after sbd has stopped.
 pub(crate) fn check_can_stop() -> Result<(), String> {
-    if stays_armed() { Err(super::plan::stays_armed(&machine::node_name())) } else { Ok(()) }
+    if stays_armed() { Err(why_sbd_must_run(&machine::node_name())) } else { Ok(()) }
+}
+
+/// Why sbd must keep feeding the watchdog of `node`.
+pub(super) fn why_sbd_must_run(node: &str) -> String {
+    format!(
+        "the watchdog of {node} cannot be turned off (nowayout), so it would reset the node. Set \
+         nowayout=0 for its driver in /etc/modprobe.d, reboot {node}, and repeat the command"
+    )
 }
 
 fn stays_armed() -> bool {

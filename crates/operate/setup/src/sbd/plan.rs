@@ -8,7 +8,7 @@ use pacemaker_client::sbd::DiskTimeouts;
 use status::problems::Votes;
 use xml::Element;
 
-use super::local::{Header, Report, State};
+use super::local::{Header, Report, State, why_sbd_must_run};
 use super::options;
 use super::settings::Settings;
 
@@ -163,14 +163,6 @@ pub(super) fn check_votes(nodes: usize, votes: Votes, ignores_quorum: bool) -> R
     Ok(())
 }
 
-/// Why sbd must keep feeding the watchdog of `node`.
-pub(super) fn stays_armed(node: &str) -> String {
-    format!(
-        "the watchdog of {node} cannot be turned off (nowayout), so it would reset the node. Set \
-         nowayout=0 for its driver in /etc/modprobe.d, reboot {node}, and repeat the command"
-    )
-}
-
 impl Plan {
     /// `reports` describe `disks`, and are in the order of the restarts.
     pub fn new(
@@ -214,7 +206,7 @@ impl Plan {
         for (node, report) in &nodes {
             let watchdog = report.watchdog.clone().map_err(|why| format!("{node}: {why}"))?;
             if report.stays_armed && watchdog.device != report.settings.watchdog.device {
-                return Err(stays_armed(node));
+                return Err(why_sbd_must_run(node));
             }
             let wanted = Settings { watchdog, ..settings.clone() };
             let is_current = report.state == State::Running && report.settings == wanted;

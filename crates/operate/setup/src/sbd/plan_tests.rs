@@ -135,7 +135,7 @@ fn a_watchdog_that_stays_armed_is_not_replaced() {
     reports[1].1.stays_armed = true;
     assert!(plan(Disks::Keep, &reports, 1000, &cib).is_ok());
     reports[1].1.watchdog = Ok(Watchdog { device: "/dev/watchdog1".into(), driver: None });
-    assert_eq!(plan(Disks::Keep, &reports, 1000, &cib).unwrap_err(), stays_armed("m2"));
+    assert_eq!(plan(Disks::Keep, &reports, 1000, &cib).unwrap_err(), why_sbd_must_run("m2"));
 }
 
 #[test]
