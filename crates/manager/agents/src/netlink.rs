@@ -25,6 +25,8 @@ const HEADER: usize = 16;
 pub enum Operation {
     /// List all objects of this kind.
     List,
+    /// Read one object.
+    Get,
     /// Change or remove an existing object.
     Change,
     /// Create the object, which may already exist.
@@ -43,7 +45,7 @@ impl Message {
     pub fn new(kind: u16, operation: Operation, fixed: &[u8]) -> Message {
         let flags = match operation {
             Operation::List => NLM_F_DUMP,
-            Operation::Change => NLM_F_ACK,
+            Operation::Get | Operation::Change => NLM_F_ACK,
             Operation::Create => NLM_F_ACK | NLM_F_CREATE,
             Operation::CreateNew => NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
         };

@@ -10,6 +10,7 @@ const QUORATE: &str = env!("CARGO_BIN_EXE_quorate");
 const OCF_ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../share/usr/lib/ocf");
 /// Set to the node's folder in the process that is inside the namespaces.
 const INSIDE: &str = "QUORATE_TEST_NODE";
+const INVALID_PARAM: i32 = 2;
 const NOT_CONFIGURED: i32 = 6;
 const NOT_RUNNING: i32 = 7;
 
@@ -277,4 +278,22 @@ fn own_addresses_are_left_alone_and_those_of_other_agents_are_adopted() {
             assert!(actions.iter().all(|action| run(action) == 0) && !node.has(ip), "{ip}");
         }
     }
+}
+
+#[test]
+fn an_address_does_not_divert_the_traffic_to_another_node() {
+    let Some(node) = Node::enter() else { return };
+    let check = |ip, nic, code| {
+        let run = |action| node.run("IPaddr", action, &[("ip", ip), ("nic", nic)]);
+        assert_eq!((run("start"), node.has(ip), run("stop")), (code, code == 0, 0), "{ip} {nic}");
+    };
+    check("10.0.0.100/24", "lo", INVALID_PARAM);
+    check("10.0.0.100/25", "eth1", INVALID_PARAM);
+    check("fd00::100/80", "eth1", INVALID_PARAM);
+    check("10.0.0.100/32", "lo", 0);
+    check("10.0.0.100/24", "eth1", 0);
+    // The other node is now behind a router.
+    assert!(node.sh("ip address del 10.0.0.1/24 dev eth0; ip route add default via 10.1.0.254"));
+    check("10.1.0.100/8", "", INVALID_PARAM);
+    check("10.1.0.100/24", "", 0);
 }

@@ -67,19 +67,20 @@ pub(super) fn main(args: &[String]) -> i32 {
         other => return usage("IPaddr", other),
     }
     let params = Params::of_operation();
+    let own = OwnAddresses::default();
     let done = match action {
         Some("stop") => stop(&params),
         Some("monitor" | "status") => monitor(&params),
-        _ => match validate(&params) {
+        _ => match validate(&params, &own) {
             Err(invalid) => Ok(failed(ocf::NOT_CONFIGURED, &invalid.why)),
-            Ok(settings) if action == Some("start") => start(&settings),
+            Ok(settings) if action == Some("start") => start(&settings, &own),
             Ok(_) => Ok(ocf::OK),
         },
     };
     done.unwrap_or_else(|error| {
         let code = match error.kind() {
             io::ErrorKind::PermissionDenied => ocf::INSUFFICIENT_PRIV,
-            io::ErrorKind::NotFound => ocf::INVALID_PARAM,
+            io::ErrorKind::NotFound | io::ErrorKind::HostUnreachable => ocf::INVALID_PARAM,
             _ => ocf::UNKNOWN_ERROR,
         };
         failed(
@@ -98,9 +99,9 @@ fn is_simulated(address: IpAddr) -> bool {
     paths::is_relocated() && address.is_loopback()
 }
 
-fn validate(params: &Params) -> Result<Settings, Invalid> {
+fn validate(params: &Params, own: &OwnAddresses) -> Result<Settings, Invalid> {
     let settings = Settings::parse(params)?;
-    OwnAddresses::default().check_links(settings.address)?;
+    own.check_links(settings.address)?;
     // The web server validates in a sandbox. Without netlink, a start fails later.
     let present = Rtnetlink::open().and_then(|mut it| it.addresses()).unwrap_or_default();
     check_host(&settings, &present).map(|()| settings)
@@ -215,7 +216,36 @@ fn choose_interface(
     Some((interface.clone(), prefix))
 }
 
-fn start(settings: &Settings) -> io::Result<i32> {
+/// Adds the address, unless the route to its network would replace that to a node. Metrics and
+/// rules decide this too, so the function compares the kernel's answers before and after.
+fn add(
+    socket: &mut Rtnetlink,
+    address: &Address,
+    label: Option<&str>,
+    own: &OwnAddresses,
+) -> io::Result<()> {
+    let covered = own.links().iter().filter(|(link, _)| address.network_has(*link));
+    let before: Vec<_> = covered.filter_map(|it| Some((it, socket.route_to(it.0)?))).collect();
+    match socket.add(address, label) {
+        // Another process added the address first, which is fine.
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Ok(()),
+        other => other?,
+    }
+    for ((link, node), route) in before {
+        if socket.route_to(*link) != Some(route) {
+            socket.remove(address)?;
+            let text = format!(
+                "its network (/{}) would replace the route to {node} ({link}); correct the netmask \
+                 or the parameter `nic`",
+                address.prefix
+            );
+            return Err(io::Error::new(io::ErrorKind::HostUnreachable, text));
+        }
+    }
+    Ok(())
+}
+
+fn start(settings: &Settings, own: &OwnAddresses) -> io::Result<i32> {
     if is_simulated(settings.address) {
         return mark(settings.address).map(|()| ocf::OK);
     }
@@ -241,11 +271,7 @@ fn start(settings: &Settings) -> io::Result<i32> {
             flags: Flags::default(),
         };
         let label = settings.label.as_ref().map(|label| format!("{}:{label}", interface.name));
-        match socket.add(&address, label.as_deref()) {
-            // Another process added the address first, which is fine.
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            other => other?,
-        }
+        add(&mut socket, &address, label.as_deref(), own)?;
     }
     // A full /run must not prevent a failover. The parameters also identify the address.
     let _ = mark(settings.address);

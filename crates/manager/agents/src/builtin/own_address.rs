@@ -33,9 +33,14 @@ pub(super) fn marker(address: IpAddr) -> PathBuf {
 pub struct OwnAddresses(OnceCell<Vec<(IpAddr, String)>>);
 
 impl OwnAddresses {
+    /// The addresses of all links, each with its node's name.
+    pub(super) fn links(&self) -> &[(IpAddr, String)] {
+        self.0.get_or_init(links)
+    }
+
     /// Rejects the address of any node's link.
     pub fn check_links(&self, address: IpAddr) -> Result<(), Invalid> {
-        let link = self.0.get_or_init(links).iter().find(|(it, _)| *it == address.to_canonical());
+        let link = self.links().iter().find(|(it, _)| *it == address.to_canonical());
         link.map_or(Ok(()), |(_, node)| Err(owned_by(node, address)))
     }
 
@@ -56,7 +61,7 @@ fn owned_by(node: &str, address: IpAddr) -> Invalid {
     Invalid { name: "ip", why }
 }
 
-/// The addresses of all links, each with its node's name. A remote node has no `corosync.conf`.
+/// Finds nothing on a remote node, which has no `corosync.conf`.
 fn links() -> Vec<(IpAddr, String)> {
     let conf = corosync_conf::file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let (sender, resolved) = mpsc::channel();

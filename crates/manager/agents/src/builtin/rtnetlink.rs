@@ -1,4 +1,4 @@
-//! Lists, adds and removes IP addresses through rtnetlink.
+//! Lists, adds and removes IP addresses through rtnetlink, and looks up routes.
 //!
 //! Source: rtnetlink(7), `linux/rtnetlink.h`, `linux/if_addr.h`.
 
@@ -12,6 +12,10 @@ const RTM_DELADDR: u16 = 21;
 const RTM_GETADDR: u16 = 22;
 const RTM_NEWLINK: u16 = 16;
 const RTM_GETLINK: u16 = 18;
+const RTM_GETROUTE: u16 = 26;
+const RTA_DST: u16 = 1;
+const RTA_OIF: u16 = 4;
+const RTA_GATEWAY: u16 = 5;
 const IFA_ADDRESS: u16 = 1;
 const IFA_LOCAL: u16 = 2;
 const IFA_LABEL: u16 = 3;
@@ -68,6 +72,13 @@ impl Address {
     }
 }
 
+/// Where the kernel sends the packets for an address.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Route {
+    interface: u32,
+    gateway: Option<IpAddr>,
+}
+
 pub(super) struct Rtnetlink(Netlink);
 
 impl Rtnetlink {
@@ -83,6 +94,23 @@ impl Rtnetlink {
     pub(super) fn addresses(&mut self) -> io::Result<Vec<Address>> {
         let answers = self.0.request(Message::new(RTM_GETADDR, Operation::List, &[0; 8]))?;
         Ok(answers.iter().filter_map(|(kind, body)| address(*kind, body)).collect())
+    }
+
+    /// `None` if the address is unreachable.
+    pub(super) fn route_to(&mut self, address: IpAddr) -> Option<Route> {
+        let (family, bytes) = family_and_bytes(address);
+        // `struct rtmsg` begins with the family.
+        let mut header = [0; 12];
+        header[0] = family;
+        let mut message = Message::new(RTM_GETROUTE, Operation::Get, &header);
+        message.attribute(RTA_DST, &bytes);
+        let (_, body) = self.0.request(message).ok()?.pop()?;
+        let attributes = attributes(body.get(header.len()..)?);
+        let value = |wanted| attributes.iter().find(|(kind, _)| *kind == wanted).map(|it| it.1);
+        Some(Route {
+            interface: u32_at(value(RTA_OIF)?, 0)?,
+            gateway: value(RTA_GATEWAY).and_then(ip),
+        })
     }
 
     pub(super) fn add(&mut self, address: &Address, label: Option<&str>) -> io::Result<()> {
@@ -138,16 +166,20 @@ fn address(kind: u16, body: &[u8]) -> Option<Address> {
     Some(Address { interface: u32_at(body, 4)?, address, flags, prefix: *body.get(1)? })
 }
 
+fn family_and_bytes(address: IpAddr) -> (u8, Vec<u8>) {
+    match address {
+        IpAddr::V4(v4) => (AF_INET, v4.octets().to_vec()),
+        IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),
+    }
+}
+
 fn address_message(
     kind: u16,
     operation: Operation,
     address: &Address,
     label: Option<&str>,
 ) -> Message {
-    let (family, bytes) = match address.address {
-        IpAddr::V4(v4) => (AF_INET, v4.octets().to_vec()),
-        IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),
-    };
+    let (family, bytes) = family_and_bytes(address.address);
     let flags = if family == AF_INET6 { IFA_F_NODAD } else { 0 };
     // `struct ifaddrmsg`: family, prefix length, flags, scope, interface index.
     let [a, b, c, d] = address.interface.to_ne_bytes();
