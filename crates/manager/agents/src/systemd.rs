@@ -30,8 +30,8 @@ pub fn agent_name(unit: &str) -> Option<String> {
 pub fn override_file(unit: &str) -> (PathBuf, String) {
     let path = PathBuf::from(format!("{}/{unit}.d/{}", base::paths::SYSTEMD, unit::DROP_IN));
     let mut text = format!(
-        "[Unit]\nDescription=Cluster Controlled {unit}\n\
-         Before=pacemaker.service pacemaker_remote.service\n"
+        "[Unit]\nDescription=Cluster Controlled {unit}\nBefore={}\n",
+        unit::PACEMAKER_UNITS
     );
     if unit.ends_with(".service") {
         text.push_str("\n[Service]\nRestart=no\n");

@@ -16,6 +16,8 @@
 
 mod log;
 mod service;
+mod shutdown;
+mod stop;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -23,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
-use service::{Incomplete, Properties, Service, number, parts};
+use service::{Properties, Service, number, parts};
 
 /// The exit status for a unit that is being started or stopped.
 pub const PENDING: i32 = 193;
@@ -40,6 +42,8 @@ pub const WATCH_TIME: Duration = Duration::from_secs(2);
 pub(crate) const TIMEOUT_VARIABLE: &str = "OCF_RESKEY_CRM_meta_timeout";
 /// The name of the drop-in of a unit that the cluster has started.
 pub(crate) const DROP_IN: &str = "50-pacemaker.conf";
+/// The units that run an executor.
+pub(crate) const PACEMAKER_UNITS: &str = "pacemaker.service pacemaker_remote.service";
 /// How the exit reason begins for a failed stop that a later probe cannot detect.
 pub(crate) const STOP_COMMAND_FAILED: &str = "ExecStop failed";
 
@@ -58,6 +62,8 @@ const TRIES: u32 = 120;
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// How long to wait for a job's completion signal before polling.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
+/// Shorter for a stop, because each poll also checks for the deadlock of [`shutdown`].
+const STOP_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often to check a unit that has just started, or whose processes have not ended yet.
@@ -245,8 +251,7 @@ impl Systemd<'_> {
             "monitor" | "status" => self.monitor(unit, &path),
             WATCH => self.watch(unit, &path, progress.deadline),
             "start" => self.job("StartUnit", unit, &path),
-            "stop" if is_service(unit) => self.stop_service(unit, &path, progress),
-            "stop" => self.stop_with_triggered(unit, &path, progress),
+            "stop" => self.stop(unit, &path, progress),
             "restart" => self.job("RestartUnit", unit, &path),
             _ => Ok((ocf::UNIMPLEMENTED, String::new())),
         }
@@ -277,60 +282,6 @@ impl Systemd<'_> {
                 _ => return Ok(end),
             }
         }
-    }
-
-    fn stop_service(
-        &mut self,
-        unit: &str,
-        path: &str,
-        progress: &mut Progress,
-    ) -> Result<Exit, CallError> {
-        let current = self.service(unit, path)?;
-        let before = progress.before_stop.entry(unit.to_owned()).or_insert(current);
-        let end = self.job("StopUnit", unit, path)?;
-        if end.0 != ocf::OK {
-            return Ok(end);
-        }
-        loop {
-            let after = self.service(unit, path)?;
-            match after.check_stop(before) {
-                Ok(()) => return Ok(done()),
-                // The process may still end, which saves the node from being fenced.
-                Err(Incomplete::Process(_)) if Instant::now() < progress.deadline => {
-                    std::thread::sleep(CHECK_INTERVAL);
-                }
-                Err(Incomplete::Process(pid)) => return Ok(still_runs(unit, pid)),
-                Err(Incomplete::StopCommand) => {
-                    let why = evidence(unit, &after.properties);
-                    return Ok((
-                        ocf::UNKNOWN_ERROR,
-                        format!("{STOP_COMMAND_FAILED} for {unit}: {why}"),
-                    ));
-                }
-            }
-        }
-    }
-
-    /// Stops a unit and then, for a timer, path or socket, the services that it starts. A service
-    /// that the cluster has started is a resource of its own, and stays.
-    fn stop_with_triggered(
-        &mut self,
-        unit: &str,
-        path: &str,
-        progress: &mut Progress,
-    ) -> Result<Exit, CallError> {
-        let mut end = self.job("StopUnit", unit, path)?;
-        let triggered = self.property(path, "Triggers")?;
-        for service in parts(&triggered).iter().filter_map(Value::text).filter(|it| is_service(it))
-        {
-            let path = self.load(service)?;
-            let drop_ins = self.property(&path, "DropInPaths")?;
-            let mut drop_ins = parts(&drop_ins).iter().filter_map(Value::text);
-            if end.0 == ocf::OK && !drop_ins.any(|it| it.ends_with(DROP_IN)) {
-                end = self.stop_service(service, &path, progress)?;
-            }
-        }
-        Ok(end)
     }
 
     fn state(&mut self, path: &str) -> Result<Exit, CallError> {
@@ -373,22 +324,12 @@ impl Systemd<'_> {
             }
             Err(error) => return Err(error),
         };
-        let result = loop {
-            if let Some(result) = self.wait_for_job(&job) {
-                break result;
-            }
-            self.bus = (self.connect)()?;
-            self.subscribe()?;
-            if !self.has_job(&job, path)? {
-                break "unknown after a D-Bus reconnection".to_owned();
-            }
-        };
+        let result = self.finish_job(&job, unit, path, is_stop)?;
         if result == "timeout" {
             let reason =
                 format!("the systemd job for {unit} timed out; see `journalctl -u {unit}`");
             return Ok((TIMED_OUT, reason));
         }
-        self.bus.set_timeout(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
@@ -400,10 +341,37 @@ impl Systemd<'_> {
         })
     }
 
-    /// Waits for a job's result; `None` after `POLL_INTERVAL` or if the bus disconnects.
-    fn wait_for_job(&mut self, job: &str) -> Option<String> {
-        let until = Instant::now() + POLL_INTERVAL;
-        self.bus.set_timeout(POLL_INTERVAL).ok()?;
+    /// Waits for a job to end, and returns its result.
+    fn finish_job(
+        &mut self,
+        job: &str,
+        unit: &str,
+        path: &str,
+        is_stop: bool,
+    ) -> Result<String, CallError> {
+        let interval = if is_stop { STOP_POLL_INTERVAL } else { POLL_INTERVAL };
+        let result = loop {
+            if let Some(result) = self.wait_for_job(job, interval) {
+                break result;
+            }
+            self.bus = (self.connect)()?;
+            self.subscribe()?;
+            let Some((id, _)) = self.job_of(path)?.filter(|(_, current)| current == job) else {
+                break "unknown after a D-Bus reconnection".to_owned();
+            };
+            if is_stop {
+                // This fails if a job ends meanwhile. The next poll tries again.
+                let _ = self.unblock_stop(unit, id);
+            }
+        };
+        self.bus.set_timeout(REPLY_TIMEOUT)?;
+        Ok(result)
+    }
+
+    /// Waits for a job's result; `None` after `interval` or if the bus disconnects.
+    fn wait_for_job(&mut self, job: &str, interval: Duration) -> Option<String> {
+        let until = Instant::now() + interval;
+        self.bus.set_timeout(interval).ok()?;
         while Instant::now() < until {
             let signal = self.bus.signal().ok()?;
             // JobRemoved(id, job, unit, result)
@@ -419,17 +387,13 @@ impl Systemd<'_> {
         None
     }
 
-    /// Whether a unit still has this job.
-    fn has_job(&mut self, job: &str, path: &str) -> Result<bool, CallError> {
-        // The property `Job` is a variant that holds (job id, job path).
-        let Value::Variant(now) = self.property(path, "Job")? else { return Ok(false) };
-        let Value::Struct(parts) = *now else { return Ok(false) };
-        Ok(parts.get(1).and_then(Value::text) == Some(job))
+    /// The id and the path of a unit's job.
+    fn job_of(&mut self, path: &str) -> Result<Option<(u32, String)>, CallError> {
+        Ok(match parts(&self.property(path, "Job")?) {
+            [Value::U32(id @ 1..), job] => job.text().map(|job| (*id, job.to_owned())),
+            _ => None,
+        })
     }
-}
-
-fn is_service(unit: &str) -> bool {
-    unit.ends_with(".service")
 }
 
 /// systemd's result for the unit, and what the unit has logged last since its start.

@@ -44,6 +44,10 @@ impl Properties {
         self.get(name).and_then(Value::text).unwrap_or_default()
     }
 
+    pub(super) fn texts(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.get(name).into_iter().flat_map(parts).filter_map(Value::text)
+    }
+
     pub(super) fn number(&self, name: &str) -> u64 {
         self.get(name).and_then(number).unwrap_or(0)
     }

@@ -1,0 +1,44 @@
+//! Ends a deadlock at the host's shutdown. systemd stops sockets, paths, mounts and early services
+//! after Pacemaker, while Pacemaker waits for their stops. The timeout would get the node fenced.
+
+use std::collections::BTreeSet;
+
+use dbus::{CallError, Value};
+
+use super::service::{number, parts};
+use super::{MANAGER, OBJECT, PACEMAKER_UNITS, SYSTEMD, Systemd};
+
+impl Systemd<'_> {
+    /// Lets a stop job run if all the jobs before it wait for Pacemaker's stop. Other jobs, such as
+    /// the stops of a mount's users, still come first.
+    pub(super) fn unblock_stop(&mut self, unit: &str, job: u32) -> Result<(), CallError> {
+        let earlier = self.ordered_jobs("GetJobBefore", job)?;
+        if !earlier.is_empty() && earlier.is_subset(&self.jobs_from_pacemaker()?) {
+            // systemd merges this request into the job.
+            self.manager("StopUnit", &[unit, "ignore-dependencies"])?;
+        }
+        Ok(())
+    }
+
+    /// Pacemaker's job, and all that cannot run before it has ended.
+    fn jobs_from_pacemaker(&mut self) -> Result<BTreeSet<u32>, CallError> {
+        let (mut found, mut pending) = (BTreeSet::new(), Vec::new());
+        for unit in PACEMAKER_UNITS.split(' ') {
+            let path = self.load(unit)?;
+            pending.extend(self.job_of(&path)?.map(|(id, _)| id));
+        }
+        while let Some(job) = pending.pop() {
+            if found.insert(job) {
+                pending.extend(self.ordered_jobs("GetJobAfter", job)?);
+            }
+        }
+        Ok(found)
+    }
+
+    fn ordered_jobs(&mut self, method: &str, job: u32) -> Result<BTreeSet<u32>, CallError> {
+        let list = self.bus.call(SYSTEMD, OBJECT, Some(MANAGER), method, &[Value::U32(job)])?;
+        // Each entry begins with the job's id.
+        let ids = list.iter().flat_map(parts).filter_map(|it| number(parts(it).first()?));
+        Ok(ids.filter_map(|id| id.try_into().ok()).collect())
+    }
+}
