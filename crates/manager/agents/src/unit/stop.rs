@@ -81,8 +81,8 @@ impl Systemd<'_> {
         for (index, unit) in units.iter().enumerate() {
             let mut end = if index == 0 {
                 self.job("StopUnit", &unit.name, &unit.path)?
-            } else if self.wait_for_part(unit)? {
-                done()
+            } else if let Some(end) = self.wait_for_part(unit)? {
+                end
             } else {
                 continue;
             };
@@ -96,12 +96,21 @@ impl Systemd<'_> {
         Ok(done())
     }
 
-    /// Returns whether systemd has stopped the part. It leaves the parts of a missing unit alone.
-    fn wait_for_part(&mut self, part: &Unit) -> Result<bool, CallError> {
+    /// `None` if the part is active without a failed stop: systemd leaves the parts of a missing
+    /// unit alone, and a trigger may start a part again.
+    fn wait_for_part(&mut self, part: &Unit) -> Result<Option<Exit>, CallError> {
         if let Some((_, job)) = self.job_of(&part.path)? {
             self.finish_job(&job, &part.name, &part.path, true)?;
         }
-        Ok(self.state(&part.path)?.0 != ocf::OK)
+        if self.state(&part.path)?.0 != ocf::OK {
+            return Ok(Some(done()));
+        }
+        // A busy mount stays active.
+        let properties = self.properties(&part.path)?;
+        Ok(properties.failure().map(|_| {
+            let why = evidence(&part.name, &properties);
+            (ocf::UNKNOWN_ERROR, format!("{} is still active after its stop: {why}", part.name))
+        }))
     }
 
     fn confirm_stop(
