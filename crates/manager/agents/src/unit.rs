@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
-use service::{Properties, Service, number, parts};
+use service::{Properties, Service, elements, number};
 
 /// The exit status for a unit that is being started or stopped.
 pub const PENDING: i32 = 193;
@@ -225,7 +225,8 @@ impl Systemd<'_> {
             list => list?,
         };
         // Each entry is (control group, process id, command line).
-        let processes = list.iter().flat_map(parts).filter_map(|it| number(parts(it).get(1)?));
+        let processes =
+            list.iter().flat_map(elements).filter_map(|it| number(elements(it).get(1)?));
         Ok(Service { processes: processes.collect(), properties: self.properties(path)? })
     }
 
@@ -389,7 +390,7 @@ impl Systemd<'_> {
 
     /// The id and the path of a unit's job.
     fn job_of(&mut self, path: &str) -> Result<Option<(u32, String)>, CallError> {
-        Ok(match parts(&self.property(path, "Job")?) {
+        Ok(match elements(&self.property(path, "Job")?) {
             [Value::U32(id @ 1..), job] => job.text().map(|job| (*id, job.to_owned())),
             _ => None,
         })

@@ -12,10 +12,10 @@ use dbus::Value;
 pub(super) struct Properties(pub(super) Vec<Value>);
 
 /// The elements of an array or structure.
-pub(super) fn parts(value: &Value) -> &[Value] {
+pub(super) fn elements(value: &Value) -> &[Value] {
     match value {
-        Value::Array(parts) | Value::Struct(parts) => parts,
-        Value::Variant(inner) => parts(inner),
+        Value::Array(elements) | Value::Struct(elements) => elements,
+        Value::Variant(inner) => elements(inner),
         _ => &[],
     }
 }
@@ -34,7 +34,7 @@ const EXITED: u64 = 1;
 
 impl Properties {
     fn get(&self, name: &str) -> Option<&Value> {
-        self.0.iter().flat_map(parts).find_map(|entry| match parts(entry) {
+        self.0.iter().flat_map(elements).find_map(|entry| match elements(entry) {
             [key, value] if key.text() == Some(name) => Some(value),
             _ => None,
         })
@@ -45,7 +45,7 @@ impl Properties {
     }
 
     pub(super) fn texts(&self, name: &str) -> impl Iterator<Item = &str> {
-        self.get(name).into_iter().flat_map(parts).filter_map(Value::text)
+        self.get(name).into_iter().flat_map(elements).filter_map(Value::text)
     }
 
     pub(super) fn number(&self, name: &str) -> u64 {
@@ -64,7 +64,7 @@ impl Properties {
 
     /// Whether every `ExecStop` command is known to have succeeded, or may fail (prefix `-`).
     fn have_stop_commands_succeeded(&self) -> bool {
-        self.get("ExecStop").into_iter().flat_map(parts).all(|command| match parts(command) {
+        self.get("ExecStop").into_iter().flat_map(elements).all(|command| match elements(command) {
             [_, _, may_fail, .., code, status] => {
                 number(may_fail) == Some(1)
                     || (number(code), number(status)) == (Some(EXITED), Some(0))

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use dbus::{CallError, Value};
 
-use super::service::{number, parts};
+use super::service::{elements, number};
 use super::{MANAGER, OBJECT, PACEMAKER_UNITS, SYSTEMD, Systemd};
 
 impl Systemd<'_> {
@@ -38,7 +38,7 @@ impl Systemd<'_> {
     fn ordered_jobs(&mut self, method: &str, job: u32) -> Result<BTreeSet<u32>, CallError> {
         let list = self.bus.call(SYSTEMD, OBJECT, Some(MANAGER), method, &[Value::U32(job)])?;
         // Each entry begins with the job's id.
-        let ids = list.iter().flat_map(parts).filter_map(|it| number(parts(it).first()?));
+        let ids = list.iter().flat_map(elements).filter_map(|it| number(elements(it).first()?));
         Ok(ids.filter_map(|id| id.try_into().ok()).collect())
     }
 }

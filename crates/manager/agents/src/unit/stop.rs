@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use dbus::{CallError, Value};
 
-use super::service::{Incomplete, Service, parts};
+use super::service::{Incomplete, Service, elements};
 use super::{
     CHECK_INTERVAL, DROP_IN, Exit, Progress, STOP_COMMAND_FAILED, Systemd, done, evidence,
     still_runs,
@@ -53,7 +53,7 @@ impl Systemd<'_> {
         for name in relations.iter().flat_map(|it| properties.texts(it)) {
             let path = self.load(name)?;
             let drop_ins = self.property(&path, "DropInPaths")?;
-            if !parts(&drop_ins).iter().filter_map(Value::text).any(|it| it.ends_with(DROP_IN)) {
+            if !elements(&drop_ins).iter().filter_map(Value::text).any(|it| it.ends_with(DROP_IN)) {
                 found.push(Unit { name: name.to_owned(), path });
             }
         }
