@@ -111,12 +111,18 @@ pub(crate) fn preview(
     op: Option<Op>,
     command: impl FnOnce(&CibLocation) -> i32,
 ) -> i32 {
-    let dry_run = match DryRun::begin(&CibLocation::from_environment()) {
+    let location = CibLocation::from_environment();
+    let dry_run = match DryRun::begin(&location) {
         Ok(dry_run) => dry_run,
         Err(rc) => {
+            let remedy = match location.file {
+                Some(_) => {
+                    "Check CIB_file, and that CIB_shadow_dir or else TMPDIR names a writable folder"
+                }
+                None => "Run this as root on a node where the cluster is running",
+            };
             eprintln!(
-                "{name}: cannot make a copy of the configuration for {OPTION}: {rc}. Run this as \
-                 root on a node where the cluster is running"
+                "{name}: cannot make a copy of the configuration for {OPTION}: {rc}. {remedy}"
             );
             return rc.exit().code();
         }

@@ -1,13 +1,14 @@
 //! Dry runs for `--plan`: the command works on a temporary shadow CIB, which is then compared with
 //! the original.
 
-use std::fs::{DirBuilder, OpenOptions};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{DirBuilder, OpenOptions, Permissions};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::{io, process};
 
 use cib::ResultCode;
+use tempfile::TempDir;
 use xml::Element;
 
 use crate::file_cib;
@@ -29,6 +30,7 @@ pub struct DryRun {
     is_live: bool,
     file: PathBuf,
     location: CibLocation,
+    _folder: Option<TempDir>,
 }
 
 /// The CIB before and after a dry run.
@@ -46,11 +48,17 @@ impl DryRun {
         let before = source.document()?;
         let serial = NEXT_SERIAL.fetch_add(1, Ordering::Relaxed);
         let name = format!("{PREFIX}{}-{serial}", process::id());
+        let mut location = location.with_shadow(Some(&name));
+        // The host of a file need not be a node, so the cluster's folder may be missing or read-only.
+        let is_apart = location.file.is_some() && location.shadow_dir.is_none();
+        let folder = is_apart.then(private_folder).and_then(Result::ok);
+        if let Some(folder) = &folder {
+            location.shadow_dir = Some(folder.path().to_owned());
+        }
         let file = location.shadow_file(&name);
         make_private(&file).map_err(|error| ResultCode::of_io(&error))?;
         file_cib::save(&file, &before)?;
-        let location = location.with_shadow(Some(&name));
-        Ok(DryRun { before, is_live: source.is_live(), file, location })
+        Ok(DryRun { before, is_live: source.is_live(), file, location, _folder: folder })
     }
 
     /// The copy, for the command to work on.
@@ -64,6 +72,10 @@ impl DryRun {
         let after = copy.document()?;
         Ok(Outcome { before: self.before.clone(), after, is_live: self.is_live })
     }
+}
+
+fn private_folder() -> io::Result<TempDir> {
+    tempfile::Builder::new().prefix("quorate-").permissions(Permissions::from_mode(0o700)).tempdir()
 }
 
 /// Creates an empty file that only its owner can read, because a CIB can contain passwords.
@@ -88,8 +100,6 @@ impl Drop for DryRun {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
 
     #[test]
