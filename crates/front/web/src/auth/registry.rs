@@ -176,7 +176,8 @@ pub fn add(
             expires,
             user,
             listed_in,
-            issued: now.as_second(),
+            // During a change of the membership, the write takes longer than `UNLISTED_MAX_S`.
+            issued: Timestamp::now().as_second(),
         }),
         info,
     })
