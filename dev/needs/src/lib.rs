@@ -1,6 +1,7 @@
-//! Checks for test prerequisites: the conformance cases, programs and libraries.
+//! Checks for test prerequisites: the conformance cases, programs and libraries. Also waits for
+//! conditions.
 //!
-//! If one is missing, the test returns early and prints a line to stderr that `make test` counts:
+//! If a prerequisite is missing, the test returns early and prints a line that `make test` counts:
 //!
 //! ```text
 //! SKIPPED: the_name_of_the_test: no program xmllint
@@ -9,6 +10,23 @@
 use std::fmt::Display;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// How long a test may wait for anything. It is reached only if the test fails.
+pub const DEADLINE: Duration = Duration::from_secs(120);
+
+/// Whether `is_true` becomes true before the [`DEADLINE`].
+#[must_use]
+pub fn eventually(mut is_true: impl FnMut() -> bool) -> bool {
+    let begun = Instant::now();
+    while !is_true() {
+        if begun.elapsed() > DEADLINE {
+            return false;
+        }
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    true
+}
 
 /// Returns `is_there`. If it is false, reports the test as skipped because `what` is missing.
 #[must_use = "a test without what it needs has to return"]
@@ -27,6 +45,24 @@ pub fn check(is_there: bool, what: impl Display) -> bool {
 #[must_use = "a test without what it needs has to return"]
 pub fn program(name: &str) -> bool {
     check(is_in_path(name), format_args!("program {name}"))
+}
+
+/// Runs the calling test again without the `QUORATE_ROOT` of `dev/isolate`. Only for a test that uses
+/// no file and no socket.
+///
+/// # Panics
+/// The test fails.
+pub fn standard_paths(test: impl FnOnce()) {
+    if std::env::var_os("QUORATE_ROOT").is_none() {
+        return test();
+    }
+    let output = std::process::Command::new(std::env::current_exe().expect("it has an executable"))
+        .args(["--exact", std::thread::current().name().expect("a test names its thread")])
+        .env_remove("QUORATE_ROOT")
+        .output()
+        .expect("the test starts");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && text.contains(" 1 passed"), "{text}");
 }
 
 fn is_in_path(name: &str) -> bool {

@@ -327,14 +327,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn tests_do_not_use_the_paths_of_this_machine() {
+        assert!(is_relocated(), "run the tests with cargo, or through dev/isolate");
+        assert!(ALL.iter().all(|place| place.path().starts_with(root())));
+    }
+
+    #[test]
     fn default_paths_are_standard() {
-        assert_eq!(&*COROSYNC_CONF, "/etc/corosync/corosync.conf");
-        assert_eq!(CIB.path(), Path::new("/var/lib/pacemaker/cib"));
-        assert_eq!(format!("{DETAIL_LOG}"), "/var/log/pacemaker/pacemaker.log");
-        assert_eq!((root(), is_relocated()), (Path::new("/"), false));
-        let kernel = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-        assert_eq!(host_name(), kernel.trim());
-        assert_eq!(resolve("/var/log/x"), Path::new("/var/log/x"));
+        needs::standard_paths(|| {
+            assert_eq!(&*COROSYNC_CONF, "/etc/corosync/corosync.conf");
+            assert_eq!(CIB.path(), Path::new("/var/lib/pacemaker/cib"));
+            assert_eq!(format!("{DETAIL_LOG}"), "/var/log/pacemaker/pacemaker.log");
+            assert_eq!((root(), is_relocated()), (Path::new("/"), false));
+            let kernel = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
+            assert_eq!(host_name(), kernel.trim());
+            assert_eq!(resolve("/var/log/x"), Path::new("/var/log/x"));
+        });
     }
 
     #[test]

@@ -178,7 +178,7 @@ mod tests {
         .unwrap();
         let mut session = Session::new(cib.clone());
         let messages = trace(&mut session, "a", &[]).unwrap().unwrap();
-        assert_eq!(messages[0], "Trace for a is written to /var/lib/heartbeat/trace_ra/D");
+        assert_eq!(messages[0], format!("Trace for a is written to {AGENT_TRACES}/D"));
         let text = session.cib().to_text();
         assert_eq!(text.matches("name=\"trace_ra\" value=\"1\"").count(), 3, "{text}");
         trace(&mut session, "b", &["start", "/tmp/x"]).unwrap().unwrap();

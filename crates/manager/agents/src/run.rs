@@ -273,41 +273,43 @@ mod tests {
 
     #[test]
     fn output_and_end_are_collected() {
-        let ran = command(&shell("echo out; echo err >&2; exit 7"), Duration::from_secs(10));
+        let ran = command(&shell("echo out; echo err >&2; exit 7"), needs::DEADLINE);
         assert_eq!(ran.ended, Ended::Exited(7));
         assert_eq!((ran.stdout.as_str(), ran.stderr.as_str()), ("out\n", "err\n"));
-        let killed = command(&shell("kill -9 $$"), Duration::from_secs(10));
+        let killed = command(&shell("kill -9 $$"), needs::DEADLINE);
         assert_eq!(killed.ended, Ended::Signaled(9));
-        let missing = command(&Command::new("/no/such", &[]), Duration::from_secs(1));
+        let missing = command(&Command::new("/no/such", &[]), needs::DEADLINE);
         assert_eq!(missing.ended, Ended::StartFailed { path: "/no/such".into(), errno: 2 });
+    }
+
+    fn is_alive(pid: &str) -> bool {
+        fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| !stat.contains(") Z "))
     }
 
     #[test]
     fn a_slow_agent_is_killed_with_its_children() {
-        let started = Instant::now();
-        let ran = command(&shell("sleep 30 & echo $!; sleep 30"), Duration::from_millis(300));
-        assert_eq!(ran.ended, Ended::TimedOut);
-        assert!(started.elapsed() < Duration::from_secs(5));
-        let child = ran.stdout.trim();
-        std::thread::sleep(Duration::from_millis(100));
-        let stat = fs::read_to_string(format!("/proc/{child}/stat")).unwrap_or_default();
-        assert!(stat.is_empty() || stat.contains(") Z "), "{stat}");
+        // The timeout grows until the agent has had the time to start its child.
+        let agent = shell("sleep 600 & echo $!; sleep 300; echo survived");
+        let mut runs = (0..8).map(|n| command(&agent, Duration::from_millis(300 << n)));
+        let ran = runs.find(|ran| !ran.stdout.is_empty()).unwrap();
+        assert_eq!((&ran.ended, ran.stdout.lines().count()), (&Ended::TimedOut, 1));
+        assert!(needs::eventually(|| !is_alive(ran.stdout.trim())));
     }
 
     #[test]
     fn a_daemon_that_keeps_the_pipe_open_does_not_delay_the_result() {
-        let started = Instant::now();
-        let ran = command(&shell("sleep 20 & exit 0"), Duration::from_secs(30));
+        let ran = command(&shell("sleep 300 & echo $!"), Duration::from_secs(600));
         assert_eq!(ran.ended, Ended::Exited(0));
-        assert!(started.elapsed() < Duration::from_secs(5));
+        assert!(is_alive(ran.stdout.trim()));
+        command(&shell(&format!("kill {}", ran.stdout)), needs::DEADLINE);
     }
 
     #[test]
     fn standard_input_is_fed_and_floods_are_bounded() {
         let mut cat = Command::new("/bin/cat", &[]);
         cat.stdin = Some(b"action=metadata\n".to_vec());
-        assert_eq!(command(&cat, Duration::from_secs(5)).stdout, "action=metadata\n");
-        let flood = command(&shell("head -c 3000000 /dev/zero"), Duration::from_secs(20));
+        assert_eq!(command(&cat, needs::DEADLINE).stdout, "action=metadata\n");
+        let flood = command(&shell("head -c 3000000 /dev/zero"), needs::DEADLINE);
         assert_eq!(flood.ended, Ended::Exited(0));
         assert_eq!(flood.stdout.len(), 1 << 20);
     }

@@ -109,7 +109,6 @@ fn with_fork(command: &Command) -> io::Result<Started> {
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt;
-    use std::time::Duration;
 
     use super::*;
     use crate::exit_status::Ended;
@@ -123,7 +122,7 @@ mod tests {
             let script = "grep -h -e SigBlk -e SigIgn /proc/self/status; cut -d' ' -f5 /proc/$$/stat; echo $$";
             let mut command = Command::new("/bin/sh", &["-c", script]);
             command.env = vec![("PATH".into(), "/usr/bin:/bin".into())];
-            run(&command, Duration::from_secs(20)).stdout
+            run(&command, needs::DEADLINE).stdout
         });
         let printed = printed.join().unwrap();
         let lines: Vec<&str> = printed.lines().map(str::trim).collect();
@@ -150,14 +149,14 @@ mod tests {
         let mut command = Command::new(&path, &["a"]);
         command.env = vec![("colour".into(), "red".into()), ("colour".into(), "blue".into())];
         command.stdin = Some(b"input".to_vec());
-        let finished = run(&command, Duration::from_secs(20));
+        let finished = run(&command, needs::DEADLINE);
         std::fs::remove_file(&path).unwrap();
         assert_eq!((finished.ended, finished.stdout.as_str()), (Ended::Exited(7), "a blue\ninput"));
     }
 
     #[test]
     fn a_missing_program_is_an_error() {
-        let finished = run(&Command::new("/no/such", &[]), Duration::from_secs(20));
+        let finished = run(&Command::new("/no/such", &[]), needs::DEADLINE);
         let errno = Errno::ENOENT as i32;
         assert_eq!(finished.ended, Ended::StartFailed { path: "/no/such".into(), errno });
     }

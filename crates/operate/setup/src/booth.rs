@@ -252,7 +252,7 @@ mod tests {
         let text = conf(&sites, arbitrator, &["T1".into(), "T2".into()]);
         let (_, entries) = text.split_once('\n').unwrap();
         assert_eq!(
-            entries,
+            entries.replace(&*base::paths::BOOTH_KEY, "/etc/booth/authkey"),
             "transport=\"UDP\"\nport=\"9929\"\narbitrator=\"10.3.0.9\"\nsite=\"10.1.0.9\"\n\
              site=\"10.2.0.9\"\nauthfile=\"/etc/booth/authkey\"\nticket=\"T1\"\nexpire=\"600\"\n\
              ticket=\"T2\"\nexpire=\"600\"\n"

@@ -40,37 +40,40 @@ fn joined(joiner: &JoinRequest, from: &str) -> Result<String, LayoutError> {
 
 #[test]
 fn every_network_is_a_link_and_the_default_route_comes_first() {
-    let all = [
-        local("lo", "127.0.0.1", "255.0.0.0"),
-        local("docker0", "172.17.0.1", "255.255.0.0"),
-        local("eth1", "10.1.0.1", MASK),
-        local("eth0", "10.0.0.1", MASK),
-        local("eth0", "10.0.0.9", MASK),
-        local("eth2", "10.1.0.7", MASK),
-        local("eth3", "169.254.3.4", "255.255.0.0"),
-        local("eth0", "2001:db8::1", "ffff:ffff:ffff:ffff::"),
-        LocalAddress { is_up: false, ..local("eth4", "10.4.0.1", MASK) },
-    ];
-    let is_host_only = |name: &str| name == "docker0";
-    let found = |all: &[LocalAddress], first| {
-        links(all, &is_host_only, first, false)
-            .iter()
-            .map(|link| link.ip.to_string())
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(found(&all, Some("eth0")), ["10.0.0.1", "10.1.0.1"]);
-    assert_eq!(found(&all, None), ["10.1.0.1", "10.0.0.1"]);
-    assert_eq!(found(&all[7..], None), ["2001:db8::1"]);
-    assert!(found(&all[..2], None).is_empty());
-    let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
-    let named = named_links(&words(&["eth0", "10.1.0.7"]), &all, true).unwrap();
-    assert_eq!([named[0].ip, named[1].ip], ips(&["2001:db8::1", "10.1.0.7"])[..]);
-    let error = named_links(&words(&["eth9"]), &all[..3], false).unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "eth9 is not an address or interface of this host; available: 172.17.0.1 (docker0), \
+    needs::standard_paths(|| {
+        let all = [
+            local("lo", "127.0.0.1", "255.0.0.0"),
+            local("docker0", "172.17.0.1", "255.255.0.0"),
+            local("eth1", "10.1.0.1", MASK),
+            local("eth0", "10.0.0.1", MASK),
+            local("eth0", "10.0.0.9", MASK),
+            local("eth2", "10.1.0.7", MASK),
+            local("eth3", "169.254.3.4", "255.255.0.0"),
+            local("eth0", "2001:db8::1", "ffff:ffff:ffff:ffff::"),
+            LocalAddress { is_up: false, ..local("eth4", "10.4.0.1", MASK) },
+        ];
+        let is_host_only = |name: &str| name == "docker0";
+        let found = |all: &[LocalAddress], first| {
+            links(all, &is_host_only, first, false)
+                .iter()
+                .map(|link| link.ip.to_string())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(found(&all, Some("eth0")), ["10.0.0.1", "10.1.0.1"]);
+        assert_eq!(found(&all, None), ["10.1.0.1", "10.0.0.1"]);
+        assert_eq!(found(&all[7..], None), ["2001:db8::1"]);
+        assert!(found(&all[..2], None).is_empty());
+        let words =
+            |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
+        let named = named_links(&words(&["eth0", "10.1.0.7"]), &all, true).unwrap();
+        assert_eq!([named[0].ip, named[1].ip], ips(&["2001:db8::1", "10.1.0.7"])[..]);
+        let error = named_links(&words(&["eth9"]), &all[..3], false).unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "eth9 is not an address or interface of this host; available: 172.17.0.1 (docker0), \
          10.1.0.1 (eth1)"
-    );
+        );
+    });
 }
 
 #[test]

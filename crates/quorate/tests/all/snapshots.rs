@@ -32,6 +32,8 @@ fn replay(session: &str) -> String {
             .args(["-c", &format!("exec 2>&1; {line}")])
             .current_dir(&work)
             .env_clear()
+            .env(base::paths::ROOT_VARIABLE, base::paths::root())
+            .env("TMPDIR", std::env::temp_dir())
             .env("PATH", format!("{}:/usr/bin:/bin", bin.display()))
             .env("OCF_ROOT", format!("{REPOSITORY}/share/usr/lib/ocf"))
             .envs([("HOME", &work), ("CIB_shadow_dir", &work)])

@@ -310,10 +310,7 @@ fn the_status_file_says_when_the_cluster_is_gone() {
             .spawn()
             .unwrap();
         let shows = |text: &str| {
-            (0..1200).any(|_| {
-                std::thread::sleep(std::time::Duration::from_millis(50));
-                std::fs::read_to_string(&page).unwrap().contains(text)
-            })
+            needs::eventually(|| std::fs::read_to_string(&page).unwrap().contains(text))
         };
         let showed_loss = shows("Not connected to the cluster");
         std::fs::rename(&aside, &file).unwrap();
@@ -322,4 +319,17 @@ fn the_status_file_says_when_the_cluster_is_gone() {
         monitor.wait().unwrap();
         assert!(showed_node && showed_loss, "{format}");
     }
+}
+
+#[test]
+fn a_plan_for_a_file_needs_no_folder_of_the_cluster() {
+    let root = tempfile::tempdir().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
+        .args(["crm_attribute", "--plan", "-n", "batch-limit", "-v", "3"])
+        .env("CIB_file", cib("plan-folder", "3.16.1", "", ""))
+        .envs(["QUORATE_ROOT", "HOME", "TMPDIR"].map(|name| (name, root.path())))
+        .output()
+        .unwrap();
+    assert!(String::from_utf8_lossy(&output.stdout).contains("batch-limit"), "{output:?}");
+    assert_eq!(std::fs::read_dir(&root).unwrap().count(), 0);
 }

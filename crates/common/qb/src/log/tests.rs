@@ -145,7 +145,7 @@ fn a_pipe_without_a_reader_does_not_block() {
         }
         done.send(()).unwrap();
     });
-    let end = is_done.recv_timeout(Duration::from_secs(20));
+    let end = is_done.recv_timeout(needs::DEADLINE);
     std::fs::remove_file(&path).unwrap();
     assert_eq!(end, Ok(()));
 }
@@ -170,7 +170,7 @@ fn pacemakers_environment_is_understood() {
     ]);
     let other = Config::pacemaker_daemon("pacemaker-based", 0, None, &env);
     assert_eq!(other.targets.syslog, None);
-    assert_eq!(other.targets.file, Some((PathBuf::from("/x"), Priority::Debug)));
+    assert_eq!(other.targets.file, Some((base::paths::resolve("/x"), Priority::Debug)));
     assert_eq!(other.targets.stderr, Some(Priority::Debug));
     assert_eq!(other.file_mode, 0o640);
 }

@@ -46,7 +46,8 @@ fn links_over(
     let slowdown = if carrier == Carrier::Sctp { 10 } else { 1 };
     let heartbeat = Heartbeat {
         interval: Duration::from_millis(10) * slowdown,
-        timeout: Duration::from_millis(500) * slowdown,
+        // No test waits this long, so a link that goes down has not timed out.
+        timeout: 2 * needs::DEADLINE,
         precision: 100,
         pong_count: 2,
     };
@@ -69,8 +70,7 @@ fn run(
     done: impl Fn(&Knet, &Knet, &[Vec<u8>]) -> bool,
 ) -> Vec<Vec<u8>> {
     let mut got = Vec::new();
-    let seconds = if one.sctp.is_some() { 60 } else { 5 };
-    let end = now() + Duration::from_secs(seconds);
+    let end = now() + needs::DEADLINE;
     while !done(one, two, &got) {
         assert!(now() < end, "{:?}", one.core().links().collect::<Vec<_>>());
         for knet in [&mut *one, &mut *two] {
@@ -123,9 +123,7 @@ fn a_closed_port_takes_the_link_down_at_once() {
     let (mut one, mut two) = (node(1, 2, 1, 45_515), node(2, 1, 1, 45_515));
     run(&mut one, &mut two, |one, two, _| one.core().is_reachable(2) && two.core().is_reachable(1));
     two.links.clear();
-    let gone = now();
     run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-    assert!(now().since(gone) < Duration::from_millis(400), "before the pong timeout");
 }
 
 #[test]
@@ -180,7 +178,7 @@ fn nozzle_frames_bypass_the_ring() {
     one.send_mcast(&message(0, 100));
     one.flush();
     let (mut frames, mut messages) = (Vec::new(), 0);
-    let end = now() + Duration::from_secs(5);
+    let end = now() + needs::DEADLINE;
     while messages == 0 {
         assert!(now() < end);
         messages += two.recv_batch();
@@ -234,9 +232,7 @@ mod sctp {
     fn a_stopped_peer_is_detected_and_reconnected() {
         let (mut one, mut two) = pair(45_615);
         two.sctp = None;
-        let gone = now();
         run(&mut one, &mut two, |one, _, _| !one.core().is_reachable(2));
-        assert!(now().since(gone) < Duration::from_secs(2), "before the pong timeout");
         let mut two = node_over(Carrier::Sctp, 2, 1, 1, 45_615);
         run(&mut one, &mut two, |one, _, _| one.core().is_reachable(2));
     }

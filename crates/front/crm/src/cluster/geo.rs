@@ -313,15 +313,15 @@ mod tests {
 
     #[test]
     fn incomplete_transfers_are_rejected() {
-        let conf = "site=\"10.1.0.9\"\nauthfile=\"/etc/booth/authkey\"\n";
+        let conf = &format!("site=\"10.1.0.9\"\nauthfile=\"{}\"\n", base::paths::BOOTH_KEY);
         let sent = [b"Welcome!\n\0", conf.as_bytes(), b"\0k\0e\ny"].concat();
         let (files, _) = parse_files(&sent).unwrap();
-        assert_eq!(files, Files { conf: conf.into(), key: Some(b"k\0e\ny".to_vec()) });
+        assert_eq!(files, Files { conf: conf.as_str().into(), key: Some(b"k\0e\ny".to_vec()) });
         for (sent, why) in [
             (&b""[..], "incomplete"),
             (b"\0site=10.1.0.9\n", "incomplete"),
             (b"\0\0", "lists no site"),
-            (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "does not exist"),
+            (format!("\0{conf}\0").as_bytes(), "does not exist"),
         ] {
             let error = parse_files(sent).unwrap_err();
             assert!(error.contains(why), "{error}");

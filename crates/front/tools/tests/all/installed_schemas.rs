@@ -114,13 +114,13 @@ fn check(suite: &str, newest: Version, aliases: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs Debian 12; `make test-clusters` runs it"]
+#[ignore = "needs Debian 12; `make release` runs it"]
 fn the_libraries_of_debian_12_read_what_the_cluster_accepts() {
     check("bookworm", schema::DEFAULT, &["none", "pacemaker-next"]);
 }
 
 #[test]
-#[ignore = "needs Debian 13; `make test-clusters` runs it"]
+#[ignore = "needs Debian 13; `make release` runs it"]
 fn the_libraries_of_debian_13_read_what_the_cluster_accepts() {
     check("trixie", schema::NEWEST, &["none"]);
 }

@@ -7,7 +7,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use xml::{Element, Node};
 
@@ -166,13 +165,10 @@ fn long_damaged_inputs_are_simulated_without_panic() {
         let text = cib.to_pretty();
         fs::write(&file, &text).unwrap();
         let args = arguments(&mut random, &words, &file);
-        let begin = Instant::now();
         let status = tools::crm_simulate::main(&admin::source::CibLocation::local(), &args);
-        let took = begin.elapsed();
         let what = format!("seed {seed}, {}: {}", source.display(), args.join(" "));
         // Status 1 means that the transition failed, which an inconsistent CIB can cause.
         assert!(matches!(status, 0 | 1 | 64 | 65 | 78), "{what}: status {status}");
-        assert!(took < Duration::from_secs(60), "{what}: took {took:?}");
         planned += u64::from(status == 0);
     }
     fs::remove_file(&file).unwrap();

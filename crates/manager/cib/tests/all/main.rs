@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 mod common;
+mod linear;
 mod properties;
 mod relaxng;
 mod schema_cases;

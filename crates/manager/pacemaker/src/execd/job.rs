@@ -148,13 +148,12 @@ mod tests {
     use agents::exit_status::Rules;
 
     fn finish(job: &mut Job) -> JobResult {
-        for _ in 0..1000 {
-            if let Some(end) = job.advance() {
-                return end;
-            }
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        panic!("the job did not end");
+        let mut end = None;
+        assert!(needs::eventually(|| {
+            end = job.advance();
+            end.is_some()
+        }));
+        end.unwrap()
     }
 
     fn shell(script: &str) -> Command {

@@ -8,6 +8,7 @@ mod defaults;
 mod expired;
 mod groups;
 mod guests;
+mod linear;
 mod missing_agent;
 mod pacemaker_parity;
 mod probe_fast_path;

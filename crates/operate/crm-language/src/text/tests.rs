@@ -330,37 +330,21 @@ fn every_document_of_a_folder_round_trips() {
     assert!(failed.is_empty() && documents > 0, "{} of {documents}: {failed:#?}", failed.len());
 }
 
-/// This thread's CPU time to load `count` resources and constraints, and to reload them with other
-/// values.
-fn loading(count: usize) -> [std::time::Duration; 2] {
-    let spent = || {
-        let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
-        std::time::Duration::try_from(time).unwrap()
-    };
+/// Loads `count` resources and constraints, and again with other values.
+fn load_twice(count: usize) {
     let mut session = Session::new(empty());
-    ["a", "b"].map(|value| {
+    for value in ["a", "b"] {
         let text: String = (0..count)
             .map(|n| {
                 format!("primitive p{n} Dummy params fake={value}\nlocation l{n} p{n} 1: n1\n")
             })
             .collect();
         let definitions = definitions(&text, &Heartbeat).unwrap();
-        let began = spent();
         session.load(Scope::Update, definitions).unwrap();
-        spent() - began
-    })
+    }
 }
 
 #[test]
-fn load_time_grows_linearly() {
-    // Take the minimum of several runs to reduce noise.
-    let least = |count| {
-        let runs = [loading(count), loading(count), loading(count)];
-        [0, 1].map(|at| runs.iter().map(|run| run[at]).min().unwrap())
-    };
-    for (small, large) in least(250).into_iter().zip(least(2000)) {
-        println!("{small:?}, {large:?}");
-        // Eight times as many definitions, with a factor of 3 for noise.
-        assert!(large < small * 8 * 3, "250 definitions take {small:?}, 2000 {large:?}");
-    }
+fn loading_is_linear() {
+    growth::assert_linear(100, load_twice);
 }

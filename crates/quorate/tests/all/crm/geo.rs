@@ -51,17 +51,18 @@ impl Host {
 
     /// Runs `crm cluster WORDS`. Returns the exit status and standard error.
     fn cluster(&self, words: &[&str]) -> (i32, String) {
-        let line =
-            "mount --bind etc /etc && mount --bind sbin /usr/sbin && exec ./crm cluster \"$@\"";
+        // The namespaces keep the command away from the machine's daemons.
+        let line = "mount --bind etc /etc && mount --bind sbin /usr/sbin && \
+                    mount -t tmpfs run /run && exec ./crm cluster \"$@\"";
         let output = Command::new("unshare")
-            .args(["--map-root-user", "--mount", "sh", "-c", line, "crm"])
+            .args(["--map-root-user", "--mount", "--net", "sh", "-c", line, "crm"])
             .args(words)
             .env("CIB_file", self.path("cib.xml"))
             .env("OCF_RA_PATH", self.path("agents"))
             .env("HOME", &self.0.0)
             .env("ELSEWHERE", self.path("elsewhere"))
             .env("PATH", format!("{}:/usr/bin:/bin", self.path("bin").display()))
-            .env_remove("XDG_CONFIG_HOME")
+            .env_remove(base::paths::ROOT_VARIABLE)
             .current_dir(&self.0.0)
             .stdin(std::process::Stdio::null())
             .output()
@@ -72,7 +73,7 @@ impl Host {
 
 /// Whether bind mounts in a user namespace are available.
 fn can_mount() -> bool {
-    let line = ["--map-root-user", "--mount", "mount", "--bind", "/tmp", "/tmp"];
+    let line = ["--map-root-user", "--mount", "--net", "mount", "--bind", "/tmp", "/tmp"];
     let can = Command::new("unshare").args(line).output().is_ok_and(|out| out.status.success());
     needs::check(can, "user namespaces")
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::Fixture;
 
 /// How long to wait for expected output.
-const TIMEOUT: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = needs::DEADLINE;
 
 /// A shell on a pseudo-terminal created by `script`.
 struct Terminal {

@@ -36,23 +36,16 @@ fn be_a_helper() {
         }
         _ => {
             let _client = Client::connect(name, 0).unwrap();
-            std::thread::sleep(Duration::from_secs(60));
+            std::thread::sleep(needs::DEADLINE);
         }
     }
 }
 
 fn directories(stem: &str) -> usize {
-    let entries = std::fs::read_dir("/dev/shm").unwrap();
+    let entries = std::fs::read_dir(&SHARED_MEMORY).unwrap();
     entries
         .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().starts_with(stem))
         .count()
-}
-
-fn eventually(what: impl Fn() -> bool) -> bool {
-    (0..500).any(|_| {
-        std::thread::sleep(Duration::from_millis(10));
-        what()
-    })
 }
 
 #[test]
@@ -130,7 +123,7 @@ fn a_failed_wakeup_reports_the_disconnect_immediately() {
     assert!(server.event(conn, &wire::response(9, 1, 24)));
     drop(client);
     server.flush_wakeups();
-    let soon = crate::mainloop::now() + Duration::from_secs(5);
+    let soon = crate::mainloop::now() + needs::DEADLINE;
     lp.wait(Some(soon), &mut events).unwrap();
     assert!(!events.is_empty(), "the disconnect did not wake the loop");
     assert_eq!(server.next(&mut vec![]), Some(ServerEvent::Disconnect { conn }));

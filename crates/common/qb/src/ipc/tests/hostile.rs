@@ -34,7 +34,7 @@ fn stream(name: &str) -> OwnedFd {
     let flags = SocketFlags::CLOEXEC;
     let stream = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None);
     let stream = stream.unwrap();
-    let address = address::service_address(name, None).unwrap();
+    let address = address_of(name);
     rustix::net::connect(&stream, &address).unwrap();
     stream
 }
@@ -145,11 +145,12 @@ fn a_chunk_that_lies_about_its_size_ends_the_connection() {
         let is_honest = chunk == 16 && size == 16;
         if is_honest {
             // The request gets a response and the connection stays open.
-            std::thread::sleep(Duration::from_millis(50));
             let mut semaphore = [0; 4];
             let response = std::fs::File::open(&paths[2]).unwrap();
-            response.read_exact_at(&mut semaphore, 8208).unwrap();
-            assert_eq!(u32::from_ne_bytes(semaphore), 1);
+            assert!(eventually(|| {
+                response.read_exact_at(&mut semaphore, 8208).unwrap();
+                u32::from_ne_bytes(semaphore) == 1
+            }));
         } else {
             // We get a reset instead of EOF if the server did not read our byte.
             let end = rustix::net::recv(&stream, &mut end, rustix::net::RecvFlags::empty());
@@ -210,7 +211,7 @@ fn an_event_flood_to_a_client_that_does_not_read_does_not_block_the_others() {
 fn a_client_waits_while_the_backlog_is_full() {
     let name = format!("qb-test-{}-backlog", std::process::id());
     let mut server = Server::bind(ServerConfig::new(&name)).unwrap();
-    let address = address::service_address(&name, None).unwrap();
+    let address = address_of(&name);
     let queue_one = || {
         let (family, flags) = (AddressFamily::UNIX, SocketFlags::CLOEXEC | SocketFlags::NONBLOCK);
         let stream = rustix::net::socket_with(family, SocketType::STREAM, flags, None).unwrap();

@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::mainloop::{Interest, Loop, Token};
+use base::paths::SHARED_MEMORY;
+use needs::eventually;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
@@ -12,6 +14,10 @@ mod spin;
 mod stalled;
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
+
+fn address_of(service: &str) -> rustix::net::SocketAddrUnix {
+    address::service_address(service, address::forced_socket_dir().as_deref()).unwrap()
+}
 
 /// A uniquely named service that echoes requests in a thread. A payload starting with `e` requests
 /// as many events as the next u32 specifies; `d` requests a disconnect.
@@ -85,7 +91,7 @@ fn message(payload: &[u8]) -> Vec<u8> {
     request
 }
 
-const TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
+const TIMEOUT: Option<Duration> = Some(needs::DEADLINE);
 
 #[test]
 fn requests_are_answered_and_sizes_wrap_around_the_ring() {
@@ -136,7 +142,7 @@ fn events_beyond_the_ring_wait_in_order() {
 fn both_sides_detect_a_disconnect_and_no_files_remain() {
     let left_behind = || {
         let stem = format!("qb-{}-", std::process::id());
-        std::fs::read_dir("/dev/shm")
+        std::fs::read_dir(&SHARED_MEMORY)
             .unwrap()
             .filter(|entry| {
                 let name = entry.as_ref().unwrap().file_name();
@@ -159,11 +165,7 @@ fn both_sides_detect_a_disconnect_and_no_files_remain() {
         assert_eq!(ends, 2, "{transport:?}");
     }
     // Tests running in parallel create directories too, so wait for those to go.
-    let calm = (0..500).any(|_| {
-        std::thread::sleep(Duration::from_millis(20));
-        left_behind() == 0
-    });
-    assert!(calm);
+    assert!(eventually(|| left_behind() == 0));
 }
 
 #[test]
@@ -186,5 +188,5 @@ fn a_denied_client_gets_the_errno() {
     let error = client.join().unwrap().unwrap_err();
     assert_eq!(error.raw_os_error(), Some(libc::EACCES));
     let missing = Client::connect("qb-test-no-such-service", 0).unwrap_err();
-    assert_eq!(missing.raw_os_error(), Some(libc::ECONNREFUSED));
+    assert_eq!(missing.raw_os_error(), Some(libc::ENOENT));
 }

@@ -28,14 +28,15 @@ enum Behavior {
     Refusal,
 }
 
-/// A minimal server for one client that can violate the protocol.
-fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
+/// A minimal server for one client that can violate the protocol. If it keeps the connection, the
+/// thread returns it.
+fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<Option<std::os::fd::OwnedFd>> {
     let flags = SocketFlags::CLOEXEC;
     let listener = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None);
     let listener = listener.unwrap();
-    rustix::net::bind(&listener, &address::service_address(name, None).unwrap()).unwrap();
+    rustix::net::bind(&listener, &address_of(name)).unwrap();
     rustix::net::listen(&listener, 1).unwrap();
-    let base = format!("/dev/shm/{name}");
+    let base = format!("{SHARED_MEMORY}/{name}");
     std::thread::spawn(move || {
         let stream = rustix::net::accept(&listener).unwrap();
         let send = |bytes: &[u8]| {
@@ -68,7 +69,6 @@ fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
             }
         }
         let event = wire::response(9, 1, 24);
-        let pause = Duration::from_millis(300);
         match behavior {
             Behavior::Bytes(count) => send(&vec![0; count]),
             Behavior::EventWithoutByte => rings[2].write(&[&event]).unwrap(),
@@ -82,7 +82,7 @@ fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
                 rings[2].write(&[&event]).unwrap();
                 send(&[0]);
             }
-            Behavior::Reset => std::thread::sleep(Duration::from_millis(50)),
+            Behavior::Reset => _ = rustix::net::recv(&stream, &mut [0u8; 1], RecvFlags::PEEK),
             _ => {}
         }
         let stays = matches!(
@@ -93,13 +93,10 @@ fn serve(name: &str, behavior: Behavior) -> std::thread::JoinHandle<()> {
                 | Behavior::ShutdownWrite
                 | Behavior::ShutdownBoth
         );
-        if stays {
-            std::thread::sleep(3 * pause);
-        }
-        drop(stream);
         for path in paths.iter().flat_map(|path| Ring::files(path)) {
             let _ = std::fs::remove_file(path);
         }
+        stays.then_some(stream)
     })
 }
 
@@ -127,7 +124,7 @@ fn a_waiting_client_sleeps_whatever_the_server_does() {
     for (at, (behavior, times_out, gets_event)) in cases.into_iter().enumerate() {
         let name = format!("qb-spin-{}-{at}", std::process::id());
         let server = serve(&name, behavior);
-        let (began, before) = (Instant::now(), cpu());
+        let before = cpu();
         let Ok(mut client) = Client::connect(&name, 0) else {
             let expected =
                 matches!(behavior, Behavior::HalfAnswer | Behavior::NoAnswer | Behavior::Refusal);
@@ -138,9 +135,10 @@ fn a_waiting_client_sleeps_whatever_the_server_does() {
         if behavior == Behavior::Reset {
             let _ = client.send(&[&message(b"unread")]);
         }
+        let mut connection = server.join().unwrap();
         let mut event = vec![];
         let wait = Some(Duration::from_millis(200));
-        let got = client.event(&mut event, wait);
+        let got = client.event(&mut event, if times_out { wait } else { TIMEOUT });
         assert_eq!(matches!(got, Ok(true)), gets_event, "{behavior:?} {got:?}");
         assert_eq!(matches!(got, Ok(false)), times_out, "{behavior:?} {got:?}");
         if times_out {
@@ -150,6 +148,7 @@ fn a_waiting_client_sleeps_whatever_the_server_does() {
             let error = client.recv(&mut event, wait).unwrap_err();
             assert_eq!(error.raw_os_error(), Some(libc::ETIMEDOUT), "{behavior:?}");
         } else {
+            connection.take_if(|_| behavior == Behavior::EventWithoutByte);
             let error = client.recv(&mut event, TIMEOUT).unwrap_err();
             assert_eq!(error.raw_os_error(), Some(libc::ENOTCONN), "{behavior:?}");
             let error = client.event(&mut event, TIMEOUT).unwrap_err();
@@ -160,8 +159,5 @@ fn a_waiting_client_sleeps_whatever_the_server_does() {
             "{behavior:?} used {:?}",
             cpu() - before
         );
-        assert!(began.elapsed() < Duration::from_secs(5), "{behavior:?}");
-        drop(client);
-        server.join().unwrap();
     }
 }

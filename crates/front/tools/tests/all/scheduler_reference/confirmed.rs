@@ -42,7 +42,7 @@ fn odd_rows_give_the_confirmed_plans() {
 
 /// With `QUORATE_RECORD`, writes the record instead.
 #[test]
-#[ignore = "needs Debian unstable; `make test-clusters` runs it"]
+#[ignore = "needs Debian unstable; `make release` runs it"]
 fn pacemaker_confirms_the_record() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("scheduler-record");
     let Some(simulators) = Simulators::find(&folder) else { return };

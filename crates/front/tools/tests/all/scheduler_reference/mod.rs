@@ -42,7 +42,7 @@ fn save(simulators: &Simulators, folder: &Path, name: &str, cib: &Element) {
 }
 
 #[test]
-#[ignore = "needs Debian unstable; `make test-clusters` runs it"]
+#[ignore = "needs Debian unstable; `make release` runs it"]
 fn plans_agree_with_pacemaker() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("scheduler-reference");
     let Some(simulators) = Simulators::find(&folder) else { return };

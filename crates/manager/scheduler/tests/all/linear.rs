@@ -1,8 +1,6 @@
-//! Checks that run time grows linearly with the size of the cluster.
+//! Checks that the work grows linearly with the size of the cluster.
 
-#![allow(clippy::unwrap_used)]
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use scheduler::{Input, PlanOptions, schedule, status};
 use xml::Element;
@@ -25,21 +23,9 @@ fn cluster(count: usize) -> Arc<Element> {
 
 #[test]
 fn unpacking_scales_linearly_with_nodes() {
-    // Take the fastest of several runs, because the machine may be busy.
-    let least = |count: usize| {
-        let cib = cluster(count);
-        let run = || {
-            let began = Instant::now();
-            let cluster_state = status(&cib, Input::default());
-            assert_eq!(cluster_state.nodes.len(), count);
-            began.elapsed()
-        };
-        (0..5).map(|_| run()).min().unwrap()
-    };
-    let (small, large) = (least(500), least(4000));
-    // 8 times the nodes, with a margin of a factor of 3.
-    let limit = small * 8 * 3 + Duration::from_millis(20);
-    assert!(large < limit, "{small:?} for 500, {large:?} for 4000");
+    growth::assert_linear(250, |count| {
+        assert_eq!(status(&cluster(count), Input::default()).nodes.len(), count);
+    });
 }
 
 #[test]
@@ -55,12 +41,12 @@ fn nodes_are_found_by_id_and_name_in_any_case() {
     assert_eq!(cluster_state.node_by_name("node30"), None);
 }
 
-/// Checks that planning time is about linear in the length of a chain of stopped resources.
+/// Checks that planning is about linear in the length of a chain of stopped resources.
 /// `link` builds the constraint between a resource and the next one.
 fn assert_chain_scales_linearly(link: fn(&str, &str) -> Element) {
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let options = PlanOptions { input, ..PlanOptions::default() };
-    let best_time = |length: usize| {
+    growth::assert_linear(75, |length| {
         let mut cib = cluster(3);
         let root = Arc::make_mut(&mut cib);
         root.set("have-quorum", "1");
@@ -82,17 +68,8 @@ fn assert_chain_scales_linearly(link: fn(&str, &str) -> Element) {
                 configuration.child_or_new("constraints").push(constraint);
             }
         }
-        let run = || {
-            let began = Instant::now();
-            assert_eq!(schedule(&cib, options).changes.len(), length);
-            began.elapsed()
-        };
-        (0..3).map(|_| run()).min().unwrap()
-    };
-    let (short, long) = (best_time(150), best_time(2400));
-    // 16 times the length, with a margin of a factor of 4.
-    let limit = short * 16 * 4 + Duration::from_millis(50);
-    assert!(long < limit, "{short:?} for 150, {long:?} for 2400");
+        assert_eq!(schedule(&cib, options).changes.len(), length);
+    });
 }
 
 #[test]
