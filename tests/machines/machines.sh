@@ -4,24 +4,28 @@
 #
 # SUITE=trixie selects Debian 13 instead of 12.
 #
-#   machines_possible      fails and prints the reason if machines cannot run here
-#   machines_base DIR      creates the base system unless it exists, with DEBS in its package cache
-#   machines_begin DIR N   boots m1..mN on overlays of it (10.0.0.1 …) and waits for them
+#   machines_enter "$@"    restarts the script in its own namespaces, so that all machines end with it
+#   machines_begin N       boots m1..mN (10.0.0.1 …) and waits for them
 #   on m1 COMMAND…         runs a command on m1
 #   power_off m1, power_on m1, reboot m1
-#   within SECONDS COMMAND…            repeats the command until it succeeds
-#   says m1 PATTERN COMMAND…           succeeds if the command's output matches PATTERN
 #
-# The script must run in its own namespaces (machines_apart), so that all machines end with it.
+# steps.sh has the checks, and software.sh installs Quorate and other packages.
 
 export SUITE=${SUITE:-bookworm}
+here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
+# shellcheck source=tests/machines/steps.sh
+. "$here/steps.sh"
+# shellcheck source=tests/machines/software.sh
+. "$here/software.sh"
 # The base system, which all machines boot from.
-base=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../target/machines/$SUITE
+base=$here/../../target/machines/$SUITE
 
-# Packages that are installed, and packages that machines can install without a network.
-SYSTEM=systemd,systemd-sysv,dbus,iproute2,iputils-ping,logrotate,procps
-DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents psmisc rpm postgresql
-    keepalived sbd)
+# It has only systemd, so that it hides no missing dependency.
+SYSTEM=systemd,systemd-sysv
+# Packages that machines can install without a network.
+DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh pcs resource-agents fence-agents sbd
+    dbus iproute2 procps psmisc logrotate rpm postgresql keepalived)
+[ "$SUITE" = bookworm ] || DEBS+=(fence-agents-common fence-agents-sbd)
 
 machines_possible() {
     local tool
@@ -33,50 +37,64 @@ machines_possible() {
         { echo "cannot mount cgroup2"; return 1; }
 }
 
-# Restarts the calling script in new process, mount and network namespaces.
-machines_apart() { # SCRIPT ARGS…
-    exec env MACHINES_APART=1 unshare --mount --net --pid --fork --kill-child --mount-proc bash "$@"
+machines_enter() { # ARGUMENT…
+    local why
+    [ -z "${MACHINES_APART:-}" ] || return 0
+    why=$(machines_possible 2>&1) || { echo "skipped: no machine can be booted here: $why"; exit 77; }
+    machines_base || exit 1
+    exec env MACHINES_APART=1 unshare --mount --net --pid --fork --kill-child --mount-proc bash "$0" "$@"
 }
 
-# Tests that run in parallel share the system.
+# Creates the base system unless it exists. Tests that run in parallel share it.
 machines_base() {
-    mkdir -p "$(dirname "$1")" && { flock 9 && create_base "$1"; } 9>"$1.lock"
+    mkdir -p "$(dirname "$base")" && { flock 9 && create_base; } 9>"$base.lock"
 }
 
 create_base() {
-    local base=$1
-    [ "$(cat "$base/.whole" 2>/dev/null)" = "${DEBS[*]}" ] && return 0
+    [ "$(cat "$base/.whole" 2>/dev/null)" = "$SYSTEM ${DEBS[*]}" ] && return 0
     rm -rf "$base" && mkdir -p "$base" || return
     debootstrap --variant=minbase --include=$SYSTEM "$SUITE" "$base" >"$base.log" 2>&1 &&
         cp /etc/resolv.conf "$base/etc/" &&
         chroot "$base" systemctl --quiet enable systemd-networkd &&
+        # The fence agents recommend several hundred packages.
+        printf 'APT::%s "false";\n' Install-Recommends AutoRemove::{Recommends,Suggests}Important \
+            >"$base/etc/apt/apt.conf.d/50no-recommends" &&
         chroot "$base" apt-get update -qq >>"$base.log" 2>&1 &&
         chroot "$base" apt-get install -y --download-only "${DEBS[@]}" >>"$base.log" 2>&1 &&
-        echo "${DEBS[*]}" >"$base/.whole" && return 0
+        echo "$SYSTEM ${DEBS[*]}" >"$base/.whole" && return 0
     echo "cannot create the base system:"
     tail -n 5 "$base.log"
     return 1
 }
 
+# With DOMAIN, m1 is only the name of an address, and the host is called host1.DOMAIN.
+host_name() { if [ -n "${DOMAIN:-}" ]; then echo "host$1.$DOMAIN"; else echo "m$1"; fi; }
+
+hosts_file() { # COUNT
+    echo 127.0.0.1 localhost
+    seq "$1" | sed "s/.*/10.0.0.& ${DOMAIN:+host&.$DOMAIN host& }m&/"
+}
+
 machines_begin() {
     local i name
     MACHINES=$(mktemp -d /var/tmp/machines.XXXXXX)
+    # In memory, dpkg is several times faster, and a reboot does not wait for the disk.
+    mount -t tmpfs machines "$MACHINES" || return
+    loop_devices=()
+    trap machines_end EXIT
     umount -R /sys/fs/cgroup 2>/dev/null || umount -l /sys/fs/cgroup
     mount -t cgroup2 none /sys/fs/cgroup || return
     ip link set lo up
-    ip link add lan type bridge && ip link set lan up
-    for i in $(seq "$2"); do
+    ip link add lan type bridge && ip link set lan up && ip address add 10.0.0.254/24 dev lan || return
+    for i in $(seq "$1"); do
         name=m$i
         mkdir -p "$MACHINES/$name"/{upper,work,root}
-        # volatile: fsync does nothing, which makes dpkg several times faster.
         mount -t overlay "$name" "$MACHINES/$name/root" \
-            -o "volatile,lowerdir=$1,upperdir=$MACHINES/$name/upper,workdir=$MACHINES/$name/work" || return
+            -o "lowerdir=$base,upperdir=$MACHINES/$name/upper,workdir=$MACHINES/$name/work" || return
         # A disk that all of them share.
         mkdir -p "$MACHINES/shared" && mount --bind "$MACHINES/shared" "$MACHINES/$name/root/srv" || return
-        # The fence agents recommend several hundred packages.
-        echo 'APT::Install-Recommends "false";' >"$MACHINES/$name/root/etc/apt/apt.conf.d/50no-recommends"
-        echo "$name" >"$MACHINES/$name/root/etc/hostname"
-        { echo 127.0.0.1 localhost; seq "$2" | sed 's/.*/10.0.0.& m&/'; } >"$MACHINES/$name/root/etc/hosts"
+        host_name "$i" >"$MACHINES/$name/root/etc/hostname"
+        hosts_file "$1" >"$MACHINES/$name/root/etc/hosts"
         printf '[Match]\nName=host0\n[Network]\nAddress=10.0.0.%s/24\n' "$i" \
             >"$MACHINES/$name/root/etc/systemd/network/10-lan.network"
         power_on "$name" || return
@@ -90,18 +108,17 @@ machines_end() {
         umount --recursive "$root"
     done
     find "/sys/fs/cgroup/${MACHINES##*/}" -depth -type d -delete 2>/dev/null
-    rm -rf "$MACHINES"
+    [ ${#loop_devices[@]} = 0 ] || losetup --detach "${loop_devices[@]}"
+    umount --lazy "$MACHINES" && rmdir "$MACHINES"
 }
 
+has_booted() { [[ $(on "$1" systemctl is-system-running 2>/dev/null) = @(running|degraded) ]]; }
+
 power_on() {
-    local name=$1 state
+    local name=$1
     machine "$name" >>"$MACHINES/$name/console" 2>&1 </dev/null &
-    for _ in $(seq 120); do
-        state=$(on "$name" systemctl is-system-running 2>/dev/null)
-        case $state in running | degraded) return 0 ;; esac
-        sleep 0.5
-    done
-    echo "$name did not boot within 60 s:"
+    eventually has_booted "$name" && return
+    echo "$name did not boot:"
     tail -n 20 "$MACHINES/$name/console"
     return 1
 }
@@ -146,32 +163,31 @@ power_off() {
     while [ -d "/proc/$pid" ]; do sleep 0.1; done
 }
 
+has_rebooted() { # MACHINE OLD-PID
+    local pid
+    pid=$(first_process "$1") && [ "$pid" != "$2" ] && has_booted "$1"
+}
+
 reboot() {
-    local before pid
+    local before
     before=$(first_process "$1")
     on "$1" systemctl reboot
-    for _ in $(seq 240); do
-        pid=$(first_process "$1") && [ "$pid" != "$before" ] &&
-            case $(on "$1" systemctl is-system-running 2>/dev/null) in running | degraded) return 0 ;; esac
-        sleep 0.5
-    done
-    echo "$1 did not reboot within 120 s"
-    return 1
+    eventually has_rebooted "$1" "$before" || { echo "$1 did not reboot"; return 1; }
 }
 
-within() {
-    local end=$((SECONDS + $1))
-    shift
-    until "$@"; do
-        [ $SECONDS -lt $end ] || return 1
-        sleep 0.3
+# Installs the agent fence_plug, and executes its requests. $MACHINES/fenced lists the targets.
+add_power_switch() {
+    local root asked
+    for root in "$MACHINES"/m?/root; do
+        install -m 755 "$here/fence_plug" "$root/usr/sbin/" && mkdir "$root/var/lib/plugs" &&
+            touch "$root/var/lib/plugs"/m{1,2,3} || return
     done
-}
-
-says() {
-    local machine=$1 pattern=$2 said
-    shift 2
-    said=$(on "$machine" "$@" 2>&1)
-    echo "$said"
-    grep -q -- "$pattern" <<<"$said"
+    while sleep 0.1; do
+        for asked in "$MACHINES"/m?/root/var/lib/plugs/*.off; do
+            [ -e "$asked" ] || continue
+            basename "$asked" .off >>"$MACHINES/fenced"
+            power_off "$(basename "$asked" .off)"
+            rm -f "$asked"
+        done
+    done &
 }
