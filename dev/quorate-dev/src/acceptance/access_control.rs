@@ -4,6 +4,7 @@
 use std::io;
 
 use super::Runner;
+use super::wait::DEADLINE;
 
 /// Creates the test users. The arguments of `add` are name, user ID and primary group ID.
 const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
@@ -47,11 +48,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     runner.step("test users are created", 1, ACCOUNTS).check();
     runner.lab.start(1, &["quorate-ais", "--foreground"], "/var/log/ais.out")?;
-    runner.step("quorate-ais accepts requests", 1, "quorate kv put marker 0").within(40).check();
+    runner.step("quorate-ais accepts requests", 1, "quorate kv put marker 0").eventually().check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
             "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \
-             $p timeout 30 {command} >/dev/null 2>&1; s=\"$s $?\"; done; echo \"statuses:$s.\""
+             $p timeout {DEADLINE} {command} >/dev/null 2>&1; s=\"$s $?\"; done; echo \"statuses:$s.\""
         );
         let wanted: Vec<String> = wanted.iter().map(u8::to_string).collect();
         let wanted = format!("statuses: {}.", wanted.join(" "));
@@ -61,7 +62,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             .check();
     }
     let line = format!(
-        "{USER_WRAPPERS} app() {{ as 1503 quorate-ais --clear-groups timeout 30 \"$@\"; }}; \
+        "{USER_WRAPPERS} app() {{ as 1503 quorate-ais --clear-groups timeout {DEADLINE} \"$@\"; }}; \
          app quorate lock marker quorate kv put marker 2; a=$?; app crm_mon -1; b=$?; \
          app quorate events; echo \"statuses: $a $b $?.\""
     );
@@ -155,13 +156,13 @@ fn roles(runner: &mut Runner) {
         .step("an attribute that the role does not allow stays out of the CIB", 1, &{
             let set = as_user("helper", "attrd_updater -n marker-of-helper -U 1");
             format!(
-                "{set} && attrd_updater -n marker-of-root -U 1 && sleep 1; \
+                "{set} && attrd_updater -n marker-of-root -U 1; \
              cibadmin -Q -o status | grep -o 'name=\"marker-of-[a-z]*'"
             )
         })
         .has(&["marker-of-root"])
         .lacks(&["marker-of-helper"])
-        .within(20)
+        .eventually()
         .check();
     let line = r#"cibadmin --modify --xml-text '<acl_permission id="operator-reads" xpath="//configuration | //status"/>'"#;
     runner.step("the role may not read the root element", 1, line).check();
@@ -235,7 +236,7 @@ fn signals(runner: &mut Runner) {
             "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')",
         )
         .has(&["pacemaker-controld-*.2", "pacemakerd-*.1", "files: 14"])
-        .within(20)
+        .eventually()
         .check();
 }
 
@@ -252,6 +253,6 @@ fn log_escaping(runner: &mut Runner) {
         .any_status()
         .has(&["raw: 0.", "forged: 0.", "colour*\\033[31mred"])
         .lacks(&["\u{1b}"])
-        .within(20)
+        .eventually()
         .check();
 }

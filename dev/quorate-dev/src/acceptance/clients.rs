@@ -12,7 +12,7 @@ use std::time::Duration;
 use fs_err as fs;
 
 use super::Runner;
-use lab::wait_until;
+use super::wait::{DEADLINE, wait_for};
 
 const CONF: &str = include_str!("../../conf/clients.conf");
 const DEVICE_CONF: &str = include_str!("../../conf/clients-device.conf");
@@ -145,11 +145,11 @@ fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> 
         runner.lab.start_engine(n)?;
     }
     let status = format!("{PROGRAM} formed");
-    wait_until(Duration::from_secs(30), || {
+    wait_for(|| {
         runner.lab.sh(1, &status).is_ok_and(|output| output.is_ok())
             && runner.lab.sh(2, &status).is_ok_and(|output| output.is_ok())
     })
-    .ok_or_else(|| io::Error::other("the two nodes did not form a ring within 30 s"))?;
+    .ok_or_else(|| io::Error::other("the two nodes did not form a ring"))?;
     Ok(())
 }
 
@@ -168,10 +168,10 @@ fn run_all_parts(
         .any(|line| line.split_whitespace().nth(2) == Some("1"));
     for part in PARTS {
         if *part == "access" && is_single_user {
-            println!("     (`access` is skipped: it needs root to switch users)");
+            println!("SKIPPED: `access` needs root to switch users");
             continue;
         }
-        let output = runner.lab.run(1, &["timeout", "100", PROGRAM, part])?;
+        let output = runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, part])?;
         all.push(((*part).to_owned(), output.text));
     }
     // Record the notifications when the other node dies.
@@ -179,21 +179,27 @@ fn run_all_parts(
     runner.lab.start(1, &["/bin/sh", "-c", &watch], "/var/log/watch.out")?;
     let has_begun =
         || runner.lab.sh(1, "grep -q watching /var/log/watch.out").is_ok_and(|s| s.is_ok());
-    wait_until(Duration::from_secs(10), has_begun);
+    wait_for(has_begun);
     runner.lab.power_off(2)?;
     let is_over =
         || runner.lab.sh(1, "grep -q '^node 2' /var/log/watch.out").is_ok_and(|s| s.is_ok());
-    wait_until(Duration::from_secs(20), is_over);
+    wait_for(is_over);
     all.push(("watch".into(), runner.lab.sh(1, "sleep 0.2; cat /var/log/watch.out")?.text));
-    all.push(("shutdown".into(), runner.lab.run(1, &["timeout", "60", PROGRAM, "shutdown"])?.text));
+    all.push((
+        "shutdown".into(),
+        runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, "shutdown"])?.text,
+    ));
     start_two_nodes(runner, DEVICE_CONF, tree, hide)?;
-    all.push(("qdevice".into(), runner.lab.run(1, &["timeout", "60", PROGRAM, "qdevice"])?.text));
+    all.push((
+        "qdevice".into(),
+        runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, "qdevice"])?.text,
+    ));
     // Repeat the transport-dependent parts on knet.
     start_two_nodes(runner, KNET_CONF, tree, hide)?;
     // Wait for path MTU discovery.
     std::thread::sleep(Duration::from_secs(4));
     for part in KNET_PARTS {
-        let output = runner.lab.run(1, &["timeout", "60", PROGRAM, part])?;
+        let output = runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, part])?;
         let text = output.text.replacen("=== ", "=== knet ", 1);
         all.push((format!("knet {part}"), text));
     }
@@ -264,11 +270,11 @@ fn stalled(runner: &mut Runner) -> io::Result<()> {
             "cat /var/log/stalled.out",
         )
         .has(&["read *, out of order 0, then CS_ERR_LIBRARY"])
-        .within(45)
+        .eventually()
         .check();
     let is_small =
         "awk '/^RssAnon/ {print; exit $2 > 10000}' /proc/$(cat /run/corosync.pid)/status";
-    runner.step("the engine returns that memory", 1, is_small).within(20).check();
+    runner.step("the engine returns that memory", 1, is_small).eventually().check();
     Ok(())
 }
 

@@ -3,13 +3,13 @@
 use lab::control::{PLAIN_HOSTS, asks_for_help, report_error, run_lab, without_plain};
 use lab::sandbox;
 
-/// `quorate acceptance [--jobs N] [SCENARIO…]`.
+/// `quorate acceptance [--jobs N] [--except] [SCENARIO…]`.
 pub(crate) fn main(args: &[String]) -> i32 {
     if asks_for_help(args) {
-        println!("Usage: quorate acceptance [--plain] [--jobs N] [SCENARIO...]\n");
+        println!("Usage: quorate acceptance [--plain] [--jobs N] [--except] [SCENARIO...]\n");
         println!(
             "Runs scenarios on three hosts of this machine: all of them, or those named, up to N at a\n\
-             time (default 1; always 1 on plain hosts)."
+             time (default 1; always 1 on plain hosts). --except runs those that are not named."
         );
         println!(
             "Plain hosts skip the scenarios marked *, which need namespaces, and parts of those \
@@ -38,6 +38,13 @@ pub(crate) fn main(args: &[String]) -> i32 {
         };
         jobs = number;
         names.drain(at..at + 2);
+    }
+    if let Some(at) = names.iter().position(|word| word == "--except") {
+        names.remove(at);
+        let all = || super::scenarios().map(|(name, _)| name.to_owned());
+        // Unknown names stay, so that the run reports them.
+        let unknown = names.iter().filter(|name| all().all(|known| known != **name)).cloned();
+        names = unknown.chain(all().filter(|name| !names.contains(name))).collect();
     }
     // Plain hosts share the machine's addresses, so their scenarios run one at a time.
     if jobs == 1 || is_plain || !matches!(sandbox::unavailable_reason(), Ok(None)) {

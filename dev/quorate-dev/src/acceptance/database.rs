@@ -9,8 +9,9 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use lab::{address, floating_address, name, wait_until};
+use lab::{address, floating_address, name};
 
+use super::wait::wait_for;
 use super::web::output;
 use super::{MODERN_CONF, Runner, fencing};
 
@@ -151,15 +152,15 @@ impl Database<'_> {
         self.runner
             .step("the primary has two standbys", n, &standbys)
             .has(&["2"])
-            .within(150)
+            .eventually()
             .check();
         // The agent sets this score only in the monitor after a standby has become synchronous.
         let scores = "crm_mon -1A | grep -E 'master-db.*: 100 *$'";
-        self.runner.step("one of them may be promoted", n, scores).within(60).check();
+        self.runner.step("one of them may be promoted", n, scores).eventually().check();
     }
 
     fn fail_over(&mut self, fault: &str) -> io::Result<()> {
-        wait_until(Duration::from_secs(30), || !self.commits().is_empty());
+        wait_for(|| !self.commits().is_empty());
         let last = self.commits().pop().ok_or_else(|| io::Error::other("no row was written"))?;
         let old = (1..=3).find(|n| name(*n) == last.server).unwrap_or(1);
         let other = old % 3 + 1;
@@ -179,7 +180,7 @@ impl Database<'_> {
         let is_back = |commits: Vec<Commit>| {
             commits.iter().filter(|it| it.at_s > last.at_s && it.server != last.server).count() > 50
         };
-        let back = wait_until(Duration::from_secs(200), || {
+        let back = wait_for(|| {
             std::thread::sleep(Duration::from_millis(100));
             fencing::serve_power_requests(self.runner).is_ok() && is_back(self.commits())
         });
@@ -188,7 +189,7 @@ impl Database<'_> {
         let downtime = gaps.map(|pair| pair[1].at_s - pair[0].at_s).fold(0.0, f64::max);
         self.runner.verdict(
             &format!("{fault}: another host accepts writes, after {downtime:.1} s"),
-            back.map(drop).ok_or_else(|| "not within 200 s".into()),
+            back.map(drop).ok_or_else(|| "it did not happen".into()),
         );
         let stored = output(self.runner, other, &self.sql("select n from written"))?;
         let stored: BTreeSet<u64> = stored.lines().filter_map(|line| line.parse().ok()).collect();
@@ -209,7 +210,7 @@ impl Database<'_> {
             let status = runner.lab.sh(new, "crm_mon -1");
             status.is_ok_and(|it| it.text.contains(&format!("OFFLINE: [ {} ]", name(old))))
         };
-        wait_until(Duration::from_secs(90), || {
+        wait_for(|| {
             std::thread::sleep(Duration::from_millis(300));
             fencing::serve_power_requests(self.runner).is_ok() && is_gone(self.runner)
         });

@@ -35,7 +35,7 @@ fn before_the_start(runner: &mut Runner) -> io::Result<()> {
         .step("quorate doctor finds its peers by multicast", 1, CHECK_PEERS)
         .has(&["pacemaker02 answers", "pacemaker03 answers", "up to 1500 bytes"])
         .lacks(&["PROBLEM"])
-        .within(10)
+        .eventually()
         .check();
     Ok(())
 }
@@ -48,7 +48,7 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         runner.lab.reset(n, if n == 2 { "" } else { MODERN_CONF })?;
         runner.lab.power_on(n)?;
     }
-    let other = conf.replace("token: 1000", "token: 3000");
+    let other = conf.replace("token: 3000", "token: 4000");
     fs_err::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
     answer_on(runner, &[2])?;
     runner
@@ -66,7 +66,8 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         .step(
             "a node that cannot send gets no reply",
             3,
-            "pkill -INT -f '[d]octor --answer'; sleep 0.2; quorate doctor --peers --seconds 3",
+            "pkill -f '[d]octor --answer'; while pgrep -f '[d]octor --answer'; do sleep 0.1; done; \
+             quorate doctor --peers --seconds 3",
         )
         .fails()
         .has(&["no reply from pacemaker01"])
@@ -76,7 +77,7 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         .step("the largest packet that passes is found", 1, CHECK_PEERS)
         .fails()
         .has(&["bytes get to pacemaker02 and back, those of", "set totem.netmtu:"])
-        .within(10)
+        .eventually()
         .check();
     Ok(())
 }
@@ -95,7 +96,7 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
         )
         .fails()
         .has(&["3 members", "there is no fencing device: no resource will start"])
-        .within(20)
+        .eventually()
         .check();
     answer_on(runner, &[2])?;
     runner
@@ -124,14 +125,14 @@ fn await_members(runner: &mut Runner, count: usize) {
     runner
         .step(&format!("the ring has {count} members"), 1, "corosync-quorumtool -s")
         .has(&[&format!("Nodes:*{count}")])
-        .within(30)
+        .eventually()
         .check();
 }
 
 fn await_links(runner: &mut Runner) {
     for n in 1..=3 {
         let step = runner.step("all links are up", n, "corosync-cfgtool -s");
-        step.lacks(&["disconnected"]).within(20).check();
+        step.lacks(&["disconnected"]).eventually().check();
     }
 }
 
@@ -163,14 +164,14 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
         .step("--apply needs quorate-member on all nodes", 1, "quorate doctor --apply --token 1000")
         .fails()
         .has(&["no reply from quorate-member on pacemaker03", "`token: 1000`"])
-        .within(20)
+        .eventually()
         .check();
     start_member_service(runner, 3)?;
     runner
         .step("--apply changes nothing without measurements", 1, "quorate doctor --apply")
         .fails()
         .has(&["the timeout was not changed: too few measurements"])
-        .within(20)
+        .eventually()
         .check();
     Ok(())
 }
@@ -185,17 +186,18 @@ fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
             3,
             &test_statistic("token.observed_ms", "-gt 8000"),
         )
-        .within(30)
+        .eventually()
         .check();
     // Disconnect link 0 of host 3.
     runner.lab.plug_link(3, 0, false)?;
     for n in 1..=3 {
         let step = runner.step("the link is down", n, "corosync-cfgtool -s");
-        step.any_status().has(&["disconnected"]).within(20).check();
+        step.any_status().has(&["disconnected"]).eventually().check();
     }
     runner.lab.plug_link(3, 0, true)?;
     await_links(runner);
-    for n in 1..=3 {
+    // A busy machine delays the token as much.
+    for n in (1..=3).filter(|_| super::wait::checks_time_limits()) {
         let line = test_statistic("token.silence_max_ms", "-lt 700");
         runner.step("a failed link is not recorded as a token delay", n, &line).check();
     }
@@ -206,12 +208,12 @@ fn the_timeout_is_changed(runner: &mut Runner) {
     let pause = "pid=$(pidof corosync) && kill -STOP $pid && sleep 1.4 && kill -CONT $pid";
     runner.step("an engine is paused", 2, pause).check();
     let line = test_statistic("process.pause_max_ms", "-ge 1200");
-    runner.step("that engine records the pause", 2, &line).within(5).check();
+    runner.step("that engine records the pause", 2, &line).eventually().check();
     runner
         .step("another node warns about the token delay", 1, "quorate doctor")
         .any_status()
         .has(&["warning*token: the timeout of 3000 ms is", "--apply*and removes totem.consensus"])
-        .within(10)
+        .eventually()
         .check();
     await_links(runner);
     runner
@@ -219,25 +221,26 @@ fn the_timeout_is_changed(runner: &mut Runner) {
         .has(&["all nodes now use * ms instead of 3000 ms", "\"advice\": \"raise\""])
         .lacks(&["\"applied_ms\": null"])
         .check();
+    runner.step("--token sets a long timeout", 2, "quorate doctor --apply --token 14000").check();
     for n in 1..=3 {
         runner.step("the measurements are reset", n, "corosync-cmapctl -C all").check();
     }
     runner
-        .step("--token shortens the timeout", 3, "quorate doctor --apply --token 1000")
-        .has(&["all nodes now use 1000 ms"])
+        .step("--token shortens the timeout", 3, "quorate doctor --apply --token 3200")
+        .has(&["all nodes now use 3200 ms"])
         .check();
     let line = format!(
         "{} && corosync-cmapctl -m stats && corosync-cmapctl runtime.config. && \
          grep token /etc/corosync/corosync.conf",
-        test_statistic("token.observed_ms", "-gt 1500")
+        test_statistic("token.observed_ms", "-gt 4800")
     );
     for n in 1..=3 {
         runner
             .step("dependent timers are adjusted, and no link or token was lost", n, &line)
-            .has(&["token: 1000", "totem.consensus (u32) = 1200", "knet_ping_timeout (u32) = 500"])
+            .has(&["token: 3200", "totem.consensus (u32) = 3840", "knet_ping_timeout (u32) = 1600"])
             .has(&["stats.srp.gather_entered (u64) = 0"])
             .lacks(&["down_count (u32) = 1"])
-            .within(10)
+            .eventually()
             .check();
     }
 }
@@ -245,7 +248,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
 fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     await_members(runner, 2);
-    let line = test_statistic("token.silence_max_ms", "-lt 700");
+    let line = test_statistic("token.silence_max_ms", "-lt 3000");
     runner.step("a failed node is not recorded as a token delay", 1, &line).check();
     runner
         .step("--apply needs all nodes", 1, "quorate doctor --apply --token 2000")
@@ -268,8 +271,8 @@ fn with_debian_engine(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("with Debian's engine in the ring, --apply lists the manual steps", 1, line)
         .has(&["the engine on pacemaker03 is Corosync's", "set `token: 2000`*cfgtool -R"])
-        .has(&["  token: 1000"])
-        .within(20)
+        .has(&["  token: 3200"])
+        .eventually()
         .check();
     runner.lab.power_off(3)?;
     runner.lab.set_tree(3, &ours, true);

@@ -1,5 +1,4 @@
-//! Starts a node on the files that release 0.2.0 left (`tests/releases`). Its changes and events
-//! must be listed, and the routes, fields and metrics of that release must exist.
+//! Starts nodes on the files that earlier releases left (`tests/releases`).
 
 use std::collections::BTreeSet;
 use std::io;
@@ -7,27 +6,102 @@ use std::io;
 use serde_json::Value;
 
 use super::web::{LOG, output};
-use super::{Runner, knet};
+use super::{HANDBOOK_CONF, Runner, knet};
 
-const STATE: &[u8] = include_bytes!("../../../../tests/releases/c2a89850/state.tar");
-const OFFERED: &str = include_str!("../../../../tests/releases/c2a89850/offered.txt");
+macro_rules! stored {
+    ($include:ident, $release:literal, $file:literal) => {
+        $include!(concat!("../../../../tests/releases/", $release, "/", $file))
+    };
+}
+
+macro_rules! node_of {
+    ($release:literal) => {
+        Node {
+            state: stored!(include_bytes, $release, "state.tar"),
+            offered: stored!(include_str, $release, "offered.txt"),
+            stopped: stored!(include_str, $release, "stopped"),
+        }
+    };
+}
+
+struct Node {
+    state: &'static [u8],
+    offered: &'static str,
+    /// Later events are not those of the release.
+    stopped: &'static str,
+}
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    fs_err::write(runner.lab.shared().join("state.tar"), STATE)?;
-    runner.lab.power_on(1)?;
-    fs_err::write(runner.lab.host(1).disk().join("etc/corosync/authkey"), knet::KEY)?;
-    output(runner, 1, "tar xf /run/lab/state.tar -C / && chown -R hacluster: /var/lib/pacemaker")?;
+    one_node(runner, &node_of!("c2a89850"))?;
+    one_node(runner, &node_of!("17c4d71c"))?;
+    pair_with_witness(runner)
+}
+
+fn restore(runner: &mut Runner, n: usize, archive: &[u8]) -> io::Result<()> {
+    fs_err::write(runner.lab.shared().join("state.tar"), archive)?;
+    runner.lab.reset(n, HANDBOOK_CONF)?;
+    runner.lab.power_on(n)?;
+    fs_err::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), knet::KEY)?;
+    output(runner, n, "tar xf /run/lab/state.tar -C / && chown -R hacluster: /var/lib/pacemaker")?;
+    Ok(())
+}
+
+/// The files of `tests/releases/snapshot-pair`: node 2 is drained, and a change is on trial.
+fn pair_with_witness(runner: &mut Runner) -> io::Result<()> {
+    restore(runner, 1, stored!(include_bytes, "17c4d71c", "node1.tar"))?;
+    restore(runner, 2, stored!(include_bytes, "17c4d71c", "node2.tar"))?;
+    restore(runner, 3, stored!(include_bytes, "17c4d71c", "witness.tar"))?;
+    runner.lab.share("kv.dump", stored!(include_str, "17c4d71c", "kv.dump"))?;
+    runner.lab.start(3, &["quorate", "witness", "run"], "/var/log/witness.log")?;
+    (1..=2).try_for_each(|n| runner.lab.start_cluster(n))?;
+    for n in 1..=2 {
+        runner
+            .step("a node of the pair starts", n, "crm_mon -1")
+            .has(&["Online:"])
+            .eventually()
+            .check();
+        runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
+        runner.lab.start(n, &["quorate-ais"], "/var/log/ais.log")?;
+    }
+    runner
+        .step("the witness and its clients accept each other", 3, "quorate witness status")
+        .has(&["node 1 has the vote", "node 2 has the vote"])
+        .eventually()
+        .check();
+    let line = "test -e /run/good && cibadmin -Q -o configuration";
+    runner
+        .step("the open trial ends with a revert", 1, line)
+        .lacks(&["/run/bad", "quorate-job-trial"])
+        .eventually()
+        .check();
+    runner
+        .step("the drained node still has the turn", 1, "quorate status")
+        .has(&["pacemaker02 has the turn: it is drained"])
+        .any_status()
+        .check();
+    let line = "quorate undrain pacemaker02 && cibadmin -Q -o configuration";
+    runner.step("  undrain ends it", 1, line).has(&["is back"]).lacks(&["quorate-job"]).check();
+    runner.step("the stores are ready", 1, "quorate kv stores").eventually().check();
+    runner.step("  a dump is restored", 1, "quorate kv restore </run/lab/kv.dump").check();
+    let line = "quorate kv get colour && quorate kv get --store other bytes | od -An -tx1";
+    runner.step("  with its values", 2, line).has(&["blue 00 ff 0a"]).eventually().check();
+    Ok(())
+}
+
+/// The node must list its changes and events, and have the routes, fields and metrics of its release.
+fn one_node(runner: &mut Runner, node: &Node) -> io::Result<()> {
+    restore(runner, 1, node.state)?;
     runner.lab.start_cluster(1)?;
-    runner.step("the node starts", 1, "crm_mon -1").has(&["r1*Started"]).within(60).check();
+    runner.step("the node starts", 1, "crm_mon -1").has(&["r1*Started"]).eventually().check();
     runner.lab.start(1, &["quorate", "web"], LOG)?;
     let metrics = "curl -sf http://127.0.0.1:9664/metrics | grep '^# TYPE'";
     let metrics = runner
         .step("it has metrics", 1, metrics)
         .has(&["ha_cluster_pacemaker_resources"])
-        .within(30)
+        .eventually()
         .check();
     let api = "curl -sfk https://127.0.0.1:7630/api/v1/openapi.json";
-    let api = runner.step("it describes its API", 1, api).within(30).check();
+    let api = runner.step("it describes its API", 1, api).eventually().check();
     let api: Value = serde_json::from_str(&api)?;
 
     let names = metrics.lines().filter_map(|line| line.split(' ').nth(2));
@@ -43,13 +117,19 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     add_fields(&api["components"]["schemas"], &mut found);
     for (what, line) in [
         ("the stored changes", "quorate changes -n 500"),
-        ("the stored events", "quorate timeline --since 2026-12-01 --until '2026-12-26 21:31:20Z'"),
+        (
+            "the stored events",
+            &format!("quorate timeline --since 2026-12-01 --until '{}'", node.stopped.trim()),
+        ),
     ] {
         found.extend(output(runner, 1, line)?.contains("r1").then(|| what.to_owned()));
     }
-    let gone: Vec<&str> = OFFERED.lines().filter(|line| !found.contains(*line)).collect();
+    let gone: Vec<&str> = node.offered.lines().filter(|line| !found.contains(*line)).collect();
     runner.verdict(
-        &format!("all {} routes, fields, metrics and stores are kept", OFFERED.lines().count()),
+        &format!(
+            "all {} routes, fields, metrics and stores are kept",
+            node.offered.lines().count()
+        ),
         if gone.is_empty() { Ok(()) } else { Err(gone.join("\n")) },
     );
     Ok(())

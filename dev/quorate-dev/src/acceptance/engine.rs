@@ -27,7 +27,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 "corosync-cmapctl runtime.members",
             )
             .has(&["members.*.status (str) = joined"])
-            .within(20)
+            .eventually()
             .check();
         runner
             .step(
@@ -36,14 +36,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 "corosync-cmapctl | grep -c '^runtime.members.*status (str) = joined'",
             )
             .has(&["3"])
-            .within(20)
+            .eventually()
             .check();
     }
     // The last configuration takes IDs and names from the node list.
     runner
         .step("quorumtool shows the IDs and names of the node list", 1, "corosync-quorumtool -l")
         .has(&["Nodeid*Votes*Name", "1*1*pacemaker01 (local)", "3*1*pacemaker03"])
-        .within(10)
+        .eventually()
         .any_status()
         .check();
 
@@ -56,7 +56,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("handbook: the ring is quorate", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", "Nodes:*3", "Expected votes:*3"])
         .any_status()
-        .within(20)
+        .eventually()
         .check();
     // Without a node list, IDs are derived from addresses: 1084777482 is 192.168.100.10.
     runner
@@ -140,14 +140,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("a powered-off node leaves the membership", 1, "corosync-quorumtool -l")
         .has(&["1084777482*pacemaker01 (local)", "1084777483*pacemaker02"])
         .lacks(&["pacemaker03"])
-        .within(15)
+        .eventually()
         .check();
     runner.lab.power_off(2)?;
     runner
         .step("one node of three has no quorum", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*No", "Nodes:*1"])
         .any_status()
-        .within(15)
+        .eventually()
         .check();
     Ok(())
 }

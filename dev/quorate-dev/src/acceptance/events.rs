@@ -3,6 +3,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use super::wait::wait_for;
 use super::{FAILING_NETWORK, Runner};
 use lab::name;
 
@@ -40,11 +41,12 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .check();
     let took = begun.elapsed();
-    let in_time = took >= Duration::from_secs(3) && took < Duration::from_secs(8);
+    let in_time = took >= Duration::from_secs(3);
     runner.verdict(
         "  it returns after its timeout",
-        if in_time { Ok(()) } else { Err(format!("it took {took:.1?}; expected 3 to 8 s")) },
+        if in_time { Ok(()) } else { Err(format!("it took {took:.1?}; expected 3 s")) },
     );
+    runner.time_limit("  it returns", took, Duration::from_secs(8));
     let ticks = output.lines().find_map(|line| line.strip_prefix("ticks ")?.parse::<u32>().ok());
     let idle = ticks.is_some_and(|ticks| ticks < 50);
     let used = ticks.map_or_else(|| "unknown".to_owned(), |ticks| ticks.to_string());
@@ -78,13 +80,14 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         fs_err::create_dir_all(&dir)?;
         let line = format!(
             "mkdir -p /var/lib/alerts && chmod 777 /var/lib/alerts && cd /var/lib/alerts && \
-             printf '%s' '{}' >agent && printf '#!/bin/sh\\nsleep 60; touch over\\n' >slow && \
+             printf '%s' '{}' >agent && printf '#!/bin/sh\\nsleep 3600; touch over\\n' >slow && \
              chmod 755 agent slow",
             ALERT_AGENT.replace('\'', "'\\''")
         );
         runner.step(&format!("an alert agent is installed on {}", name(n)), n, &line).check();
     }
-    let line = format!("cibadmin -M --allow-create -o configuration -X '{ALERTS}'; sleep 1");
+    let line =
+        format!("cibadmin -M --allow-create -o configuration -X '{ALERTS}' && crm_resource --wait");
     runner.step("two alerts are configured", 1, &line).check();
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=5s timeout=20s \
                 && crm configure location a-1 a 100: pacemaker01 && crm_resource --wait";
@@ -102,7 +105,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
             "recipient='second' *rsc='a' *task='start'",
             "kind='resource' *rsc='a' *task='monitor'",
         ])
-        .within(10)
+        .eventually()
         .check();
     runner
         .step(
@@ -116,19 +119,15 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .step(
             "a selected and an unselected attribute are set",
             1,
-            "attrd_updater -n watched -U 7 && attrd_updater -n mute -U 7",
+            "attrd_updater -n mute -U 7 && attrd_updater -n watched -U 7",
         )
         .check();
     let show_all_alerts = "cat /run/lab/received";
-    let collect = |runner: &mut Runner| {
-        for n in 1..=3 {
-            // The file is missing on hosts that had no alerts.
-            let _ =
-                runner.lab.sh(n, "cat /var/lib/alerts/received >>/run/lab/received 2>/dev/null");
-        }
-    };
-    runner.step("  the alerts get 2 s to arrive", 1, "sleep 2; : >/run/lab/received").check();
-    collect(runner);
+    wait_for(|| {
+        let received = |n| Some(runner.lab.sh(n, show_alerts).ok()?.text);
+        let all: String = (1..=3).filter_map(received).collect();
+        runner.lab.share("received", &all).is_ok() && all.matches("name='watched'").count() >= 2
+    });
     runner
         .step("  each recipient is alerted once", 1, "grep -c attribute_name /run/lab/received")
         .has(&["2"])
@@ -144,7 +143,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a lost node raises an alert", 1, show_alerts)
         .has(&["CRM_alert_desc='lost' *kind='node' *node='pacemaker03' *nodeid='1084777484'"])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step(
@@ -157,10 +156,11 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .step("  the confirmation raises a fencing alert", 1, show_alerts)
         .has(&["desc='Operation off of pacemaker03 by a human for stonith_admin*@pacemaker01: OK \
              (ref=*)' *kind='fencing' *node='pacemaker03' *rc='0' *task='st_notify_fence'"])
-        .within(10)
+        .eventually()
         .check();
     runner
-        .step("a slow alert agent is killed at its timeout", 1, "sleep 1; pgrep -f alerts/slo[w]")
+        .step("a slow alert agent is killed at its timeout", 1, "pgrep -f alerts/slo[w]")
+        .eventually()
         .fails()
         .check();
     runner.step("the alerts are deleted", 1, "cibadmin -D -X '<alerts/>'").any_status().check();
@@ -184,7 +184,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the systemd resource is started", 1, "crm_mon -1")
         .has(&["u*(systemd:lab-unit):*Started pacemaker0*"])
-        .within(20)
+        .eventually()
         .check();
     let host = runner.host_of(1, "u").unwrap_or(1);
     runner.step("  the unit's process runs", host, find_process).check();
@@ -203,13 +203,13 @@ fn units(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  its start is no longer watched", host, "pgrep -f 'systemd-unit watc[h]'")
         .fails()
-        .within(30)
+        .eventually()
         .check();
     runner.step("the process is killed", host, &format!("kill $({find_process})")).check();
     runner
         .step("  the failure is detected, counted and recovered", host, "crm_mon -1 -f")
         .has(&["u:*fail-count=1", "u*Started pacemaker0"])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step(
@@ -217,7 +217,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
             host,
             &format!("crm_resource --wait; {find_process}"),
         )
-        .within(10)
+        .eventually()
         .check();
     runner
         .step(
@@ -226,7 +226,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
             "crm resource stop u && crm_resource --wait; crm_mon -1 -r",
         )
         .has(&["u*Stopped (disabled)"])
-        .within(20)
+        .eventually()
         .check();
     runner.step("  its process is gone", host, find_process).fails().check();
     runner
@@ -240,8 +240,9 @@ fn units(runner: &mut Runner) -> io::Result<()> {
     runner.step(
         "the systemd resource is deleted",
         1,
-        "crm_resource --cleanup -r u; crm_resource --wait; sleep 1; crm configure delete u && crm_resource --wait",
+        "crm_resource --cleanup -r u; crm_resource --wait; crm configure delete u && crm_resource --wait",
     )
+    .eventually()
     .check();
     Ok(())
 }
@@ -265,9 +266,9 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .step("suicide without fencing: the minority stops its resources", isolated, "crm_mon -1")
         .has(&["partition WITHOUT quorum"])
         .lacks(&["d*Started"])
-        .within(40)
+        .eventually()
         .check();
-    runner.step("  nothing is left running there", isolated, state).fails().within(10).check();
+    runner.step("  nothing is left running there", isolated, state).fails().eventually().check();
     runner
         .step("  the log says why", isolated, "cat /var/log/pacemaker/pacemaker.log")
         .has(&["Resetting no-quorum-policy to 'stop' because fencing is disabled"])
@@ -279,16 +280,16 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  the majority takes over", other, "crm_mon -1")
         .has(&["d*Started pacemaker0"])
-        .within(40)
+        .eventually()
         .check();
     runner.lab.heal()?;
     runner
         .step("the partition heals: all nodes are online", other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(60)
+        .eventually()
         .check();
     let line = "crm_resource --wait; crm_attribute -n stonith-enabled -v true; crm_resource --wait";
-    runner.step("fencing is enabled without a device", other, line).within(30).check();
+    runner.step("fencing is enabled without a device", other, line).eventually().check();
     let isolated = runner.host_of(1, "d").unwrap_or(1);
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;
@@ -299,7 +300,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
             &format!("d*Started {}", name(isolated)),
             "UNCLEAN (offline)",
         ])
-        .within(40)
+        .eventually()
         .check();
     runner.step("  it keeps its resource running", isolated, state).check();
     runner
@@ -310,13 +311,13 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         )
         .fails()
         .has(&["UNCLEAN"])
-        .within(20)
+        .eventually()
         .check();
     runner.lab.heal()?;
     runner
         .step("the second partition heals: all nodes are online", other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(60)
+        .eventually()
         .check();
     Ok(())
 }

@@ -1,11 +1,11 @@
 //! Tests recovery from failures of resources, the network and our own daemons.
 
 use std::io;
-use std::time::Duration;
 
 use super::handbook::same_cib;
+use super::wait::wait_for;
 use super::{FAILING_NETWORK, Runner};
-use lab::{address, name, wait_until};
+use lab::{address, name};
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
@@ -23,7 +23,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the resources d and e run", 1, "crm_mon -1")
         .has(&["d*Started pacemaker0", "e*Started pacemaker0"])
-        .within(30)
+        .eventually()
         .check();
     failures(runner)?;
     if runner.can("faults: a partition", FAILING_NETWORK) {
@@ -35,11 +35,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 /// The kernel keeps a dead host's network namespace for minutes if a TCP connection has
 /// unacknowledged data. This must not delay the next power-on.
 fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
-    let listen = "import socket,time; s=socket.create_server((\"\",7)); s.accept(); time.sleep(60)";
+    let listen =
+        "import socket,time; s=socket.create_server((\"\",7)); s.accept(); time.sleep(3600)";
     runner.lab.start(1, &["python3", "-c", listen], "/var/log/listen.out")?;
     let sender = format!(
         "exec 3<>/dev/tcp/{}/7 && touch /run/connected && until [ -e /run/speak ]; do sleep 0.1; \
-         done && echo hello >&3 && touch /run/spoken; sleep 60",
+         done && echo hello >&3 && touch /run/spoken; sleep 3600",
         address(1)
     );
     let line = format!(
@@ -78,12 +79,12 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         runner
             .step("  the failure is detected and counted", first, "crm_mon -1 -f")
             .has(&[&format!("d: migration-threshold=3 fail-count={count}")])
-            .within(20)
+            .eventually()
             .check();
         runner
             .step("  d is restarted on the same node", first, "crm_resource --wait; crm_mon -1")
             .has(&[&format!("d*Started {}", name(first))])
-            .within(20)
+            .eventually()
             .check();
     }
     runner.step("failure 3: the resource d is made to fail", first, &format!("rm {STATE}")).check();
@@ -94,14 +95,12 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
             &format!("  d*Started {}", name(first)),
             &format!("* d\t*Started {}", name(first)),
         ])
-        .within(30)
+        .eventually()
         .check();
-    let moved = wait_until(Duration::from_secs(20), || {
-        runner.host_of(1, "d").is_some_and(|place| place != first)
-    });
+    let moved = wait_for(|| runner.host_of(1, "d").is_some_and(|place| place != first));
     runner.verdict(
         "  d has left the first node",
-        moved.map(|_| ()).ok_or_else(|| "d did not run on another node within 20 s".into()),
+        moved.map(|_| ()).ok_or_else(|| "d did not run on another node".into()),
     );
     runner
         .step(
@@ -110,7 +109,7 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
             "crm resource cleanup d && crm_resource --wait; crm_mon -1 -f",
         )
         .lacks(&["fail-count", "Failed Resource Actions"])
-        .within(20)
+        .eventually()
         .check();
     Ok(())
 }
@@ -124,11 +123,11 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .has(&["partition WITHOUT quorum"])
         .lacks(&["Started pacemaker0"])
         .any_status()
-        .within(40)
+        .eventually()
         .check();
     runner
         .step("cut off: nothing is left running there", isolated, &format!("test -z \"{STATE}\""))
-        .within(10)
+        .eventually()
         .check();
     runner
         .step("cut off: the majority runs the resources", other, "crm_mon -1")
@@ -139,15 +138,15 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
             &format!("OFFLINE: [ {} ]", name(isolated)),
         ])
         .lacks(&[&format!("Started {}", name(isolated))])
-        .within(40)
+        .eventually()
         .check();
     runner.lab.heal()?;
     runner
         .step("healed: one membership", other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(60)
+        .eventually()
         .check();
-    runner.step("healed: the cluster settles", other, "crm_resource --wait").within(30).check();
+    runner.step("healed: the cluster settles", other, "crm_resource --wait").eventually().check();
     let copies = (1..=3)
         .filter(|n| {
             runner.lab.sh(*n, &format!("test -n \"{STATE}\"")).is_ok_and(|output| output.is_ok())
@@ -169,21 +168,21 @@ fn engine(runner: &mut Runner, host: usize) -> io::Result<()> {
     runner
         .step("  the other nodes report it as lost", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(host))])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step("  pacemakerd waits for the engine", host, "cat /var/log/pacemaker/pacemaker.log")
         .has(&["Not respawning pacemaker-based subdaemon until cluster returns"])
-        .within(10)
+        .eventually()
         .check();
     runner.lab.start_engine(host)?;
     runner
         .step("  the daemons restart when the engine is back", host, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "d*Started pacemaker0"])
         .lacks(&["pending"])
-        .within(60)
+        .eventually()
         .check();
-    runner.step("  the cluster settles", host, "crm_resource --wait").within(30).check();
+    runner.step("  the cluster settles", host, "crm_resource --wait").eventually().check();
     Ok(())
 }
 
@@ -203,14 +202,14 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
                 &format!("kill -9 $({pid} | head -1)"),
             )
             .check();
-        let respawned = wait_until(Duration::from_secs(30), || {
+        let respawned = wait_for(|| {
             runner.lab.sh(host, &pid).is_ok_and(|output| {
                 output.is_ok() && output.text.lines().next() != old.lines().next()
             })
         });
         runner.verdict(
             "  it is respawned",
-            respawned.map(|_| ()).ok_or_else(|| "no new process appeared within 30 s".into()),
+            respawned.map(|_| ()).ok_or_else(|| "no new process appeared".into()),
         );
         runner
             .step("  the node is online", host, "crm_mon -1")
@@ -219,9 +218,9 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
                 &format!("d*Started {}", name(host)),
             ])
             .lacks(&["pending"])
-            .within(60)
+            .eventually()
             .check();
-        runner.step("  the cluster settles", host, "crm_resource --wait").within(30).check();
+        runner.step("  the cluster settles", host, "crm_resource --wait").eventually().check();
         let now = runner.lab.sh(host, &stamp)?.text;
         let same = if now == before {
             Ok(())
@@ -234,7 +233,7 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("kill -9 pacemakerd, and start it again", host, &format!("kill -9 $({pid})"))
         .check();
-    std::thread::sleep(Duration::from_secs(1));
+    wait_for(|| runner.lab.sh(host, pid).is_ok_and(|output| !output.is_ok()));
     runner.lab.start(host, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")?;
     runner
         .step("  pacemakerd adopts the running daemons", host, "crm_mon -1")
@@ -242,7 +241,7 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
             "Online: [ pacemaker01 pacemaker02 pacemaker03 ]",
             &format!("d*Started {}", name(host)),
         ])
-        .within(60)
+        .eventually()
         .check();
     let now = runner.lab.sh(host, &stamp)?.text;
     let same = if now == before {

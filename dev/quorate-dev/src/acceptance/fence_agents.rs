@@ -5,12 +5,12 @@
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
 use fs_err as fs;
 
 use super::Runner;
-use lab::{address, name, wait_until};
+use super::wait::{DEADLINE, wait_for};
+use lab::{address, name};
 
 const PROGRAMS: [&str; 5] = [
     "/usr/sbin/fence_ipmilan",
@@ -19,9 +19,6 @@ const PROGRAMS: [&str; 5] = [
     "/usr/bin/ipmi_sim",
     "/usr/bin/ipmitool",
 ];
-
-/// The limit for each wait, in seconds.
-const LIMIT: u64 = 120;
 
 /// The agent's own limit for a change of the power state. It queries the state once a second.
 const POWER_TIMEOUT: usize = 2;
@@ -55,14 +52,14 @@ fn stand_alone(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a stand-alone fencer works without Corosync", 2, line)
         .has(&["off"])
-        .within(LIMIT)
+        .eventually()
         .check();
     Ok(())
 }
 
 /// The command with which `dlm_controld` has a node fenced that failed at `since`, a Unix time.
 pub(super) fn dlm_stonith(node_id: usize, since: &str) -> String {
-    format!("timeout {LIMIT} dlm_stonith -n {node_id} -t {since}")
+    format!("timeout {DEADLINE} dlm_stonith -n {node_id} -t {since}")
 }
 
 fn messages(runner: &mut Runner) {
@@ -116,12 +113,8 @@ fn shared_disk(runner: &mut Runner) -> io::Result<()> {
                 meta provides=unfencing && crm configure property stonith-enabled=true";
     runner.step("fence_scsi is configured", 1, line).check();
     let (keys, all) = ("ls /run/lab/disk/keys", ["pacemaker01", "pacemaker02", "pacemaker03"]);
-    runner.step("  each node registers its key", 1, keys).has(&all).within(LIMIT).check();
-    runner
-        .step("  the device starts", 1, "crm_mon -1")
-        .has(&["disk*Started"])
-        .within(LIMIT)
-        .check();
+    runner.step("  each node registers its key", 1, keys).has(&all).eventually().check();
+    runner.step("  the device starts", 1, "crm_mon -1").has(&["disk*Started"]).eventually().check();
     let since = runner.step("  the cluster settles", 1, "crm_resource --wait && date +%s").check();
     runner.lab.power_off(3)?;
     runner
@@ -137,7 +130,7 @@ fn shared_disk(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  the node registers again when it returns", 1, keys)
         .has(&all)
-        .within(LIMIT)
+        .eventually()
         .check();
     let line = "crm resource stop disk && crm_resource --wait && crm configure delete disk";
     runner.step("  the device is removed", 1, line).check();
@@ -148,7 +141,7 @@ fn is_fenced(runner: &mut Runner, n: usize) {
     runner
         .step("  the cluster reports the node as offline", 1, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(n))])
-        .within(LIMIT)
+        .eventually()
         .check();
 }
 
@@ -182,17 +175,17 @@ fn slow_controller(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("fence_ipmilan reaches the controller", 3, &by_hand("status"))
         .has(&["Status: ON"])
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  run by hand, it times out while the host is on", 3, &by_hand("off"))
         .has(&["Timed out waiting to power OFF"])
         .fails()
-        .within(LIMIT)
+        .eventually()
         .check();
     let line = format!(
         "rm /run/lab/bmc/pacemaker02.* && crm configure primitive bmc stonith:fence_ipmilan \
-         params {params} pcmk_host_list=pacemaker02 pcmk_off_timeout={LIMIT} pcmk_off_retries=1 \
+         params {params} pcmk_host_list=pacemaker02 pcmk_off_timeout={DEADLINE} pcmk_off_retries=1 \
          pcmk_delay_base=PT1S op monitor interval=600s && \
          crm configure location bmc-on-1 bmc inf: pacemaker01 && \
          crm configure property stonith-enabled=true && crm_resource --wait"
@@ -202,7 +195,7 @@ fn slow_controller(runner: &mut Runner) -> io::Result<()> {
     runner.lab.start(1, &["/bin/sh", "-c", line], "/var/log/fence.out")?;
     let state = runner.lab.shared().join("bmc");
     let queries = || fs::read(state.join("pacemaker02.queries")).map_or(0, |lines| lines.len());
-    let waited = wait_until(Duration::from_secs(LIMIT), || queries() > 3 * POWER_TIMEOUT);
+    let waited = wait_for(|| queries() > 3 * POWER_TIMEOUT);
     runner.verdict(
         "  run by the fencer, it waits beyond its own timeout",
         waited.map(|_| ()).ok_or_else(|| format!("it stopped after {} queries", queries())),
@@ -214,7 +207,7 @@ fn slow_controller(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  fencing succeeds once it is off", 1, result)
         .has(&["status 0"])
-        .within(LIMIT)
+        .eventually()
         .check();
     is_fenced(runner, 2);
     runner
@@ -231,12 +224,12 @@ fn dlm_after_a_restart(runner: &mut Runner) {
     runner
         .step("  the device's monitor fails at once", 1, "crm_failcount -G -r bmc -N pacemaker01")
         .has(&["value=1"])
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  the device is recovered", 1, "crm_resource --wait && stonith_admin -L")
         .has(&["bmc"])
-        .within(LIMIT)
+        .eventually()
         .check();
     // The failure must be later than the last fencing, which would otherwise satisfy the request.
     let line = format!("sleep 1; {}", dlm_stonith(2, "$(date +%s)"));

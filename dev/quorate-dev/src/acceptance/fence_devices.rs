@@ -6,13 +6,13 @@
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
 use fs_err as fs;
 
 use super::Runner;
 use super::report::{PATH, ssh};
-use lab::{name, wait_until};
+use super::wait::{DEADLINE, wait_for};
+use lab::name;
 
 /// The lab's agents: the path below each host's `/usr`, and the content.
 const AGENTS: &[(&str, &str)] = &[
@@ -42,7 +42,7 @@ const SECRET: &str = "hush-of-the-switch";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if !has_cluster_glue() {
-        println!("     cluster-glue is not installed here: a stand-in for its command is used");
+        println!("SKIPPED: cluster-glue is not installed here: a stand-in for its command is used");
     }
     for n in 1..=3 {
         runner.lab.reset(n, super::MODERN_CONF)?;
@@ -99,7 +99,7 @@ fn registered_devices(runner: &mut Runner) {
             )
             .has(has)
             .lacks(lacks)
-            .within(30)
+            .eventually()
             .check();
     }
 }
@@ -114,7 +114,7 @@ fn plugins(runner: &mut Runner) {
         runner
             .step(&format!("a plugin of cluster-glue {what}"), 1, line)
             .has(&[has])
-            .within(30)
+            .eventually()
             .check();
     }
 }
@@ -134,7 +134,7 @@ fn secrets(runner: &mut Runner) {
         runner
             .step(&format!("  {} can use the device", name(n)), n, line)
             .has(&["pacemaker01"])
-            .within(20)
+            .eventually()
             .check();
         let details =
             format!("grep '{}: .*action=list.*passwd={SECRET}' /run/lab/fence.log", name(n));
@@ -165,7 +165,7 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
     let witness = if target == 1 { 3 } else { 1 };
     let before = history(runner, witness).len();
     let line = format!(
-        "stonith_admin {action} {} --timeout 60 >/run/lab/said 2>&1; echo $? >/run/lab/end.new; \
+        "stonith_admin {action} {} --timeout {DEADLINE} >/run/lab/said 2>&1; echo $? >/run/lab/end.new; \
          mv /run/lab/end.new /run/lab/end",
         name(target)
     );
@@ -173,15 +173,14 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
         .lab
         .start(requester, &["/bin/sh", "-c", &line], "/var/log/fence.out")
         .map_err(to_text)?;
-    let timeout = Duration::from_secs(60);
-    wait_until(timeout, || power_request.exists()).ok_or_else(|| {
+    wait_for(|| power_request.exists()).ok_or_else(|| {
         let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
         format!("no agent requested fencing of {}: {why}", name(target))
     })?;
     runner.lab.power_off(target).map_err(to_text)?;
     fs::remove_file(&power_request).map_err(to_text)?;
     if requester != target {
-        wait_until(timeout, || status_file.exists()).ok_or("stonith_admin did not exit in 60 s")?;
+        wait_for(|| status_file.exists()).ok_or("stonith_admin did not exit")?;
         let status = fs::read_to_string(&status_file).map_err(to_text)?;
         if status.trim() != "0" {
             let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
@@ -190,7 +189,7 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
     }
     // A target that rejoins before its peers have the result would be notified of its own fencing
     // and leave.
-    wait_until(timeout, || history(runner, witness).len() > before)
+    wait_for(|| history(runner, witness).len() > before)
         .ok_or("the fencing history of another node lacks the result after 60 s")?;
     if power_request.exists() {
         return Err("the node was fenced twice".into());
@@ -235,11 +234,11 @@ fn with_debian_node(runner: &mut Runner, debian: &Path) -> io::Result<()> {
         ("Debian's node requests its own fencing", 2, 2),
     ] {
         let all = "Online: [ pacemaker01 pacemaker02 pacemaker03 ]";
-        runner.step("  all nodes are online", 1, "crm_mon -1").has(&[all]).within(60).check();
+        runner.step("  all nodes are online", 1, "crm_mon -1").has(&[all]).eventually().check();
         runner
             .step("  all nodes have registered the devices", requester, "stonith_admin -L")
             .has(&["plugged"])
-            .within(30)
+            .eventually()
             .check();
         let result = fence(runner, requester, target, "--reboot");
         let failed = result.is_err();
@@ -266,7 +265,7 @@ fn history(runner: &Runner, n: usize) -> Vec<String> {
 /// Both implementations have the same history once the DC has synchronized it.
 fn same_history(runner: &mut Runner) {
     let (mut one, mut two) = (Vec::new(), Vec::new());
-    let same = wait_until(Duration::from_secs(60), || {
+    let same = wait_for(|| {
         (one, two) = (history(runner, 1), history(runner, 2));
         one.len() >= 4 && one == two
     });

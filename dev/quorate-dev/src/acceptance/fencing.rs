@@ -5,10 +5,10 @@
 //! reports success.
 
 use std::io;
-use std::time::Duration;
 
 use super::Runner;
-use lab::{name, wait_until};
+use super::wait::wait_for;
+use lab::name;
 
 const AGENT: &str = include_str!("../../agents/fence_lab_switch");
 const SWITCH: &str = include_str!("../../agents/switch");
@@ -33,7 +33,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("both fence devices and the resource run", 1, "crm_mon -1")
         .has(&["broken*Started", "power*Started", "d*Started"])
-        .within(40)
+        .eventually()
         .check();
     for n in 1..=3 {
         runner.step("a device answers on every node", n, "stonith_admin --query power").check();
@@ -63,12 +63,10 @@ fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
     runner.step("the DC requests its own fencing", dc, &line).check();
     let power_request = runner.lab.shared().join("orders").join(name(dc));
-    let asked = wait_until(Duration::from_secs(40), || power_request.exists());
+    let asked = wait_for(|| power_request.exists());
     runner.verdict(
         "  after the first level failed, the second one cuts its power",
-        asked
-            .map(|_| ())
-            .ok_or_else(|| "no fence agent requested the power cut within 40 s".into()),
+        asked.map(|_| ()).ok_or_else(|| "no fence agent requested the power cut".into()),
     );
     runner.lab.power_off(dc)?;
     fs_err::remove_file(&power_request)?;
@@ -76,9 +74,9 @@ fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
         .step("  the other nodes keep running", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])
         .lacks(&["UNCLEAN"])
-        .within(60)
+        .eventually()
         .check();
-    runner.step("  the cluster settles", other, "crm_resource --wait").within(60).check();
+    runner.step("  the cluster settles", other, "crm_resource --wait").eventually().check();
     let switched = format!("reboot {} by", name(dc));
     let log = runner
         .step("  the log of the fence agents is read", other, "cat /run/lab/fence.log")
@@ -117,7 +115,7 @@ fn unfencing(runner: &mut Runner, fenced: usize) -> io::Result<()> {
     let log = runner
         .step("each node unfences itself", other, "cat /run/lab/fence.log")
         .has(&every)
-        .within(60)
+        .eventually()
         .check();
     let unexpected = log.lines().find(|line| line.ends_with("by disk") && !every.contains(line));
     runner.verdict(
@@ -152,18 +150,17 @@ pub(super) fn quick_reset(runner: &mut Runner) -> io::Result<()> {
     );
     runner.step("a resource fails on pacemaker03, which gets an attribute", 1, &configure).check();
     let traces = ["fail-count=", "mine*: 1"];
-    runner.step("  the status shows both", 1, "crm_mon -1fA").has(&traces).within(20).check();
+    runner.step("  the status shows both", 1, "crm_mon -1fA").has(&traces).eventually().check();
     let fence = "stonith_admin --reboot pacemaker03 >/dev/null 2>&1 &";
     runner.step("pacemaker03 is fenced", 1, fence).check();
     let is_off = || serve_power_requests(runner).is_ok_and(|hosts| hosts == [3]);
-    wait_until(Duration::from_secs(40), is_off)
-        .ok_or_else(|| io::Error::other("no fence agent requested the power cut within 40 s"))?;
+    wait_for(is_off).ok_or_else(|| io::Error::other("no fence agent requested the power cut"))?;
     runner.start_all()?;
     runner
         .step("  the reset leaves no fail count and no attribute", 1, "crm_mon -1fA")
         .has(&["d*Started pacemaker03"])
         .lacks(&traces)
-        .within(40)
+        .eventually()
         .check();
     let cleanup =
         "crm_resource --cleanup -r d -N pacemaker03 && crm_resource --wait && crm_mon -1fA";

@@ -51,9 +51,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if with_pcs {
         pcs(runner);
     } else {
-        println!(
-            "     pcs is NOT tested with our tools: it is not installed (apt-get install pcs)"
-        );
+        println!("SKIPPED: pcs is not installed, so it is NOT tested with our tools");
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use lab::name;
 
 use super::Runner;
+use super::wait::{DEADLINE, wait_for};
 use crate::gray::{self, Cluster, Fault, HungDisk, SICK};
 
 const LOSSY: &str = "Link 0 of pacemaker03 loses packets: *% of the pings got no answer.";
@@ -30,18 +31,18 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("a node that has paused twice leaves", 1, "quorate status")
         .has(&["pacemaker03 keeps pausing: 2 times in 30 s.", "pacemaker03 stays out of the ring"])
         .fails()
-        .within(40)
+        .eventually()
         .check();
     runner
         .step("  its resource runs elsewhere", 1, "crm_mon -1")
         .has(&["OFFLINE: [ pacemaker03 ]", "r3*Started"])
-        .within(20)
+        .eventually()
         .check();
     runner.step("  it knows why", SICK, "quorate status").has(&["keeps pausing"]).fails().check();
     runner
         .step("  and returns by itself", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "r3*Started pacemaker03"])
-        .within(90)
+        .eventually()
         .check();
     cluster.serve_fencing(&mut runner.lab)?;
     require(runner, "  no node was fenced", cluster.fenced.is_empty(), &cluster.fenced);
@@ -51,16 +52,16 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("a lossy link is named", 1, "crm status problems")
         .has(&[LOSSY])
         .any_status()
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("  the doctor gives no token advice", 2, "quorate doctor")
         .has(&[LOSSY, "a longer timeout does not help"])
         .lacks(&["--apply"])
         .any_status()
-        .within(10)
+        .eventually()
         .check();
-    runner.step("  the timeline has it", 2, "quorate timeline").has(&[LOSSY]).within(10).check();
+    runner.step("  the timeline has it", 2, "quorate timeline").has(&[LOSSY]).eventually().check();
     let rings =
         cluster.suffer(&mut runner.lab, (Fault::Loss(100), seconds(5)), 1, |_| false)?.rings;
     require(runner, "  the ring holds", rings == 0, rings);
@@ -70,7 +71,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("  it stays known after the node is gone", 1, "crm status problems")
         .has(&["Link 0 of pacemaker03 lost packets", "pacemaker03 is not in the ring any more."])
         .any_status()
-        .within(20)
+        .eventually()
         .check();
     Ok(())
 }
@@ -86,13 +87,13 @@ pub(super) fn sick_dc(runner: &mut Runner) -> io::Result<()> {
         Ok(()) => {
             let _hung = HungDisk::new(&runner.lab, dc)?;
             let has_recovered = gray::break_resource(&runner.lab, other)?;
-            let took = lab::wait_until(seconds(30), || has_recovered(&runner.lab));
+            let took = wait_for(|| has_recovered(&runner.lab));
             require(runner, "a DC whose disk hangs recovers a resource", took.is_some(), took);
             runner
                 .step("  its disk is named", other, "crm status problems")
                 .has(&[&format!("Writes to the disk of {} hang.", name(dc))])
                 .any_status()
-                .within(30)
+                .eventually()
                 .check();
         }
     }
@@ -102,9 +103,9 @@ pub(super) fn sick_dc(runner: &mut Runner) -> io::Result<()> {
         .step("a DC that does not respond is named", other, "crm status problems")
         .has(&[&format!("The DC {} does not respond.", name(dc))])
         .any_status()
-        .within(60)
+        .eventually()
         .check();
-    cluster.suffer(&mut runner.lab, (Fault::None, seconds(150)), other, &has_recovered)?;
+    cluster.suffer(&mut runner.lab, (Fault::None, seconds(DEADLINE)), other, &has_recovered)?;
     require(runner, "  it alone is fenced", cluster.fenced == [dc], &cluster.fenced);
     let runs = has_recovered(&runner.lab);
     require(runner, "  the next DC recovers the resource", runs, runs);
@@ -121,7 +122,7 @@ pub(super) fn engine_only(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the status shows members and links", 1, "quorate status")
         .has(&["All nodes are in the ring.", "Votes: 3 of 3", "pacemaker03*member*link 0 up"])
-        .within(30)
+        .eventually()
         .check();
     runner.step("  nothing is wrong", 1, "crm status problems").has(&["No problems."]).check();
     cluster.set(&runner.lab, Fault::Loss(100), true)?;
@@ -131,7 +132,7 @@ pub(super) fn engine_only(runner: &mut Runner) -> io::Result<()> {
             .step(&format!("{line} names a lossy link"), 1, &line)
             .has(&[LOSSY])
             .any_status()
-            .within(40)
+            .eventually()
             .check();
     }
     runner.lab.power_off(SICK)?;
@@ -139,12 +140,12 @@ pub(super) fn engine_only(runner: &mut Runner) -> io::Result<()> {
         .step("a lost node is in the status", 1, "quorate status")
         .has(&["pacemaker03*absent*link 0 down", "One more failure ends quorum"])
         .fails()
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("  and in the timeline", 1, "quorate timeline")
         .has(&["pacemaker03 is lost."])
-        .within(5)
+        .eventually()
         .check();
     Ok(())
 }

@@ -4,9 +4,10 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use super::wait::wait_for;
 use super::{KNET_CONF, Runner};
 use lab::client::{self, Client};
-use lab::{floating_address, name, wait_until};
+use lab::{floating_address, name};
 
 /// The time to detect a lost node: token timeout plus consensus in the handbook's configuration.
 const DETECTION_TIME: Duration = Duration::from_millis(3000 + 3600);
@@ -110,7 +111,7 @@ fn configure(runner: &mut Runner) {
     runner
         .step("ClusterIP starts", 1, "crm_mon -1")
         .has(&["ClusterIP*(ocf:*heartbeat:IPaddr2):*Started pacemaker0"])
-        .within(30)
+        .eventually()
         .check();
     let at = runner.host_of(1, "ClusterIP").unwrap_or(1);
     runner
@@ -177,14 +178,17 @@ fn configure(runner: &mut Runner) {
 
 fn check_web_site(runner: &mut Runner) {
     // WebSite may have started elsewhere before its colocation was committed.
-    runner.step("the cluster applies the constraints", 1, "crm_resource --wait").within(60).check();
+    runner
+        .step("the cluster applies the constraints", 1, "crm_resource --wait")
+        .eventually()
+        .check();
     runner
         .step("ClusterIP and WebSite run", 1, "crm_mon -1")
         .has(&[
             "ClusterIP*Started pacemaker0",
             "WebSite*(ocf:*heartbeat:apache):*Started pacemaker0",
         ])
-        .within(60)
+        .eventually()
         .check();
     let (ip, web) = (runner.host_of(1, "ClusterIP"), runner.host_of(1, "WebSite"));
     let together = if ip.is_some() && ip == web {
@@ -203,7 +207,7 @@ fn node_name(host: Option<usize>) -> String {
 
 fn expect_page(runner: &mut Runner, step: &str, expected: &str) {
     let mut last = String::new();
-    let answered = wait_until(Duration::from_secs(20), || {
+    let answered = wait_for(|| {
         last = client::get(floating_address(), 80).unwrap_or_else(|error| error.to_string());
         last.contains(expected)
     });
@@ -220,7 +224,7 @@ fn move_resource(runner: &mut Runner) {
     runner
         .step("ClusterIP and WebSite have moved", 1, "crm_mon -1")
         .has(&[&format!("ClusterIP*Started {host}"), &format!("WebSite*Started {host}")])
-        .within(60)
+        .eventually()
         .check();
     expect_page(runner, "the page comes from the target node", &format!("My Test Site - {host}"));
     runner
@@ -233,50 +237,26 @@ fn move_resource(runner: &mut Runner) {
         .check();
 }
 
-/// Total time since boot during which some task was waiting for a CPU.
-fn cpu_pressure() -> Duration {
-    let text = fs_err::read_to_string("/proc/pressure/cpu").unwrap_or_default();
-    let total = text
-        .lines()
-        .find_map(|line| line.strip_prefix("some ")?.rsplit_once("total=")?.1.parse().ok());
-    Duration::from_micros(total.unwrap_or(0))
-}
-
 /// Cuts a host's power, measures the downtime of the page, and powers the host on again.
 fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     let other = if victim == 1 { 2 } else { 1 };
     let victim_name = name(victim);
     let served = runner.host_of(other, "WebSite") == Some(victim);
     let poller = Client::start(floating_address(), 80);
-    wait_until(Duration::from_secs(10), || poller.samples().iter().any(|s| s.page.is_some()));
+    wait_for(|| poller.samples().iter().any(|s| s.page.is_some()));
     let cut = Instant::now();
-    let pressure_before = cpu_pressure();
     runner.lab.power_off(victim)?;
     if served {
-        let back = wait_until(Duration::from_secs(60), || {
-            poller.outage_after(cut).is_some_and(|outage| !outage.is_zero())
-        });
+        let back = wait_for(|| poller.outage_after(cut).is_some_and(|outage| !outage.is_zero()));
         let outage = poller.outage_after(cut).unwrap_or_default();
         println!(
             "     (the page was unavailable for {:.2} s; detection takes {:.1} s)",
             outage.as_secs_f64(),
             DETECTION_TIME.as_secs_f64()
         );
-        // Do not count time lost to other load on the machine.
-        let waited = cpu_pressure().saturating_sub(pressure_before).min(outage);
-        let limit = DETECTION_TIME + Duration::from_secs(2) + waited;
-        let result = match back {
-            Some(_) if outage <= limit => Ok(()),
-            Some(_) => Err(format!(
-                "the downtime of {outage:.2?} exceeds {limit:.2?} (time spent waiting for a \
-                 processor: {waited:.2?})"
-            )),
-            None => Err("the page did not come back within a minute".to_owned()),
-        };
-        runner.verdict(
-            &format!("power off {what}: the service answers within token + consensus + 2 s"),
-            result,
-        );
+        let step = format!("power off {what}: the service answers");
+        runner.verdict(&step, back.map(drop).ok_or_else(|| "the page did not come back".into()));
+        runner.time_limit(&step, outage, DETECTION_TIME + Duration::from_secs(2));
     }
     runner
         .step(&format!("power off {what}: the other nodes keep quorum"), other, "crm_mon -1")
@@ -286,7 +266,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
             "partition with quorum",
         ])
         .lacks(&[&format!("Started {victim_name}"), &format!("Current DC: {victim_name}")])
-        .within(30)
+        .eventually()
         .check();
     drop(poller);
     let place = runner.host_of(other, "WebSite");
@@ -295,9 +275,9 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     runner
         .step(&format!("power on: {victim_name} rejoins"), other, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(60)
+        .eventually()
         .check();
-    runner.step("the cluster settles", other, "crm_resource --wait").within(30).check();
+    runner.step("the cluster settles", other, "crm_resource --wait").eventually().check();
     let now = runner.host_of(other, "WebSite");
     let stayed = if now.is_some() && now == place {
         Ok(())
@@ -323,7 +303,7 @@ pub(super) fn same_cib(runner: &mut Runner) {
             .collect()
     };
     let mut found = Vec::new();
-    let equal = wait_until(Duration::from_secs(10), || {
+    let equal = wait_for(|| {
         found = digests(runner);
         found.windows(2).all(|two| two[0] == two[1])
     });

@@ -38,7 +38,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 printf 'primitive web ocf:pacemaker:Dummy op monitor interval=2s\\n\
                 primitive mail ocf:pacemaker:Dummy op monitor interval=2s\\ngroup shop web mail\\n' | \
                 crm configure && crm_resource --wait";
-    runner.step("a group of two services is started", 1, line).within(20).check();
+    runner.step("a group of two services is started", 1, line).eventually().check();
     let Some(victim) = runner.host_of(1, "web") else {
         return Err(io::Error::other("no host is running the resource web"));
     };
@@ -51,7 +51,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the services run on another node", others[0], "crm_resource --wait; crm_mon -1")
         .has(&[&format!("OFFLINE: [[] {} ]", name(victim)).replace("[[]", "["), "mail*Started"])
-        .within(30)
+        .eventually()
         .check();
     for n in &others {
         let summary = runner
@@ -78,14 +78,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in &others {
         runner.step("  the log times are moved back by two minutes", *n, AGE_LOGS).check();
     }
-    runner
-        .step(
-            "a service fails",
-            failed_on,
-            "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait",
-        )
-        .within(10)
-        .check();
+    runner.step("a service fails", failed_on, "rm /run/Dummy-mail.state").check();
     runner
         .step(
             "  the failure is reported",
@@ -95,6 +88,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&[&format!("failed *monitor of mail on {}: not running", name(failed_on))])
         .has(&[&format!("away *mail * s: on {} again", name(failed_on))])
         .lacks(&["was lost"])
+        .eventually()
         .check();
     report(runner, others[0], failed_on);
     Ok(())

@@ -108,7 +108,7 @@ const OLD: &[OldCluster] = &[
             HOSTS,
             (
                 "corosync.conf",
-                "compatibility: whitetank\ntotem {\n version: 2\n token: 1500\n secauth: on\n \
+                "compatibility: whitetank\ntotem {\n version: 2\n token: 3000\n secauth: on\n \
                  interface {\n  \
                  ringnumber: 0\n  bindnetaddr: 192.168.0.0\n  mcastaddr: 226.94.1.1\n  mcastport: \
                  5405\n }\n}\nservice \
@@ -161,7 +161,7 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
     runner
         .step("  two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(60)
+        .eventually()
         .check();
     let check = "mkdir -p /etc/new && cp /etc/corosync/corosync.conf /etc/cluster.crm /etc/new && \
                  quorate import --check /etc/new";
@@ -182,7 +182,7 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
     runner
         .step("  the node is back", 2, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(60)
+        .eventually()
         .check();
     if old.fails_back {
         expect_service_on(runner, 2, 1, "  the service fails back", old);
@@ -214,12 +214,12 @@ fn expect_service_on(runner: &mut Runner, asked: usize, host: usize, what: &str,
     let other = 3 - host;
     let elsewhere = format!("Started {}", lab::name(other));
     let here = format!("IPaddr2):*Started {}", lab::name(host));
-    runner.step(what, asked, "crm_mon -1").has(&[&here]).lacks(&[&elsewhere]).within(40).check();
+    runner.step(what, asked, "crm_mon -1").has(&[&here]).lacks(&[&elsewhere]).eventually().check();
     let line = "ip -4 -br address show eth0";
     runner
         .step("    that node has the service's address", host, line)
         .has(&[old.address])
-        .within(5)
+        .eventually()
         .check();
 }
 
@@ -227,20 +227,20 @@ fn expect_service_on(runner: &mut Runner, asked: usize, host: usize, what: &str,
 fn keepalived_checks(runner: &mut Runner) {
     const LIST_ADDRESSES: &str = "ip -4 -br address show eth0";
     const SERVICE_ADDRESS: &str = "192.168.100.93";
-    runner.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();
+    runner.step("  notify_master was called", 1, "test -e /run/is-master").eventually().check();
     runner
         .step("  the tracked script is made to fail on the active node", 1, "touch /run/ill")
         .check();
     runner
         .step("    the address moves", 2, LIST_ADDRESSES)
         .has(&[SERVICE_ADDRESS])
-        .within(30)
+        .eventually()
         .check();
     runner.step("    notify_fault was called", 1, "test ! -e /run/is-master").check();
     runner.step("  the tracked script succeeds again", 1, "rm /run/ill").check();
     runner
         .step("    the address returns", 1, LIST_ADDRESSES)
         .has(&[SERVICE_ADDRESS])
-        .within(30)
+        .eventually()
         .check();
 }

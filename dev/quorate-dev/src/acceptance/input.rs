@@ -4,9 +4,10 @@ use std::io;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::time::{Duration, Instant};
 
+use super::wait::{DEADLINE, wait_for};
 use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 use lab::xorshift::Xorshift;
-use lab::{address, client_address, wait_until};
+use lab::{address, client_address};
 
 /// The names of the IPC servers of all daemons.
 const IPC_NAMES: &str = "cmap cfg cpg quorum votequorum cib_rw cib_ro cib_shm crmd attrd lrmd \
@@ -31,7 +32,7 @@ fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
     for (what, conf, patterns) in [
         (
             "a non-numeric value",
-            MODERN_CONF.replace("token: 1000", "token: banana"),
+            MODERN_CONF.replace("token: 3000", "token: banana"),
             vec!["totem.token", "banana"],
         ),
         (
@@ -56,7 +57,7 @@ fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
             .step(
                 &format!("corosync -f refuses {what}"),
                 1,
-                "timeout 5 corosync -f; s=$?; echo status $s; exit $s",
+                &format!("timeout {DEADLINE} corosync -f; s=$?; echo status $s; exit $s"),
             )
             .fails()
             .has(&patterns)
@@ -131,6 +132,7 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     let storm = format!("quorate ipc-storm -d {seconds} {IPC_NAMES}");
     runner
         .step(&format!("random bytes are sent to the IPC sockets for {seconds} s"), 1, &storm)
+        .takes(seconds)
         .check();
     let packets = udp.join().unwrap_or(0);
     let enough =
@@ -145,16 +147,14 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     runner.verdict("all daemons survived", alive);
     let grown = check_growth(&memory_before, &memory(runner));
     runner.verdict("daemon memory stayed bounded", grown);
-    let formed = wait_until(Duration::from_secs(30), || {
+    let formed = wait_for(|| {
         runner.lab.sh(1, "crm_mon -1").is_ok_and(|output| {
             output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
         })
     });
     runner.verdict(
         "all nodes are online",
-        formed
-            .map(|_| ())
-            .ok_or_else(|| "crm_mon did not list three online nodes within 30 s".into()),
+        formed.map(|_| ()).ok_or_else(|| "crm_mon did not list three online nodes".into()),
     );
     Ok(())
 }

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use fs_err as fs;
 use rustix::fs::{CWD, FileType, Mode, makedev, mknodat};
 
+use super::wait::DEADLINE;
 use crate::acceptance::Runner;
 use crate::acceptance::knet::KEY;
 
@@ -140,7 +141,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a check stops keepalived, which moves the address", 2, "ip -o address")
         .has(&[&address])
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("  the report names that script at its top", 1, "sed '/^$/q' /run/lab/new/report.txt")
@@ -193,7 +194,7 @@ fn start(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(90)
+        .eventually()
         .check();
     // The machine's load, which other tests cause, must not delay the actions.
     let load = "crm_attribute -n load-threshold -v 10000% && \
@@ -231,7 +232,7 @@ fn boot(runner: &mut Runner, n: usize, prepare: &str) -> io::Result<()> {
 fn expect(runner: &mut Runner, step: &str, usual: &str, others: &[(&str, &str)]) {
     let begun = Instant::now();
     let mut wrong = differences(runner, usual, others);
-    while !wrong.is_empty() && begun.elapsed() < Duration::from_secs(120) {
+    while !wrong.is_empty() && begun.elapsed().as_secs() < DEADLINE {
         std::thread::sleep(Duration::from_millis(500));
         wrong = differences(runner, usual, others);
     }
@@ -277,6 +278,6 @@ fn differences(runner: &Runner, usual: &str, others: &[(&str, &str)]) -> String 
 /// Checks that node 1 has neither got nor lost a case's address, once the cluster is idle.
 fn expect_no_move(runner: &mut Runner, step: &str, case: &str) {
     let [theirs, ours] = Side::BOTH.map(|side| side.address(case));
-    let line = "crm_resource --wait --timeout 90s && cat /run/lab/moves-1";
+    let line = &format!("crm_resource --wait --timeout {DEADLINE}s && cat /run/lab/moves-1");
     runner.step(step, 1, line).lacks(&[&theirs, &ours]).check();
 }

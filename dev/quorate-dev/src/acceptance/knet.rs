@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use fs_err as fs;
 
+use super::wait::{DEADLINE, wait_for};
 use super::{KNET_CONF, Runner};
-use lab::wait_until;
 
 /// The key of all hosts.
 pub(super) const KEY: [u8; 256] = [7; 256];
@@ -37,7 +37,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "LINK: 0 udp (192.168.100.11->192.168.100.12) enabled connected mtu: 1397",
             "LINK: 1 udp (192.168.101.11->192.168.101.12) enabled connected mtu: 1397",
         ])
-        .within(10)
+        .eventually()
         .check();
     runner
         .step("the log has upstream's messages", 2, "cat /var/log/corosync.out")
@@ -59,7 +59,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("the engine logged no client that stopped reading", 1, "cat /var/log/corosync.out")
         .lacks(&["is not reading"])
         .check();
-    fairness(runner)?;
+    // It measures throughput, and its flood would starve other scenarios.
+    if super::wait::checks_time_limits() {
+        fairness(runner)?;
+    }
     lose_a_link(runner)?;
     change_the_key(runner)?;
     wrong_key(runner)?;
@@ -77,7 +80,7 @@ fn await_members(runner: &mut Runner, name: &str, host: usize, count: usize) {
         .step(name, host, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", &format!("Nodes:*{count}")])
         .any_status()
-        .within(30)
+        .eventually()
         .check();
 }
 
@@ -88,7 +91,7 @@ fn both_links(runner: &mut Runner) {
         .step("both links connect all nodes", 1, "corosync-cfgtool -s -b")
         .has(&["LINK ID 0 udp", "LINK ID 1 udp", "status*= n33"])
         .lacks(&["status*1"])
-        .within(15)
+        .eventually()
         .check();
 }
 
@@ -115,7 +118,7 @@ fn load_with(
     load_args: &[&str],
     meanwhile: impl FnOnce(&mut Runner) -> io::Result<()>,
 ) -> io::Result<()> {
-    let words = ["timeout", "60", "quorate", "cpg-load", "-v", "-n", "3"];
+    let words = ["timeout", &DEADLINE.to_string(), "quorate", "cpg-load", "-v", "-n", "3"];
     let output = on_all(runner, &[&words, load_args].concat(), 1, meanwhile)?;
     let order = |text: &String| text.split("\"order\":").nth(1).map(str::to_owned);
     let orders: Vec<Option<String>> = output.iter().map(order).collect();
@@ -156,23 +159,17 @@ fn on_all(
 fn fairness(runner: &mut Runner) -> io::Result<()> {
     let line = "chrt -r 1 true 2>/dev/null && exec chrt -r 1 \"$@\"; exec \"$@\"";
     let load = ["quorate", "cpg-load", "-n", "6", "-w", "1000", "-d", "3"];
-    let words = [&["timeout", "60", "/bin/sh", "-c", line, "sh"][..], &load].concat();
-    // Retry: the flood of another scenario on the same machine also has real-time priority.
-    let mut result = Err(String::new());
-    for _ in 0..6 {
-        let output = on_all(runner, &words, 2, |_| Ok(()))?;
-        let sent = |text: &String| -> Option<u64> {
-            text.split("\"sent\":").nth(1)?.split(',').next()?.parse().ok()
-        };
-        let sent: Vec<u64> = output.iter().filter_map(sent).collect();
-        let (least, most) = (sent.iter().min().copied(), sent.iter().max().copied());
-        let is_fair = least.unwrap_or(0) * 3 >= most.unwrap_or(1);
-        if sent.len() == output.len() && is_fair {
-            result = Ok(());
-            break;
-        }
-        result = Err(output.join("\n"));
-    }
+    let deadline = DEADLINE.to_string();
+    let words = [&["timeout", &deadline, "/bin/sh", "-c", line, "sh"][..], &load].concat();
+    let output = on_all(runner, &words, 2, |_| Ok(()))?;
+    let sent = |text: &String| -> Option<u64> {
+        text.split("\"sent\":").nth(1)?.split(',').next()?.parse().ok()
+    };
+    let sent: Vec<u64> = output.iter().filter_map(sent).collect();
+    let (least, most) = (sent.iter().min().copied(), sent.iter().max().copied());
+    let is_fair = least.unwrap_or(0) * 3 >= most.unwrap_or(1);
+    let result =
+        if sent.len() == output.len() && is_fair { Ok(()) } else { Err(output.join("\n")) };
     runner.verdict("no sender starves in a flood", result);
     Ok(())
 }
@@ -186,7 +183,7 @@ fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("link 0 is down, and link 1 is up", 1, "corosync-cfgtool -s -b")
         .has(&["status*= n13", "status*= n33"])
-        .within(10)
+        .eventually()
         .check();
     runner
         .step("link 1 carries the data", 1, "grep 'best link: 1' /var/log/corosync.out")
@@ -225,7 +222,7 @@ fn change_the_key(runner: &mut Runner) -> io::Result<()> {
         .step("packets have the new size", 3, "corosync-cfgtool -n")
         .has(&["enabled connected mtu: 1365"])
         .lacks(&["1397"])
-        .within(10)
+        .eventually()
         .check();
     Ok(())
 }
@@ -244,8 +241,7 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     power_on(runner, 3, &[8; 256])?;
     let before = decryption_failures(runner, 1);
     runner.lab.start_engine(3)?;
-    let counted =
-        wait_until(Duration::from_secs(10), || decryption_failures(runner, 1) >= before + 5);
+    let counted = wait_for(|| decryption_failures(runner, 1) >= before + 5);
     let result = counted
         .map(|_| ())
         .ok_or_else(|| format!("only {} are counted", decryption_failures(runner, 1)));

@@ -18,9 +18,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         let mut step = runner.step("both links connect", n, "corosync-cfgtool -n");
         step = step.has(&["nodeid*", "LINK: 1*connected"]).lacks(&["disconnected", "enabled mtu"]);
-        step.within(30).check();
+        step.eventually().check();
         let members = runner.step("  in one ring", n, "corosync-quorumtool -s");
-        members.has(&["Nodes:*3"]).within(30).check();
+        members.has(&["Nodes:*3"]).eventually().check();
         runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
     }
     let ring = must(&runner.lab, 3, RING)?;
@@ -29,8 +29,16 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let add =
         format!("add {first}=192.168.100.10 {}=192.168.100.11 {last}=192.168.100.12", name(2));
 
-    runner.step("link 0 is removed", 1, &link("remove 0")).has(&["was removed"]).within(15).check();
-    runner.step("  on all nodes", 3, "corosync-cfgtool -s").lacks(&["LINK ID 0"]).within(5).check();
+    runner
+        .step("link 0 is removed", 1, &link("remove 0"))
+        .has(&["was removed"])
+        .eventually()
+        .check();
+    runner
+        .step("  on all nodes", 3, "corosync-cfgtool -s")
+        .lacks(&["LINK ID 0"])
+        .eventually()
+        .check();
     runner.step("the last link stays", 2, &link("remove 1")).fails().has(&["only link"]).check();
     let with_option = link(&format!("{add} options knet_link_priority=7"));
     runner.step("a link is added", 2, &with_option).has(&["link 0 was added"]).check();
@@ -41,7 +49,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("  in the engines", 3, "corosync-cmapctl totem.interface.0")
         .has(&["knet_pong_count*= 3"])
         .lacks(&["priority*= 7"])
-        .within(5)
+        .eventually()
         .check();
     let invalid = link("update 1 options mcastport=x");
     runner.step("an invalid value is rejected", 1, &invalid).fails().has(&["mcastport"]).check();
@@ -50,18 +58,18 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let moved = link(&format!("update 1 {last}=192.168.101.42 options mcastport=6000"));
     runner.step("an address and the port change", 1, &moved).has(&["was changed"]).check();
     let uses_it = ["LINK: 1*192.168.101.42) enabled connected"];
-    runner.step("  in the engines", 2, "corosync-cfgtool -n").has(&uses_it).within(10).check();
+    runner.step("  in the engines", 2, "corosync-cfgtool -n").has(&uses_it).eventually().check();
     let wrong = link(&format!("update 1 {last}=192.168.101.99"));
     runner
         .step("a wrong address is taken back", 1, &wrong)
         .fails()
         .has(&["was taken back"])
         .check();
-    runner.step("  in the engines", 2, "corosync-cfgtool -n").has(&uses_it).within(10).check();
+    runner.step("  in the engines", 2, "corosync-cfgtool -n").has(&uses_it).eventually().check();
 
     must(&runner.lab, 3, "ip link set eth1 down")?;
     let state = runner.step("link 1 fails", 1, "corosync-cfgtool -s");
-    state.any_status().has(&["nodeid:*3:*disconnected"]).within(10).check();
+    state.any_status().has(&["nodeid:*3:*disconnected"]).eventually().check();
     runner.step("  so link 0 stays", 1, &link("remove 0")).fails().has(&["no other link"]).check();
     runner.step("the membership has never changed", 3, RING).has(&[ring.trim()]).check();
     Ok(())

@@ -42,19 +42,19 @@ fn merge(runner: &mut Runner, isolated: usize) -> io::Result<()> {
             &format!("Current DC: {}*WITHOUT quorum", name(isolated)),
             &format!("Online: [ {} ]", name(isolated)),
         ])
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("  the other nodes keep running", others[0], "crm_mon -1")
         .has(&["partition with quorum", &format!("OFFLINE: [ {} ]", name(isolated)), "d*Started"])
-        .within(60)
+        .eventually()
         .check();
     runner.lab.heal()?;
     for n in [isolated, others[0], others[1]] {
         runner
             .step(&format!("  healed, as seen by {}", name(n)), n, "crm_mon -1")
             .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "partition with quorum"])
-            .within(60)
+            .eventually()
             .check();
     }
     let state = "crm_resource --wait; find /run /var/run /tmp -name 'Dummy-d.state' 2>/dev/null";

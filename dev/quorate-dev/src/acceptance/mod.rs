@@ -58,6 +58,7 @@ mod text;
 mod timeline;
 mod update;
 mod versions;
+mod wait;
 mod web;
 mod witness;
 
@@ -122,7 +123,7 @@ const SCENARIOS: &[Scenario] = &[
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("update", "a hardened node with the RPMs' folders is updated while it runs", update::run),
-    ("earlier-files", "a node starts on the files of 0.2.0, and has its API and metrics", earlier_files::run),
+    ("earlier-files", "nodes and a witness start on the files of earlier releases", earlier_files::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
@@ -213,6 +214,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
         tree: tree.to_owned(),
         log_folder: String::new(),
         uses_knet: false,
+        deadline: wait::DEADLINE,
         score: Score::default(),
     };
     for (name, about, scenario) in SCENARIOS {
@@ -230,6 +232,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             runner.lab.reset(n, HANDBOOK_CONF)?;
         }
         runner.uses_knet = false;
+        runner.deadline = wait::DEADLINE;
         if let Err(error) = scenario(&mut runner) {
             runner.verdict(name, Err(format!("the scenario was aborted: {error}")));
         }
@@ -258,6 +261,8 @@ pub(crate) struct Runner {
     tree: PathBuf,
     /// The folder below `acceptance-logs` for the logs of failed steps.
     log_folder: String,
+    /// Seconds that a step may wait.
+    deadline: u64,
     score: Score,
 }
 
@@ -269,7 +274,11 @@ pub(crate) struct Step<'a> {
     line: String,
     has: Vec<String>,
     lacks: Vec<String>,
-    within: Duration,
+    /// For how many seconds the command is repeated.
+    deadline: u64,
+    /// Seconds that the command takes on purpose. One that takes much longer is ended.
+    duration: u64,
+    time_limit: Option<Duration>,
     status: Status,
 }
 
@@ -291,7 +300,9 @@ impl Runner {
             line: line.to_owned(),
             has: Vec::new(),
             lacks: Vec::new(),
-            within: Duration::ZERO,
+            deadline: 0,
+            duration: 0,
+            time_limit: None,
             status: Status::Ok,
         }
     }
@@ -319,8 +330,17 @@ impl Runner {
                     println!("     | {line}");
                 }
                 self.score.failed.push(name.to_owned());
+                self.deadline = wait::DEADLINE_AFTER_FAILURE;
                 self.keep_logs(name);
             }
+        }
+    }
+
+    /// Checks a limit on time, if this run is a benchmark.
+    pub(crate) fn time_limit(&mut self, name: &str, took: Duration, limit: Duration) {
+        if wait::checks_time_limits() {
+            let result = if took <= limit { Ok(()) } else { Err(format!("it took {took:.2?}")) };
+            self.verdict(&format!("{name}: within {limit:?}"), result);
         }
     }
 
@@ -386,7 +406,7 @@ impl Runner {
         }
         self.step("three nodes are online", 1, "crm_mon -1")
             .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "partition with quorum"])
-            .within(60)
+            .eventually()
             .check();
         Ok(())
     }
@@ -405,9 +425,20 @@ impl Step<'_> {
         self
     }
 
-    /// Retries the step for up to this many seconds.
-    pub(crate) fn within(mut self, seconds: u64) -> Self {
-        self.within = Duration::from_secs(seconds);
+    /// Repeats the command until its result is the expected one.
+    pub(crate) fn eventually(mut self) -> Self {
+        self.deadline = self.runner.deadline;
+        self
+    }
+
+    /// Like [`eventually`](Self::eventually), with a [limit](Runner::time_limit) in seconds.
+    pub(crate) fn promptly(mut self, seconds: u64) -> Self {
+        self.time_limit = Some(Duration::from_secs(seconds));
+        self.eventually()
+    }
+
+    pub(crate) fn takes(mut self, seconds: u64) -> Self {
+        self.duration = seconds;
         self
     }
 
@@ -426,14 +457,16 @@ impl Step<'_> {
     /// Runs the step and returns the output of its last attempt.
     pub(crate) fn check(self) -> String {
         let begun = Instant::now();
+        let limit = (self.duration + 2 * wait::DEADLINE).to_string();
+        let words = ["timeout", &limit, "/bin/sh", "-c", &self.line];
         loop {
             let output =
-                self.runner.lab.sh(self.host, &self.line).unwrap_or_else(|error| CommandOutput {
+                self.runner.lab.run(self.host, &words).unwrap_or_else(|error| CommandOutput {
                     status: 255,
                     text: format!("the command could not be run: {error}"),
                 });
             let problem = self.problem(&output);
-            if problem.is_none() || begun.elapsed() >= self.within {
+            if problem.is_none() || begun.elapsed().as_secs() >= self.deadline {
                 let result = match problem {
                     None => Ok(()),
                     Some(problem) => Err(format!(
@@ -445,6 +478,9 @@ impl Step<'_> {
                     )),
                 };
                 self.runner.verdict(&self.name, result);
+                if let Some(limit) = self.time_limit {
+                    self.runner.time_limit(&self.name, begun.elapsed(), limit);
+                }
                 return output.text;
             }
             // Each attempt starts processes: poll less often in a long wait.

@@ -7,8 +7,6 @@ use std::path::Path;
 use super::{MODERN_CONF, Runner};
 use lab::address;
 
-/// The timeout of each wait, in seconds. Delivering an alert alone takes 11 s.
-const LIMIT: u64 = 120;
 const RULES: &str = "usr/share/quorate/quorate.rules.yml";
 const DASHBOARD: &str = include_str!("../../../../share/usr/share/quorate/dashboard.json");
 
@@ -53,7 +51,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 
 /// Repeats a command until its output has all patterns.
 fn wait(runner: &mut Runner, name: &str, host: usize, line: &str, patterns: &[&str]) -> String {
-    runner.step(name, host, line).has(patterns).within(LIMIT).check()
+    runner.step(name, host, line).has(patterns).eventually().check()
 }
 
 /// Repeats a Prometheus query until its result has the pattern.
@@ -199,7 +197,7 @@ fn failed_start(runner: &mut Runner) {
         .step("crm status lists the problem", 3, "crm status problems")
         .has(&[&format!("act   {text}"), says, "crm resource cleanup web"])
         .fails()
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  plain crm status omits the problem in a pipe", 3, "crm status")
@@ -270,7 +268,7 @@ fn recovery(runner: &mut Runner) {
     let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web cannot start on any node.";
     wait(runner, "the webhook receives the end of the problem", 1, "cat /run/lab/posts", &[over]);
     let step = runner.step("Alertmanager resolves the problem", 1, &alertmanager_query());
-    step.has(&["Alertname"]).lacks(&["resource_stopped"]).within(LIMIT).check();
+    step.has(&["Alertname"]).lacks(&["resource_stopped"]).eventually().check();
     let line = "echo $(grep -c '^/s3cret.*is configured to fail' /run/lab/posts) in all";
     runner.step("  the webhook received the failure only once", 1, line).has(&["1 in all"]).check();
     let line = "quorate alert remove webhook-2 && quorate alert list";

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use fs_err as fs;
 
+use super::wait::DEADLINE;
 use super::{KNET_CONF, Runner, knet, mixed};
 
 const SECTION: &str = "\nnozzle {\n    name: noz0\n    ipaddr: 192.168.50.0\n    ipprefix: 24\n}\n";
@@ -25,13 +26,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner
             .step("the device has the node's addresses", n, "ip address show noz0")
             .has(&[&format!("54:54:01:00:00:0{n}"), &format!("inet 192.168.50.{n}/24")])
-            .within(10)
+            .eventually()
             .check();
     }
     runner
         .step("the scripts in pre-up.d and up.d ran in order", 2, "cat /var/log/nozzle-scripts")
         .has(&["pre-up.d state DOWN", "up.d state UNKNOWN"])
-        .within(10)
+        .eventually()
         .check();
     transfer(runner, "data is transferred over the device", 1, 2);
     transfer(runner, "data is transferred in the other direction", 2, 1);
@@ -67,10 +68,10 @@ fn script(dir: &Path, hook: &str) -> io::Result<()> {
 fn transfer(runner: &mut Runner, name: &str, from: usize, to: usize) {
     let line = format!(
         "head -c 5000000 /dev/urandom > /tmp/sent && md5sum < /tmp/sent > /tmp/sum && \
-         timeout 20 quorate-dev lab-ssh 192.168.50.{to} 'hostname; md5sum' < /tmp/sent > /tmp/said && \
+         timeout {DEADLINE} quorate-dev lab-ssh 192.168.50.{to} 'hostname; md5sum' < /tmp/sent > /tmp/said && \
          grep -F \"$(cat /tmp/sum)\" /tmp/said && cat /tmp/said"
     );
-    runner.step(name, from, &line).has(&[&lab::name(to)]).within(30).check();
+    runner.step(name, from, &line).has(&[&lab::name(to)]).eventually().check();
 }
 
 /// Reloads host 1 with `conf`, and checks that the output of `command` has the patterns `has`.
@@ -86,9 +87,9 @@ fn reload(
     runner
         .step("the configuration is reloaded", 1, "corosync-cfgtool -R")
         .has(&["Done"])
-        .within(20)
+        .eventually()
         .check();
-    runner.step(name, 1, command).has(has).any_status().within(10).check();
+    runner.step(name, 1, command).has(has).any_status().eventually().check();
     Ok(())
 }
 
@@ -110,7 +111,7 @@ fn reloads(runner: &mut Runner, conf: &str) -> io::Result<()> {
     runner
         .step("  the scripts in down.d and post-down.d ran", 1, "tail -n 2 /var/log/nozzle-scripts")
         .has(&["down.d state UNKNOWN", "post-down.d state DOWN"])
-        .within(10)
+        .eventually()
         .check();
     reload(runner, "  the reload recreates the device", conf, device, &["inet 192.168.50.1/24"])?;
     transfer(runner, "data is transferred again", 2, 1);
@@ -128,7 +129,7 @@ fn with_debian_node(runner: &mut Runner, conf: &str) -> io::Result<()> {
         .step("Debian's engine joins, with its device", 3, "corosync -v; ip address show noz0")
         .has(&["Corosync Cluster Engine, version '3", "inet 192.168.50.3/24"])
         .lacks(&["Quorate"])
-        .within(20)
+        .eventually()
         .check();
     transfer(runner, "data is transferred from our node to Debian's", 1, 3);
     transfer(runner, "data is transferred from Debian's node to ours", 3, 2);

@@ -3,6 +3,7 @@
 use std::io;
 
 use super::Runner;
+use super::wait::DEADLINE;
 
 const FILE: &str = "primitive web ocf:pacemaker:Dummy params passwd=\"${secret:WEB_PASSWD}\" \
                     op monitor interval=10s\n\
@@ -81,12 +82,12 @@ fn lasting_failure(runner: &mut Runner) {
 
 fn is_as_before(runner: &mut Runner, host: usize) {
     let line = format!("{HAS_NO_JOB} && cibadmin -Q -o configuration | diff /run/lab/old -");
-    runner.step("  the configuration is the old one", host, &line).within(90).check();
+    runner.step("  the configuration is the old one", host, &line).eventually().check();
     runner
         .step("  the service runs, without failures", host, "crm_mon -1f")
         .has(&["web*Started"])
         .lacks(&["Failed", "fail-count"])
-        .within(30)
+        .eventually()
         .check();
 }
 
@@ -106,7 +107,7 @@ fn maintain(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("three nodes that start together work one at a time, without the service", 1, line)
         .has(&["3 ended, 3 worked", "Waiting for the turn, which pacemaker0* has"])
-        .within(180)
+        .eventually()
         .check();
     runner
         .step("a command fails", 1, "quorate maintain -- false")
@@ -158,7 +159,7 @@ fn moves(runner: &mut Runner) {
         .step("  the status lists a ban with its age", 2, "quorate status")
         .has(&[&format!("web is banned from {from} (cli-ban-web-on-{from}, set * ago)")])
         .any_status()
-        .within(30)
+        .eventually()
         .check();
     let line = format!(
         "crm resource clear web && crm configure location home web 50: {to} && quorate move web {from}"
@@ -181,7 +182,7 @@ fn lost_node(runner: &mut Runner) -> io::Result<()> {
         .check();
     let line = format!(
         "WEB_PASSWD=another {APPLY} /run/lab/bad.crm >/run/lab/out 2>&1 & \
-         timeout 60 sh -c 'until grep -qs Committed /run/lab/out; do sleep 0.02; done' && kill -KILL $!"
+         timeout {DEADLINE} sh -c 'until grep -qs Committed /run/lab/out; do sleep 0.02; done' && kill -KILL $!"
     );
     runner.step("apply is killed after its commit, and its node loses power", dc, &line).check();
     runner.lab.power_off(dc)?;
@@ -190,7 +191,7 @@ fn lost_node(runner: &mut Runner) -> io::Result<()> {
         .step("  another node reverts the change, and records why", other, line)
         .has(&["The change was reverted. web did not run. Its start failed"])
         .lacks(&["hunter22", "another"])
-        .within(90)
+        .eventually()
         .check();
     is_as_before(runner, other);
     Ok(())

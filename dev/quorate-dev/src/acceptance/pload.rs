@@ -24,7 +24,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("three nodes form a ring", 1, "corosync-quorumtool -s")
         .has(&["Nodes:*3"])
         .any_status()
-        .within(30)
+        .eventually()
         .check();
     let set = |key: &str, value: &str| format!("corosync-cmapctl -s pload.{key} {value}");
     let (count, size) = (set("count", "u32 50000"), set("size", "u32 400"));
@@ -55,7 +55,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 "warning*[PLOAD ] Stopping corosync the hard way",
             ])
             .fails()
-            .within(40)
+            .eventually()
             .check();
     }
     runner.lab.power_off(3)?;

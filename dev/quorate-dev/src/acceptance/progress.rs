@@ -1,9 +1,10 @@
 //! Tests that repeating transitions, slow agents and delayed monitors do not block the cluster.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::Runner;
+use super::wait::DEADLINE;
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
@@ -22,16 +23,22 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 
 /// As with Pacemaker, the result of a notification is ignored.
 fn failed_notification(runner: &mut Runner) {
-    let line = "crm configure property start-failure-is-fatal=true && \
+    let line = &format!(
+        "crm configure property start-failure-is-fatal=true && \
                 crm configure primitive site ocf:lab:Site params configfile=/etc/hosts && \
-                crm configure clone sites site meta notify=true && crm_resource --wait --timeout=60";
+                crm configure clone sites site meta notify=true && crm_resource --wait --timeout={DEADLINE}"
+    );
     runner.step("a clone with notifications starts", 1, line).check();
     let line = "crm_resource -r site -p configfile -v /missing";
     runner.step("  an invalid parameter makes its notifications fail", 1, line).check();
     runner
-        .step("  the clone stops anyway", 2, "crm_resource --wait --timeout=60 && crm_mon -1r")
+        .step(
+            "  the clone stops anyway",
+            2,
+            &format!("crm_resource --wait --timeout={DEADLINE} && crm_mon -1r"),
+        )
         .has(&["Stopped: [ pacemaker01 pacemaker02 pacemaker03 ]", "site*start*/missing not found"])
-        .within(120)
+        .eventually()
         .check();
     let line = "grep 'Result of notify' /var/log/pacemaker/pacemaker.log";
     runner.step("  the executor reports success", 2, line).has(&[": ok"]).lacks(&["rc=1"]).check();
@@ -39,16 +46,17 @@ fn failed_notification(runner: &mut Runner) {
 
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.
 fn nothing_to_wait_for(runner: &mut Runner) {
-    let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s";
+    let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s timeout=1h \
+                op start timeout=1h";
     runner.step("a resource is configured under shutdown-lock", 1, line).check();
     runner
         .step("  the resource starts without delay", 1, "crm_mon -1")
         .has(&["a*Started pacemaker0"])
-        .within(30)
+        .promptly(10)
         .check();
     let line = "crm configure primitive late ocf:pacemaker:Dummy \
-                op monitor interval=10s start-delay=6min timeout=20s";
-    runner.step("a monitor with start-delay=6min is configured", 1, line).check();
+                op monitor interval=10s start-delay=1h timeout=20s";
+    runner.step("a monitor with start-delay=1h is configured", 1, line).check();
     runner
         .step(
             "  the monitor does not block the DC",
@@ -56,14 +64,14 @@ fn nothing_to_wait_for(runner: &mut Runner) {
             "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')",
         )
         .has(&["S_IDLE"])
-        .within(30)
+        .eventually()
         .check();
     let line = "crm configure primitive next ocf:pacemaker:Dummy";
     runner.step("  another resource is configured", 1, line).check();
     runner
         .step("  both resources start", 1, "crm_mon -1")
         .has(&["late*Started pacemaker0", "next*Started pacemaker0"])
-        .within(30)
+        .eventually()
         .check();
 }
 
@@ -83,21 +91,23 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a start that keeps failing backs off, and crm_mon reports it", 3, "crm_mon -1")
         .has(&[&format!("Slowed down: {WARNING} (* times); "), "a*Started", "late*Started"])
-        .within(90)
+        .eventually()
         .check();
     runner
         .step("  the XML output of crm_mon reports it too", 1, "crm_mon --output-as=xml")
         .has(&[&format!("<error>{WARNING}")])
-        .within(20)
+        .eventually()
         .check();
     let count = |runner: &Runner| -> io::Result<u32> {
         Ok(runner.lab.sh(dc, TRANSITIONS)?.text.trim().parse().unwrap_or(0))
     };
-    let before = count(runner)?;
+    let (begun, before) = (Instant::now(), count(runner)?);
     std::thread::sleep(Duration::from_secs(8));
     let n = count(runner)? - before;
-    let few = if n <= 6 { Ok(()) } else { Err(format!("{n} transitions in 8 seconds")) };
-    runner.verdict("  at most 6 transitions run in 8 s", few);
+    let seconds = begun.elapsed().as_secs();
+    let is_few = u64::from(n) * 8 <= 6 * seconds;
+    let few = if is_few { Ok(()) } else { Err(format!("{n} transitions in {seconds} s")) };
+    runner.verdict("  at most 6 transitions run per 8 s", few);
     let line = format!("grep -c '{WARNING}' /var/log/pacemaker/pacemaker.log");
     runner
         .step("  the retry delay is logged once", dc, &line)
@@ -110,7 +120,7 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  that resource starts at once", 1, "crm_mon -1")
         .has(&["other*Started pacemaker0"])
-        .within(20)
+        .promptly(10)
         .check();
     let line = "crm_resource -r broken -p fail_start_on -v no-such-node";
     runner.step("the cause of the failures is removed", 1, line).check();
@@ -118,7 +128,7 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
         .step("  the resource starts, and the retry delay is reset", 1, "crm_mon -1")
         .has(&["broken*Started pacemaker02"])
         .lacks(&["Slowed down"])
-        .within(30)
+        .eventually()
         .check();
     Ok(())
 }

@@ -101,7 +101,7 @@ fn certificate_logins(runner: &mut Runner) {
     runner
         .step("certificates signed by the same authority are accepted", CLIENT, &call("ca", "tool"))
         .has(&["*value=4000"])
-        .within(30)
+        .eventually()
         .check();
     for (what, ca, who) in [
         ("  an untrusted client certificate is rejected", "ca", "other"),
@@ -111,7 +111,7 @@ fn certificate_logins(runner: &mut Runner) {
             .step(what, CLIENT, &call(ca, who))
             .fails()
             .lacks(&["*value=4000"])
-            .within(30)
+            .eventually()
             .check();
     }
     let line = format!("CIB_server={} crm_attribute -n x -G", address(X509_SERVER));
@@ -120,7 +120,7 @@ fn certificate_logins(runner: &mut Runner) {
         .step("  a client without a certificate is rejected", CLIENT, &line)
         .fails()
         .lacks(&["*value=4000"])
-        .within(30)
+        .eventually()
         .check();
 }
 
@@ -132,11 +132,11 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         .step(&format!("{what}: the port is still closed"), CLIENT, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
-        .within(30)
+        .eventually()
         .check();
     let open = format!("cibadmin -M -X '<cib {attribute}=\"{port}\"/>'");
     runner.step(&format!("{what}: the port is configured"), 2, &open).check();
-    runner.step("  the port is open", CLIENT, &line).has(&[&name(2)]).within(20).check();
+    runner.step("  the port is open", CLIENT, &line).has(&[&name(2)]).eventually().check();
     let line = on_client(
         port,
         "hacluster",
@@ -146,12 +146,12 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
     runner
         .step("  a client changes an option and reads the status", CLIENT, &line)
         .has(&[&format!("*value={port}"), "*Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("  the change reaches the other nodes", 2, "crm_attribute -n x -G")
         .has(&[&format!("*value={port}")])
-        .within(10)
+        .eventually()
         .check();
     let line = on_client(
         port,
@@ -164,7 +164,7 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         .step("  a valid document is accepted and an invalid one rejected", CLIENT, &line)
         .fails()
         .has(&["*Update does not conform to the configured schema"])
-        .within(30)
+        .eventually()
         .check();
     for (who, user, password) in [
         ("a wrong password", "hacluster", "wrong"),
@@ -177,7 +177,7 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
             .fails()
             .has(&["*Protocol error"])
             .lacks(&["*<cib *"])
-            .within(30)
+            .eventually()
             .check();
     }
     let line = format!("! grep -rE '{PASSWORD}|{ANN_PASSWORD}' /var/log /var/lib/pacemaker");
@@ -191,14 +191,18 @@ fn acls(runner: &mut Runner) {
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
     runner.step("the user ann is given read access", 1, line).check();
     let line = on_client(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
-    runner.step("  ann can read an option", CLIENT, &line).has(&["*value=4000"]).within(30).check();
+    runner
+        .step("  ann can read an option", CLIENT, &line)
+        .has(&["*value=4000"])
+        .eventually()
+        .check();
     for words in ["-n x -v anns", "-n x -D"] {
         let line = on_client(4001, "ann", ANN_PASSWORD, &format!("crm_attribute {words}"));
         runner
             .step(&format!("  ann may not run crm_attribute {words}"), CLIENT, &line)
             .fails()
             .has(&["*Permission denied*"])
-            .within(30)
+            .eventually()
             .check();
     }
     runner.step("  nothing changed", 1, "crm_attribute -n x -G").has(&["*value=4000"]).check();
@@ -225,7 +229,7 @@ fn unauthenticated_clients(runner: &mut Runner) {
     runner
         .step("  a valid client can still log in", CLIENT, &line)
         .has(&["*value=4000"])
-        .within(60)
+        .eventually()
         .check();
     let line = "cibadmin -M -X '<cib remote-clear-port=\"4002\"/>'";
     runner.step("remote-clear-port is changed", 1, line).check();
@@ -234,8 +238,8 @@ fn unauthenticated_clients(runner: &mut Runner) {
         .step("  the old port is closed", CLIENT, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
-        .within(20)
+        .eventually()
         .check();
     let line = on_client(4002, "hacluster", PASSWORD, "CIB_encrypted=false crm_attribute -n x -G");
-    runner.step("  the new port is open", CLIENT, &line).has(&["*value=4000"]).within(20).check();
+    runner.step("  the new port is open", CLIENT, &line).has(&["*value=4000"]).eventually().check();
 }

@@ -46,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("an lsb: service runs", 1, "crm_mon -1")
         .has(&["webserver*(lsb:labweb):*Started pacemaker0"])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("a group is configured", 1, "crm configure group webservice webip webserver")
@@ -58,7 +58,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "webip*Started pacemaker0",
             "webserver*Started pacemaker0",
         ])
-        .within(30)
+        .eventually()
         .check();
     let line = "crm configure location webip_on_node2 webservice rule 50: '#uname' eq pacemaker02 \
                 && crm configure show webip_on_node2";
@@ -78,7 +78,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the rule moves the group", 1, "crm_mon -1")
         .has(&["webip*Started pacemaker02", "webserver*Started pacemaker02"])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step(
@@ -90,18 +90,18 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner
         .step("node standby", 1, "crm node standby pacemaker02 && crm_resource --wait")
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("the resources leave the node in standby", 1, "crm_mon -1")
         .has(&["pacemaker02*standby", "webip*Started pacemaker0"])
         .lacks(&["Started pacemaker02"])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("node online", 1, "crm node online pacemaker02 && crm_resource --wait; crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("crm status", 1, "crm status")
@@ -116,7 +116,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("colocation and order in the tutorial's \
                  syntax", 1, "crm configure primitive a ocf:pacemaker:Dummy && crm configure primitive b ocf:pacemaker:Dummy && crm configure colocation b_with_a inf: b a && crm configure order a_before_b Mandatory: a b").check();
     runner.step("both resources run on the same \
-                 node", 1, "crm_resource --wait; test \"$(crm_resource -W -r a | sed s/.*://)\" = \"$(crm_resource -W -r b | sed s/.*://)\"").within(30).check();
+                 node", 1, "crm_resource --wait; test \"$(crm_resource -W -r a | sed s/.*://)\" = \"$(crm_resource -W -r b | sed s/.*://)\"").eventually().check();
     runner
         .step("delete refuses a running resource", 1, "crm configure delete b")
         .fails()
@@ -125,7 +125,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("deleting a stopped resource also deletes its \
                  constraints", 1, "crm resource stop b && crm_resource --wait && crm configure delete b && crm configure show")
         .lacks(&["b_with_a inf", "a_before_b Mandatory"])
-        .within(20)
+        .eventually()
         .check();
     runner.step("resource stop, start, restart, status", 1, "crm resource stop a && crm_resource --wait && crm resource status a; crm resource start a && crm_resource --wait && crm resource restart a && crm resource status a")
         .has(&["resource a is NOT running", "resource a is running on: pacemaker0"])
@@ -144,7 +144,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the clone runs everywhere", 1, "crm_mon -1")
         .has(&["Clone Set: c-clone [c]", "Started: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(30)
+        .eventually()
         .check();
     let line = "crm configure primitive s ocf:pacemaker:Stateful op monitor interval=10s \
                 role=Master op monitor interval=11s role=Slave && crm configure ms s-ms s";
@@ -156,7 +156,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "Promoted: [ pacemaker0",
             "Unpromoted: [ pacemaker0",
         ])
-        .within(40)
+        .eventually()
         .check();
     runner
         .step(
@@ -180,9 +180,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step(
             "a transient attribute is set and read",
             1,
-            "attrd_updater -n lab-a -U 5 && sleep 1 && attrd_updater -n lab-a -Q -A",
+            "attrd_updater -n lab-a -U 5 && attrd_updater -n lab-a -Q -A",
         )
         .has(&["name=\"lab-a\"*value=\"5\""])
+        .eventually()
         .check();
     let line = "export OCF_RESKEY_CRM_meta_on_node=pacemaker02; \
                 attrd_updater -n lab-b -U 6 && attrd_updater -n lab-b -Q && \
@@ -197,7 +198,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             r#"name="lab-c" host="pacemaker02" value="7""#,
             r#"name="lab-d" host="pacemaker03" value="8""#,
         ])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step("crm_node", 1, "crm_node -l; crm_node -n; crm_node -i; crm_node -p; crm_node -q")
@@ -210,7 +211,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "crmadmin -D; crmadmin -N; crmadmin -S $(crmadmin -D | sed 's/.*: //')",
         )
         .has(&["Designated Controller is: pacemaker0", "S_IDLE"])
-        .within(10)
+        .eventually()
         .check();
     runner
         .step("crm_simulate -L -S", 1, "crm_simulate -L -S")

@@ -46,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the ring becomes encrypted", 1, ROTATE)
         .has(&["API tokens", "will use aes256", "the ring is encrypted with it"])
-        .within(30)
+        .eventually()
         .check();
     let first = same_key(runner)?;
     output(runner, 3, &format!("cp {KEY} /run/lab/old-key"))?;
@@ -73,7 +73,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             runner
                 .step(name, 1, "cat /var/log/corosync.out")
                 .has(&["Unable to decrypt packet"])
-                .within(30)
+                .eventually()
                 .check();
         }
     }
@@ -81,7 +81,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn members(runner: &mut Runner, name: &str, host: usize) {
-    runner.step(name, host, "corosync-quorumtool -s").has(&["Nodes:*3"]).within(60).check();
+    runner.step(name, host, "corosync-quorumtool -s").has(&["Nodes:*3"]).eventually().check();
 }
 
 /// Returns the key's mode and digest.

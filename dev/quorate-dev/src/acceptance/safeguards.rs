@@ -19,7 +19,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["*would stop Pacemaker on pacemaker01*", "*on pacemaker02*", "*on pacemaker03*"])
         .fails()
-        .within(60)
+        .eventually()
         .check();
     addresses(runner);
     last_device(runner);
@@ -30,7 +30,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 
 fn addresses(runner: &mut Runner) {
     const OWN: &str = "192.168.100.11";
-    const WAIT: &str = "crm_resource --wait --timeout 60s";
+    const WAIT: &str = "crm_resource --wait";
     let primitive = "primitive ip ocf:quorate:IPaddr params";
     runner.step("fencing is off", 1, "crm configure property stonith-enabled=false").check();
     for (ip, reason) in
@@ -118,7 +118,7 @@ fn unsaved(runner: &mut Runner) {
         .step("  another node lists that problem", 1, "crm status problems")
         .has(&[problem])
         .fails()
-        .within(60)
+        .eventually()
         .check();
     runner.step("  the doctor reports it", 2, "quorate doctor").has(&[problem]).fails().check();
     runner.step("  the folder returns", 2, &format!("rm {CIB} && mv {CIB}.away {CIB}")).check();
@@ -126,7 +126,7 @@ fn unsaved(runner: &mut Runner) {
         .step("  the problem ends", 1, "crm status problems")
         .lacks(&[problem])
         .any_status()
-        .within(60)
+        .eventually()
         .check();
 }
 
@@ -138,10 +138,14 @@ fn way_out(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         // The hosts inherit this machine's units, and the doctor expects an enabled sbd to start.
         runner.lab.sh(n, "rm -f /etc/systemd/system/*/sbd.service")?;
-        runner.step("  Pacemaker exits", n, "cibadmin --query").fails().within(60).check();
+        runner.step("  Pacemaker exits", n, "cibadmin --query").fails().eventually().check();
         let line =
             "quorate doctor --json | grep -o 'CIB_file=[^`]*' | head -1 | tr -d '\\\\' | sh -x";
-        runner.step("  the doctor's command runs", n, line).has(&["*cibadmin*"]).within(30).check();
+        runner
+            .step("  the doctor's command runs", n, line)
+            .has(&["*cibadmin*"])
+            .eventually()
+            .check();
     }
     for n in 1..=3 {
         runner.lab.power_off(n)?;

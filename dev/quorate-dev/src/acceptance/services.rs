@@ -10,11 +10,11 @@ mod stores;
 use std::io;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
+use super::wait::{DEADLINE, wait_for};
 use super::{FAILING_NETWORK, MODERN_CONF, Runner};
 use crate::shown::{difference, examples};
-use lab::{name, wait_until};
+use lab::name;
 
 macro_rules! source {
     ($name:literal) => {
@@ -53,7 +53,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     joining(runner)?;
     // The remaining programs need a configured component or arguments, and run later.
     for (program, ..) in &PROGRAMS[..6] {
-        let line = format!("timeout 60 /run/lab/{program}");
+        let line = format!("timeout {DEADLINE} /run/lab/{program}");
         expect(runner, &format!("the checks of {program}.c pass"), 2, &line, &["passed"]);
     }
     commands(runner)?;
@@ -98,9 +98,9 @@ fn expect(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]
     runner.step(what, n, line).has(output).check()
 }
 
-/// Like [`expect`], but retries for up to 40 s.
+/// Like [`expect`], but waits for the result.
 fn eventually(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]) {
-    runner.step(what, n, line).has(output).within(40).check();
+    runner.step(what, n, line).has(output).eventually().check();
 }
 
 /// Starts a job in the background. Its output goes to `/var/log/JOB.out`.
@@ -298,7 +298,7 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
         output.text.trim().parse::<u64>().map_err(io::Error::other)
     };
     let before = memory(runner)?;
-    let line = format!("timeout 30 /run/lab/abuse garbage {SOCKET}");
+    let line = format!("timeout {DEADLINE} /run/lab/abuse garbage {SOCKET}");
     expect(runner, "a client that sends garbage is disconnected", 1, &line, &["passed"]);
     spawn(runner, 1, "deaf", &format!("/run/lab/abuse deaf {SOCKET}"))?;
     prints(runner, "a client that never reads is blocked", 1, "deaf", &["blocked"]);
@@ -312,7 +312,7 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
             runner,
             "  other clients are served",
             n,
-            "timeout 30 quorate lock a quorate kv put a b",
+            &format!("timeout {DEADLINE} quorate lock a quorate kv put a b"),
             &[],
         );
     }
@@ -361,7 +361,7 @@ fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
         runner,
         "  it also has the retained event",
         3,
-        "timeout 30 /run/lab/evt read news",
+        &format!("timeout {DEADLINE} /run/lab/evt read news"),
         &["hello"],
     );
     Ok(())
@@ -383,7 +383,7 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
         runner,
         "  other nodes continue while the holder's daemon hangs",
         1,
-        "timeout 60 quorate kv put a d",
+        &format!("timeout {DEADLINE} quorate kv put a d"),
         &[],
     );
     expect(runner, "  the lock stays held", 1, "quorate lock -w 2s frozen true; echo $?", &["124"]);
@@ -474,12 +474,10 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     );
     // The fence agent creates this file, and reports success once it is removed.
     let power_request = runner.lab.shared().join("orders").join(name(2));
-    let asked = wait_until(Duration::from_secs(60), || power_request.exists());
+    let asked = wait_for(|| power_request.exists());
     runner.verdict(
         "  the fence agent runs",
-        asked
-            .map(drop)
-            .ok_or_else(|| "no fence agent requested the power cut within 60 s".to_owned()),
+        asked.map(drop).ok_or_else(|| "no fence agent requested the power cut".to_owned()),
     );
     let line = "quorate lock -w 2s fenced true; echo status $?; /run/lab/lck try other";
     expect(

@@ -72,7 +72,7 @@ fn services(runner: &mut Runner) {
     runner
         .step("  the other nodes report it as offline", 1, "crm_mon -1")
         .has(&["OFFLINE: [ pacemaker03 ]"])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step("crm cluster stop --all, from the stopped node", 3, &crm("cluster stop --all"))
@@ -101,7 +101,7 @@ fn services(runner: &mut Runner) {
     runner
         .step("  all nodes are online again", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("an unknown node is rejected", 1, &crm("cluster start nosuch"))
@@ -155,18 +155,18 @@ fn configuration(runner: &mut Runner) {
         .has(&["was not changed*totem.token*expected to be integer"])
         .fails()
         .check();
-    let line = format!("chmod 640 {conf} && {}", crm("corosync set totem.token 2500"));
+    let line = format!("chmod 640 {conf} && {}", crm("corosync set totem.token 3500"));
     runner.step("crm corosync set", 1, &line).check();
     runner
         .step("  the rest of the file is unchanged", 1, &format!("stat -c %a {conf}; cat {conf}"))
-        .has(&["640", "    token: 2500", "        ring0_addr: 192.168.100.12"])
+        .has(&["640", "    token: 3500", "        ring0_addr: 192.168.100.12"])
         .check();
     let line = format!("{} && {}", crm("corosync push"), crm("corosync reload"));
     runner.step("crm corosync push and reload", 1, &line).has(&["INFO: pacemaker02"]).check();
     runner
         .step("  another node's engine uses the new value", 3, "corosync-cmapctl totem.token")
-        .has(&["= 2500"])
-        .within(10)
+        .has(&["= 3500"])
+        .eventually()
         .check();
     runner.step("crm corosync diff", 2, &crm("corosync diff")).lacks(&["+++"]).check();
     let add = "corosync add-node 192.168.100.13 pacemaker04";

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use super::wait::DEADLINE;
 use super::{MODERN_CONF, Runner};
 
 /// A Python program that occupies the Totem port of host 1.
@@ -23,7 +24,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     );
     runner
         .step("a misspelt key is reported with its line and a suggestion", 1, &line)
-        .has(&["/tmp/misspelt:10: key `nodelist.node.ring0_adr` is not known: \
+        .has(&["/tmp/misspelt:11: key `nodelist.node.ring0_adr` is not known: \
              did you mean `ring0_addr`?"])
         .fails()
         .check();
@@ -53,7 +54,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .step("the doctor reports the port that is in use", 1, "quorate doctor")
         .has(&["another program uses UDP port 5405 on 192.168.100.10"])
         .fails()
-        .within(10)
+        .eventually()
         .check();
     without_quorum_provider(runner)?;
     with_file_of_corosync_1(runner)?;
@@ -67,7 +68,7 @@ fn with_file_of_corosync_1(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a file of Corosync 1 needs no quorum provider", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 ]"])
-        .within(90)
+        .eventually()
         .check();
     Ok(())
 }
@@ -76,7 +77,9 @@ fn without_quorum_provider(runner: &mut Runner) -> io::Result<()> {
     runner.lab.reset(1, &MODERN_CONF.replace("provider:", "# provider:"))?;
     runner.lab.power_on(1)?;
     runner.lab.start_engine(1)?;
-    let line = "timeout 60 pacemakerd; test $? = 100 && cat /var/log/pacemaker/pacemaker.log";
+    let line = &format!(
+        "timeout {DEADLINE} pacemakerd; test $? = 100 && cat /var/log/pacemaker/pacemaker.log"
+    );
     runner
         .step("Pacemaker does not start without a quorum provider", 1, line)
         .has(&["provider: corosync_votequorum"])
@@ -105,13 +108,14 @@ fn without_name_server(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("  the unit retries", 1, "cat /var/log/corosync.out")
         .has(&["'two.test'; retrying"])
-        .within(60)
+        .eventually()
         .check();
     runner.lab.sh(1, "echo 192.168.100.11 two.test >>/etc/hosts")?;
-    let answers = "timeout 20 corosync-cmapctl nodelist";
-    runner.step("  it starts once the name resolves", 1, answers).within(60).check();
+    let answers = &format!("timeout {DEADLINE} corosync-cmapctl nodelist");
+    runner.step("  it starts once the name resolves", 1, answers).eventually().check();
 
-    let rename = |from, to| format!("sed -i s/{from}/{to}/ {CONF}; timeout 20 corosync-cfgtool -R");
+    let rename =
+        |from, to| format!("sed -i s/{from}/{to}/ {CONF}; timeout {DEADLINE} corosync-cfgtool -R");
     runner.lab.sh(1, "sed -i 's/11 two.test/12 three.test/' /etc/hosts")?;
     let line = rename("192.168.100.12", "three.test");
     runner.step("a reload keeps a known address, and resolves a new name", 1, &line).check();
@@ -126,7 +130,7 @@ fn without_name_server(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a reload waits for a silent name server", 1, line)
         .has(&["asked"])
-        .within(60)
+        .eventually()
         .check();
     runner.step("  the engine runs on", 1, answers).has(&["three.test"]).check();
     let line = rename("other.test", "three.test");

@@ -4,6 +4,7 @@
 use std::io;
 
 use super::Runner;
+use super::wait::DEADLINE;
 
 /// An agent whose start fails with colour codes in the exit reason, as happens when an agent passes
 /// on a program's output.
@@ -66,7 +67,7 @@ fn old_document(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the old CIB is read, and the character is escaped", 1, "crm_attribute -n old -G -q")
         .has(&["\\033[31mred"])
-        .within(60)
+        .eventually()
         .check();
     runner
         .step(
@@ -110,7 +111,7 @@ fn values(runner: &mut Runner) {
         runner
             .step(&format!("{what} shows the character as an octal escape"), 1, get)
             .has(&["*\\033[31mred*"])
-            .within(20)
+            .eventually()
             .check();
     }
     runner
@@ -137,7 +138,7 @@ fn agents(runner: &mut Runner) {
     runner
         .step("its reason is shown escaped", 2, "crm_mon -1")
         .has(&["*cannot start: \\033[31mport in use\\033[0m\\007 caf\\351*"])
-        .within(60)
+        .eventually()
         .check();
     runner.step(
         "the CIB has no raw control characters",
@@ -146,8 +147,8 @@ fn agents(runner: &mut Runner) {
     )
     .check();
     runner
-        .step("the cluster keeps working", 1, "crm_resource --wait --timeout=60")
-        .within(60)
+        .step("the cluster keeps working", 1, &format!("crm_resource --wait --timeout={DEADLINE}"))
+        .eventually()
         .check();
     runner
         .step(
@@ -202,7 +203,7 @@ fn error_causes(runner: &mut Runner) {
         .step(
             "300 MB of zeros are rejected at once",
             1,
-            "truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout 5 crm_mon -1",
+            &format!("truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout {DEADLINE} crm_mon -1"),
         )
         .fails()
         .has(&["*not a text file*"])

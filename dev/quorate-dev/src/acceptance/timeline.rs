@@ -3,10 +3,10 @@
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
+use super::wait::wait_for;
 use super::{KNET_CONF, MODERN_CONF, Runner, fencing, matches};
-use lab::{name, wait_until};
+use lab::name;
 
 /// An agent whose start fails or hangs.
 const AGENT: &str = r#"#!/bin/sh
@@ -29,8 +29,6 @@ esac
 
 /// The directory of the journal.
 const FOLDER: &str = "/var/lib/pacemaker/events";
-/// How long a step may wait for the cluster, in seconds.
-const LIMIT: u64 = 120;
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.uses_knet = true;
@@ -50,7 +48,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the timeline shows a lost link", dc, "quorate timeline --kind link")
         .has(&[&format!("Link 1 from {} to {} is down.", name(other), name(third))])
-        .within(LIMIT)
+        .eventually()
         .check();
     power_cut(runner, dc, other, third)?;
     rejoin(runner, dc, other)?;
@@ -60,7 +58,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 
 /// Waits until the timeline on host `n` has lines with these patterns, and checks their order.
 fn in_order(runner: &mut Runner, step: &str, n: usize, patterns: &[&str]) {
-    let text = runner.step(step, n, "quorate timeline").has(patterns).within(LIMIT).check();
+    let text = runner.step(step, n, "quorate timeline").has(patterns).eventually().check();
     let mut lines = text.lines();
     let misplaced = patterns.iter().find(|pattern| !lines.any(|line| matches(line, pattern)));
     let result = misplaced
@@ -92,7 +90,7 @@ fn configure(runner: &mut Runner, dc: usize, other: usize) {
         )
         .has(&[&joined[0], &joined[1], &joined[2], "has quorum."])
         .lacks(&["is lost", "left the cluster", "Change"])
-        .within(LIMIT)
+        .eventually()
         .check();
 }
 
@@ -120,7 +118,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
     runner
         .step("  the failure has a reason", asked, "crm_mon -1")
         .has(&[reason])
-        .within(LIMIT)
+        .eventually()
         .check();
     let details =
         ["process: Broken[", "process:   sleep[*] waiting", "output: logging in with ******"];
@@ -130,7 +128,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
         .has(&[&format!("The stop of db on {node} succeeded.")])
         .has(&details)
         .lacks(&["start of shop"])
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  the log has the details", n, "grep 'db start' /var/log/pacemaker/pacemaker.log")
@@ -148,7 +146,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
     runner.lab.power_off(dc)?;
     // The fence agent creates this file, and reports success once it is removed.
     let power_request = runner.lab.shared().join("orders").join(&lost);
-    if wait_until(Duration::from_secs(LIMIT), || power_request.exists()).is_none() {
+    if wait_for(|| power_request.exists()).is_none() {
         return Err(io::Error::other(format!("no device was asked to fence {lost}")));
     }
     fs_err::remove_file(&power_request)?;
@@ -164,7 +162,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
     ];
     let line = "quorate timeline --kind action | grep -c 'start of web'";
     for n in [other, third] {
-        runner.step("the DC is lost, and web moves", n, line).has(&["2"]).within(LIMIT).check();
+        runner.step("the DC is lost, and web moves", n, line).has(&["2"]).eventually().check();
         in_order(runner, &format!("  {} lists the recovery", name(n)), n, &patterns);
     }
     runner
@@ -175,7 +173,7 @@ fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::
         )
         .has(&[&format!("power completed 'reboot' for {lost}.")])
         .has(&[&format!("The journal of {lost} was not read: it is offline")])
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  the JSON output names both too", other, "quorate timeline --json --kind fencing")
@@ -211,11 +209,8 @@ fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     );
     let list =
         "crm_resource --wait && quorate timeline --kind node,dc,decision,action,fencing,change";
-    let theirs = runner
-        .step("  the cluster settles", other, list)
-        .lacks(&["not read"])
-        .within(LIMIT)
-        .check();
+    let theirs =
+        runner.step("  the cluster settles", other, list).lacks(&["not read"]).eventually().check();
     let later = theirs.split_once(&fenced).map_or("", |(_, later)| later);
     let is_wrong = later.contains(&format!("{} joined", name(other)));
     runner.verdict("  only that node joined", if is_wrong { Err(theirs.clone()) } else { Ok(()) });
@@ -223,7 +218,7 @@ fn rejoin(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
     runner
         .step("  another node lists the same events", lost, list)
         .has(&theirs)
-        .within(LIMIT)
+        .eventually()
         .check();
     Ok(())
 }
@@ -234,21 +229,21 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
     );
     runner.step("the journal's disk is full", n, &line).check();
     let stop = "crm resource stop web && crm_resource --wait";
-    runner.step("  the cluster works", other, stop).within(LIMIT).check();
+    runner.step("  the cluster works", other, stop).eventually().check();
     let log = "grep 'journal of events' /var/log/pacemaker/pacemaker.log";
     runner
         .step("  the log reports the full disk", n, log)
         .has(&["No space left on device"])
-        .within(LIMIT)
+        .eventually()
         .check();
     runner
         .step("  the events come from the other nodes", n, "quorate timeline")
         .has(&["changed web", "The start of shop on * failed."])
-        .within(LIMIT)
+        .eventually()
         .check();
     let line = format!("rm {FOLDER}/ballast && crm resource start web");
     runner.step("  there is space again", n, &line).check();
-    runner.step("  the journal resumes", n, log).has(&["has resumed"]).within(LIMIT).check();
+    runner.step("  the journal resumes", n, log).has(&["has resumed"]).eventually().check();
 }
 
 fn mixed(runner: &mut Runner) -> io::Result<()> {

@@ -30,7 +30,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("a node joins without CAP_FOWNER", 1, "crm_mon -1")
         .has(&["Online:"])
-        .within(90)
+        .eventually()
         .check();
     let status = format!("{PREFIX}/bin/quorate status");
     runner
@@ -54,6 +54,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     let old = must(&runner.lab, 1, "pgrep -x pacemaker-sched && pkill -KILL -x pacemaker-sched")?;
     let new = format!("pgrep -ax pacemaker-sched | grep -v '^{} '", old.trim());
-    runner.step("a daemon that dies returns", 1, &new).has(&["prefix/libexec/"]).within(60).check();
+    runner
+        .step("a daemon that dies returns", 1, &new)
+        .has(&["prefix/libexec/"])
+        .eventually()
+        .check();
     Ok(())
 }

@@ -36,7 +36,7 @@ fn boot(runner: &mut Runner, witness: &[&str]) -> io::Result<()> {
         format!(" node {{\n  ring0_addr: {}\n  name: {}\n  nodeid: {n}\n }}\n", address(n), name(n))
     };
     let conf = format!(
-        "totem {{\n version: 2\n cluster_name: two\n token: 1000\n}}\nnodelist {{\n{}{}}}\n\
+        "totem {{\n version: 2\n cluster_name: two\n token: 3000\n}}\nnodelist {{\n{}{}}}\n\
          quorum {{\n provider: corosync_votequorum\n two_node: 1\n}}\nlogging {{\n to_stderr: yes\n}}\n",
         node(1),
         node(2)
@@ -59,7 +59,12 @@ fn start_members(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn votes(runner: &mut Runner, name: &str, host: usize, patterns: &[&str]) {
-    runner.step(name, host, "corosync-quorumtool -s").any_status().has(patterns).within(40).check();
+    runner
+        .step(name, host, "corosync-quorumtool -s")
+        .any_status()
+        .has(patterns)
+        .eventually()
+        .check();
 }
 
 /// Both nodes still reach the witness.
@@ -83,14 +88,14 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
     let add = format!("quorate cluster add-witness {}", address(WITNESS));
     let printed =
         runner.step("the witness prints the next command", WITNESS, "quorate witness code");
-    let printed = printed.has(&[&add]).within(10).check();
+    let printed = printed.has(&[&add]).eventually().check();
     let line = printed.lines().find(|line| line.contains(&add)).unwrap_or_default();
     let configure = format!(
         "crm configure property stonith-enabled=false && crm configure rsc_defaults resource-stickiness=100 && \
          crm configure primitive r ocf:pacemaker:Dummy && crm configure location l r 50: {}",
         name(2)
     );
-    runner.step("Pacemaker starts", 1, "crm_mon -1").has(&["Online:*01*02"]).within(60).check();
+    runner.step("Pacemaker starts", 1, "crm_mon -1").has(&["Online:*01*02"]).eventually().check();
     must(
         &runner.lab,
         1,
@@ -104,7 +109,7 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
         .step("  the status shows it", 2, status)
         .any_status()
         .has(&["3 of 3, 2 needed (witness * votes)"])
-        .within(10)
+        .eventually()
         .check();
     runner
         .step("  so does the witness", WITNESS, "quorate witness status")
@@ -131,7 +136,7 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
         .step("a lost witness is a problem", 1, status)
         .any_status()
         .has(&["The witness * gives no vote to", "2 of 3"])
-        .within(20)
+        .eventually()
         .check();
     runner.step("  no node may fail now", 1, "quorate survive").fails().has(&["quorum"]).check();
     runner.lab.power_on(WITNESS)?;
@@ -142,7 +147,7 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
         .step("a certificate that is not enrolled gets no vote", 1, status)
         .any_status()
         .has(&["not enrolled"])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step("the witness is removed", 2, "crm cluster remove --qdevice -y")
@@ -151,7 +156,7 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
     votes(runner, "  two_node is back", 1, &["Expected votes:*2", "Flags:*2Node Quorate"]);
     runner
         .step("  the credentials are gone", 1, "test ! -e /etc/corosync/witness.json")
-        .within(5)
+        .eventually()
         .check();
     runner.step("a code works only once", 1, line).fails().has(&["wrong, used or expired"]).check();
     Ok(())
@@ -167,7 +172,7 @@ fn mixed(runner: &mut Runner, which: &str, witness: &[&str]) -> io::Result<()> {
          --qdevice-tie-breaker highest",
         address(WITNESS)
     );
-    runner.step(&format!("{which} is added without TLS"), 1, &add).within(10).check();
+    runner.step(&format!("{which} is added without TLS"), 1, &add).eventually().check();
     runner
         .step("  it stays while the CIB is unknown", 1, "quorate cluster remove-witness")
         .fails()
@@ -176,7 +181,7 @@ fn mixed(runner: &mut Runner, which: &str, witness: &[&str]) -> io::Result<()> {
     must(&runner.lab, 2, "pkill -f '^quorate cluster member'")?;
     runner.lab.start(2, &["/run/lab/qdevice", "-f"], "/var/log/qdevice.log")?;
     let connected = "ss -Htnp state established dport = :5403";
-    runner.step("  Debian's client connects", 2, connected).has(&["qdevice"]).within(20).check();
+    runner.step("  Debian's client connects", 2, connected).has(&["qdevice"]).eventually().check();
     cut(runner)?;
     votes(runner, "  the tie breaker gives it the vote", 2, &HAS_VOTE);
     votes(runner, "  our client has none", 1, &LACKS_VOTE);

@@ -14,14 +14,13 @@ mod storm;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use fs_err as fs;
 
 use self::record::{Event, Record};
 use super::Runner;
 use super::knet::KEY;
-use lab::wait_until;
+use crate::acceptance::wait::{DEADLINE, wait_for};
 
 /// A transport and its `corosync.conf` settings.
 pub(super) struct Transport {
@@ -42,8 +41,6 @@ const TRANSPORTS: [Transport; 5] = [
     Transport { name: "knet on 2 links", totem: "transport: knet", links: 2 },
 ];
 
-/// Generous, because the machine may be busy.
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Incarnation numbers reserved for each start of a test client. Each connection to the engine is a
 /// new incarnation.
 const INCARNATIONS_PER_START: usize = 1000;
@@ -246,7 +243,7 @@ impl<'a> Ring<'a> {
         members: usize,
     ) -> Result<(), String> {
         let sees = |n: &usize| self.status(*n).is_some_and(|status| status.members == members);
-        wait_until(TIMEOUT, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
+        wait_for(|| hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
             let seen: Vec<String> = hosts
                 .iter()
                 .map(|n| {
@@ -271,7 +268,7 @@ impl<'a> Ring<'a> {
         let mut last = 0;
         loop {
             let own = |n: usize| self.status(n).map_or(0, |status| status.own);
-            if wait_until(TIMEOUT, || (1..=3).all(|n| own(n) >= burst)).is_some() {
+            if wait_for(|| (1..=3).all(|n| own(n) >= burst)).is_some() {
                 return Ok(());
             }
             let sum = (1..=3).map(own).sum();
@@ -290,7 +287,7 @@ impl<'a> Ring<'a> {
         self.wait_for_members("at the end", &[1, 2, 3], 3)?;
         fs::write(self.dir.join("stop"), "").map_err(|error| error.to_string())?;
         let mut records = Vec::new();
-        wait_until(TIMEOUT, || {
+        wait_for(|| {
             records = self.records().unwrap_or_default();
             records.iter().filter(|record| record.ended.is_some()).count() == 3
         });
@@ -399,7 +396,7 @@ fn replace(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
         let end = "kill -TERM $(cat /run/corosync.pid); while pidof corosync; do sleep 0.05; done";
-        let output = ring.runner.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
+        let output = ring.runner.lab.sh(n, &format!("timeout {DEADLINE} sh -c '{end}'"));
         let output = output.map_err(|error| error.to_string())?;
         if !output.is_ok() {
             return Err(format!("the engine of host {n} did not exit: {}", output.text));

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use super::super::{Runner, mixed};
 use super::{debian, install_key, two_nodes};
+use crate::acceptance::wait::DEADLINE;
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
@@ -117,7 +118,7 @@ fn lifecycle(
     runner
         .step("two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(90)
+        .eventually()
         .check();
     let command = remoted.map(|_| format!("run-command='{THEIRS}'")).unwrap_or_default();
     let line = format!(
@@ -134,7 +135,7 @@ fn lifecycle(
     runner
         .step("the service runs in containers on both nodes", 1, "crm_mon -1")
         .has(&healthy)
-        .within(90)
+        .eventually()
         .check();
     let mut snapshots = vec![("that runs", snapshot(runner)?)];
 
@@ -150,17 +151,19 @@ fn lifecycle(
     runner
         .step("the cluster counts the failure", 1, line)
         .has(&["b-1: *fail-count=1"])
-        .within(90)
+        .eventually()
         .check();
-    let line = "crm_resource --wait --timeout=60; crm_resource --cleanup; crm_resource --wait \
-                --timeout=60; crm_mon -1";
+    let line = &format!(
+        "crm_resource --wait --timeout={DEADLINE}; crm_resource --cleanup; crm_resource --wait \
+                --timeout=60; crm_mon -1"
+    );
     runner.step("the container is started again", 1, line).has(&healthy).check();
     snapshots.push(("that has lost a container", snapshot(runner)?));
     Ok(snapshots)
 }
 
 fn snapshot(runner: &Runner) -> io::Result<Snapshot> {
-    runner.lab.sh(1, "crm_resource --wait --timeout=60")?;
+    runner.lab.sh(1, &format!("crm_resource --wait --timeout={DEADLINE}"))?;
     let shown = runner.lab.sh(1, "crm_mon -1r")?.text;
     let shown = shown.lines().map(str::trim).filter(|line| {
         let varies =

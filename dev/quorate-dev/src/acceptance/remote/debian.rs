@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::super::{Runner, mixed};
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
+use crate::acceptance::wait::DEADLINE;
 
 /// How long to watch a cluster that should stay idle.
 const IDLE_PERIOD: Duration = Duration::from_secs(3);
@@ -66,7 +67,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner
         .step("Debian's node forms a cluster alone", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 ]"])
-        .within(90)
+        .eventually()
         .check();
     let line = "crm_attribute -n stonith-enabled -v false; cibadmin -C -o resources -X '<primitive \
                 id=\"rem\" class=\"ocf\" provider=\"pacemaker\" type=\"remote\"><instance_attributes \
@@ -80,7 +81,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner
         .step("a resource runs on the remote node", 1, "crm_mon -1")
         .has(&healthy)
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("tools on the remote node report its name", REMOTE_HOST, "crm_node -n")
@@ -88,11 +89,11 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
         .check();
     runner.lab.start_cluster(2)?;
     let both = ["Online: [ pacemaker01 pacemaker02 ]", online, "far*Started rem"];
-    runner.step("a node of ours joins", 2, "crm_mon -1").has(&both).within(60).check();
+    runner.step("a node of ours joins", 2, "crm_mon -1").has(&both).eventually().check();
     expect_idle(runner, "the cluster stays idle after the join");
     for node in ["pacemaker02", "pacemaker01"] {
         let line = format!(
-            "crm_resource --move -r rem -N {node} && crm_resource --wait --timeout=40 && \
+            "crm_resource --move -r rem -N {node} && crm_resource --wait --timeout={DEADLINE} && \
              crm_resource --clear -r rem && crm_mon -1"
         );
         let there = format!("rem*Started {node}");
@@ -111,11 +112,13 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
         .step("the remote node reconnects", 2, "crm_mon -1")
         .has(&["Current DC: pacemaker02"])
         .has(&both)
-        .within(90)
+        .eventually()
         .check();
-    let again = "crm_resource -r far -m -p target-role -v Stopped; crm_resource --wait --timeout=40; \
-                 crm_resource -r far -m -p target-role -v Started; crm_resource --wait --timeout=40; \
-                 crm_mon -1";
+    let again = &format!(
+        "crm_resource -r far -m -p target-role -v Stopped; crm_resource --wait --timeout={DEADLINE}; \
+                 crm_resource -r far -m -p target-role -v Started; crm_resource --wait --timeout={DEADLINE}; \
+                 crm_mon -1"
+    );
     runner
         .step("our DC stops and starts resources on the remote node", 2, again)
         .has(&healthy)
@@ -123,7 +126,7 @@ fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     runner
         .step("tools on the remote node still work", REMOTE_HOST, "crm_node -n")
         .has(&["rem"])
-        .within(10)
+        .eventually()
         .check();
     expect_idle(runner, "our DC stays idle");
     Ok(())
@@ -138,7 +141,7 @@ fn transitions(runner: &Runner) -> usize {
 
 /// Checks that the cluster stays idle.
 fn expect_idle(runner: &mut Runner, name: &str) {
-    let _ = runner.lab.sh(1, "crm_resource --wait --timeout=30");
+    let _ = runner.lab.sh(1, &format!("crm_resource --wait --timeout={DEADLINE}"));
     let before = transitions(runner);
     std::thread::sleep(IDLE_PERIOD);
     let n = transitions(runner) - before;

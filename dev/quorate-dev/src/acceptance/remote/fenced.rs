@@ -24,7 +24,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("two nodes form a cluster with fencing", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(60)
+        .eventually()
         .check();
     // `disk` makes the cluster unfence nodes. Its `on` action must run on the target node, which a
     // remote node cannot do, so the fencer unfences `far` with `power`. Debian's fencer does, too.
@@ -43,7 +43,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the remote node runs its service", 1, "crm_mon -1")
         .has(&HEALTHY)
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("the node was unfenced before the start", 1, TAKE_FENCE_LOG)
@@ -62,7 +62,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the remote node is lost: its power is cut", 1, "cat /run/lab/fence.log")
         .has(&["reboot far by power"])
-        .within(60)
+        .eventually()
         .check();
     // The fence agent has created this file to request the reboot, and reports success once the
     // file is removed (`dev/quorate-dev/agents/switch`).
@@ -73,7 +73,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the node and its service are back", 1, "crm_mon -1")
         .has(&HEALTHY)
-        .within(90)
+        .eventually()
         .check();
     runner.step("the node was unfenced again", 1, TAKE_FENCE_LOG).has(&["on far by power"]).check();
     Ok(())
@@ -99,10 +99,7 @@ fn locked(runner: &mut Runner) -> io::Result<()> {
         .step("shutdown-lock is set, and a resource runs on the connection's node", other, &line)
         .check();
     let line = "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done";
-    runner
-        .step("the node with the connection and the resource shuts down", holder, line)
-        .within(1)
-        .check();
+    runner.step("the node with the connection and the resource shuts down", holder, line).check();
     let connection = format!("far*Started {}", name(other));
     runner
         .step(
@@ -112,7 +109,7 @@ fn locked(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["home*Stopped*LOCKED", &connection])
         .has(&HEALTHY)
-        .within(60)
+        .eventually()
         .check();
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
     runner.step("the service on the remote node was not stopped", REMOTE_HOST, line).check();

@@ -5,6 +5,7 @@ use std::io;
 
 use super::super::Runner;
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, install_key, start_remoted, two_nodes};
+use crate::acceptance::wait::DEADLINE;
 
 const ONLINE: &str = "RemoteOnline: [ far ]";
 const OFFLINE: &str = "RemoteOFFLINE: [ far ]";
@@ -22,7 +23,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
-        .within(60)
+        .eventually()
         .check();
     joins(runner);
     tools(runner);
@@ -46,7 +47,7 @@ fn tools_without_controller(runner: &mut Runner) -> io::Result<()> {
         .step("without a controller, tools report a remote I/O error", REMOTE_HOST, line)
         .fails()
         .has(&["Remote I/O error"])
-        .within(20)
+        .eventually()
         .check();
     runner
         .step(
@@ -70,7 +71,7 @@ fn joins(runner: &mut Runner) {
     runner
         .step("the remote node is online and runs the service", 1, "crm_mon -1")
         .has(&healthy)
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("the agent runs only on the remote node", REMOTE_HOST, "ls /run/Dummy-svc.state")
@@ -87,7 +88,7 @@ fn tools(runner: &mut Runner) {
         ("cibadmin reads the configuration", "cibadmin -Q -o resources", "id=\"svc\""),
         (
             "a transient attribute is set",
-            "attrd_updater -n mood -U good && sleep 1 && attrd_updater -n mood -Q",
+            "attrd_updater -n mood -U good && attrd_updater -n mood -Q",
             "host=\"far\" value=\"good\"",
         ),
         (
@@ -106,7 +107,7 @@ fn tools(runner: &mut Runner) {
         runner
             .step(&format!("on the remote node: {name}"), REMOTE_HOST, line)
             .has(&[has])
-            .within(5)
+            .eventually()
             .check();
     }
     let both = "crm_attribute -N far -n rack -G; attrd_updater -n mood -Q -N far";
@@ -137,9 +138,9 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the connection runs on the target node", 1, "crm_mon -1")
         .has(&[&there, ONLINE, RUNS])
-        .within(30)
+        .eventually()
         .check();
-    runner.step("tools still work", REMOTE_HOST, "crm_node -n").has(&["far"]).within(10).check();
+    runner.step("tools still work", REMOTE_HOST, "crm_node -n").has(&["far"]).eventually().check();
     never_stopped(runner, "the service was not stopped");
 
     runner.lab.power_off(other)?;
@@ -147,7 +148,7 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the node with the connection is lost: the other one connects", holder, "crm_mon -1")
         .has(&[&there, ONLINE, RUNS])
-        .within(60)
+        .eventually()
         .check();
     never_stopped(runner, "the service was still not stopped");
     runner.lab.power_on(other)?;
@@ -155,7 +156,7 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("both cluster nodes are online again", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]", ONLINE])
-        .within(60)
+        .eventually()
         .check();
     runner.step("the move constraint is cleared", 1, "crm_resource --clear -r far").check();
 
@@ -164,11 +165,11 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the service is restarted on the same node", 1, "crm_mon -1rf")
         .has(&["svc:*fail-count=1", RUNS])
-        .within(30)
+        .eventually()
         .check();
     runner
         .step("the service's state file exists again", REMOTE_HOST, "ls /run/Dummy-svc.state")
-        .within(10)
+        .eventually()
         .check();
 
     runner
@@ -177,16 +178,22 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the cluster reports the remote node as offline", 1, "crm_mon -1")
         .has(&[OFFLINE])
-        .within(90)
+        .eventually()
         .check();
     start_remoted(runner, DAEMON)?;
-    runner.step("the remote node rejoins", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
+    runner
+        .step("the remote node rejoins", 1, "crm_mon -1")
+        .has(&[ONLINE, RUNS])
+        .eventually()
+        .check();
     Ok(())
 }
 
 /// The remote node has no controller, so the node that hosts its connection must probe it.
 fn refresh(runner: &mut Runner) {
-    let line = "timeout 30 crm_resource --refresh --node far && crm_resource --wait && crm_mon -1";
+    let line = &format!(
+        "timeout {DEADLINE} crm_resource --refresh --node far && crm_resource --wait && crm_mon -1"
+    );
     runner.step("the remote node is refreshed", 1, line).has(&[ONLINE, RUNS]).check();
 }
 
@@ -194,14 +201,11 @@ fn refresh(runner: &mut Runner) {
 fn leaves(runner: &mut Runner) -> io::Result<()> {
     let line = "kill $(pidof pacemaker-remoted); while pidof pacemaker-remoted; do sleep 0.1; done; \
                 ! ls /run/Dummy-svc.state";
-    runner
-        .step("the daemon exits once its service is stopped", REMOTE_HOST, line)
-        .within(1)
-        .check();
+    runner.step("the daemon exits once its service is stopped", REMOTE_HOST, line).check();
     runner
         .step("the service runs elsewhere meanwhile", 1, "crm_mon -1r")
         .has(&[OFFLINE, "svc*Started pacemaker0"])
-        .within(30)
+        .eventually()
         .check();
     start_remoted(runner, DAEMON)?;
     // Otherwise the cluster would reconnect only at the next recheck or CIB change.
@@ -215,7 +219,7 @@ fn leaves(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the remote node is back, and the service on it", 1, "crm_mon -1")
         .has(&[ONLINE, RUNS])
-        .within(60)
+        .eventually()
         .check();
     Ok(())
 }
@@ -236,7 +240,7 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the failure names the key as the cause", 1, "crm_mon -1rf")
         .has(&["far start*key"])
-        .within(60)
+        .eventually()
         .check();
     install_key(runner, REMOTE_HOST, "a key for tests, which is not a secret")?;
     runner
@@ -246,7 +250,11 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
             "crm_resource -C -r far",
         )
         .check();
-    runner.step("the remote node is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(60).check();
+    runner
+        .step("the remote node is back", 1, "crm_mon -1")
+        .has(&[ONLINE, RUNS])
+        .eventually()
+        .check();
     Ok(())
 }
 
@@ -262,7 +270,7 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("an application runs on the guest node", 1, "crm_mon -1r")
         .has(&healthy)
-        .within(60)
+        .eventually()
         .check();
     runner
         .step("tools in the guest report the guest node's name", REMOTE_HOST, "crm_node -n")
@@ -281,11 +289,11 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
         .check();
     start_remoted(runner, DAEMON)?;
     let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
-    runner.step("the virtual machine is restarted", place, line).within(60).check();
+    runner.step("the virtual machine is restarted", place, line).eventually().check();
     runner
         .step("the application on the guest node is restarted", 1, "crm_mon -1r")
         .has(&healthy)
-        .within(60)
+        .eventually()
         .check();
     Ok(())
 }

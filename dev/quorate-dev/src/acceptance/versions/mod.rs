@@ -25,18 +25,16 @@ use fs_err as fs;
 
 use self::systems::{Found, Kind, System};
 use super::Runner;
-use lab::{name, wait_until};
+use crate::acceptance::wait::{DEADLINE, wait_for};
+use lab::name;
 
 const CONF: &str = include_str!("../../../conf/versions.conf");
-
-/// In seconds. The machine may be busy, and a Pacemaker that starts alone waits 20 s for a DC.
-const TIMEOUT: u64 = 120;
 
 /// Stops a node cleanly.
 const STOP: &str = "kill $(pidof pacemakerd); while pidof pacemakerd >/dev/null; do sleep 0.1; done; \
                     kill $(pidof corosync); while pidof corosync >/dev/null; do sleep 0.1; done";
 
-/// The environment variable that selects parts by a substring of their name.
+/// The environment variable that selects parts by substrings of their names, separated by commas.
 pub(super) const SELECTION: &str = "QUORATE_VERSIONS_ONLY";
 
 /// The names of the parts to run, such as `trixie: join`.
@@ -45,7 +43,7 @@ pub(super) fn selected_parts() -> Vec<String> {
     systems::RELEASES
         .iter()
         .flat_map(|release| release.parts.iter().map(|part| format!("{}: {part}", release.folder)))
-        .filter(|name| name.contains(&selection))
+        .filter(|name| selection.split(',').any(|word| name.contains(word)))
         .collect()
 }
 
@@ -164,7 +162,7 @@ impl Cluster<'_> {
 
     /// Stops a host's daemons cleanly and powers it off.
     fn stop(&mut self, n: usize) -> io::Result<()> {
-        let line = format!("timeout {TIMEOUT} sh -c '{STOP}'");
+        let line = format!("timeout {DEADLINE} sh -c '{STOP}'");
         self.runner.step(&format!("{} stops cleanly", name(n)), n, &line).check();
         self.runner.lab.power_off(n)
     }
@@ -184,7 +182,7 @@ impl Cluster<'_> {
                 .step(&what, *n, "crm_mon -1")
                 .has(&[&line])
                 .lacks(lacks)
-                .within(TIMEOUT)
+                .eventually()
                 .check();
             if self.runner.score.failed.len() > failed {
                 return Err(io::Error::other("the nodes did not form one cluster"));
@@ -199,7 +197,11 @@ impl Cluster<'_> {
     fn wait_until_idle(&mut self, host: usize) {
         let dc = self.runner.dc(host).unwrap_or(host);
         self.runner
-            .step("  the cluster becomes idle", dc, "crm_resource --wait --timeout=60")
+            .step(
+                "  the cluster becomes idle",
+                dc,
+                &format!("crm_resource --wait --timeout={DEADLINE}"),
+            )
             .check();
     }
 
@@ -207,11 +209,11 @@ impl Cluster<'_> {
     fn configure(&mut self, n: usize) -> io::Result<()> {
         fs::write(self.runner.lab.shared().join("configuration.xml"), document::CONFIGURATION)?;
         let line = "cibadmin --modify --scope configuration --xml-file /run/lab/configuration.xml";
-        self.runner.step("resources are configured", n, line).within(20).check();
+        self.runner.step("resources are configured", n, line).eventually().check();
         self.runner
             .step("  the resources run", n, "crm_mon -1")
             .has(&["power*Started", "quote*Started", "* Started: [ pacemaker01 pacemaker02*"])
-            .within(TIMEOUT)
+            .eventually()
             .check();
         Ok(())
     }
@@ -231,7 +233,7 @@ impl Cluster<'_> {
     /// Checks that these hosts have the same CIB.
     fn same_document(&mut self, hosts: &[usize]) {
         let mut difference = String::new();
-        let same = wait_until(Duration::from_secs(60), || {
+        let same = wait_for(|| {
             let documents: Vec<_> =
                 hosts.iter().map(|n| document::comparable(&self.runner.lab, *n)).collect();
             let other = documents.windows(2).position(|two| two[0] != two[1] || two[0].is_err());
@@ -263,7 +265,7 @@ impl Cluster<'_> {
         self.runner
             .step(&format!("the DC is {}", name(n)), asked, "crmadmin -D")
             .has(&[&name(n)])
-            .within(60)
+            .eventually()
             .check();
     }
 }
@@ -283,7 +285,7 @@ fn fence_by(
         .lab
         .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
         .map_err(to_text)?;
-    wait_until(Duration::from_secs(TIMEOUT), || power_request.exists())
+    wait_for(|| power_request.exists())
         .ok_or("no fence agent was called for the target in time")?;
     cluster.runner.lab.power_off(target).map_err(to_text)?;
     fs::remove_file(&power_request).map_err(to_text)?;

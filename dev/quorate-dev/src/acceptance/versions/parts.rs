@@ -4,7 +4,8 @@ use std::io;
 
 use super::rolling::{self, replace};
 use super::systems::Kind;
-use super::{Cluster, Role, TIMEOUT, programs, remote};
+use super::{Cluster, Role, programs, remote};
+use crate::acceptance::wait::DEADLINE;
 use lab::name;
 
 type Part = fn(&mut Cluster<'_>) -> io::Result<()>;
@@ -90,7 +91,7 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
         .runner
         .step("all nodes have the same feature set", other, line)
         .has(&[&set])
-        .within(20)
+        .eventually()
         .check();
     let line = "grep -i 'digest mis\\|failed to apply\\|could not apply' /var/log/pacemaker/pacemaker.log | tail -n 3";
     for n in 1..=3 {
@@ -108,10 +109,12 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
 /// receive them.
 fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
     let runner = &mut cluster.runner;
-    let line = "wait=; attrd_updater --help-all | grep -q -- --wait && wait=--wait=cluster; \
-                timeout 10 attrd_updater -n now -U 1 $wait && \
-                timeout 10 attrd_updater -n late -U 2 -d 2s && \
-                timeout 10 attrd_updater -n private -U 3 -p";
+    let line = &format!(
+        "wait=; attrd_updater --help-all | grep -q -- --wait && wait=--wait=cluster; \
+                timeout {DEADLINE} attrd_updater -n now -U 1 $wait && \
+                timeout {DEADLINE} attrd_updater -n late -U 2 -d 2s && \
+                timeout {DEADLINE} attrd_updater -n private -U 3 -p"
+    );
     runner.step(&format!("attributes are set {what}"), n, line).check();
     for asked in 1..=3 {
         let line = "attrd_updater -Q -A -n now; attrd_updater -Q -A -n late; attrd_updater -Q -A -n private";
@@ -120,7 +123,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         runner
             .step(&format!("  {} has the attributes", name(asked)), asked, line)
             .has(&[&has("now", 1), &has("late", 2), &has("private", 3)])
-            .within(15)
+            .eventually()
             .check();
     }
     let line = format!(
@@ -131,7 +134,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         .step("  the CIB has all except the private one", n, &line)
         .has(&["name=\"now\"", "name=\"late\""])
         .lacks(&["name=\"private\""])
-        .within(20)
+        .eventually()
         .check();
     // Pacemaker 2.1.5 has neither --utilization nor --pattern.
     let delete = if cluster.system.is_pacemaker_3() {
@@ -142,7 +145,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         runner
             .step("  the CIB has the utilization attribute", n, query)
             .has(&["name=\"slots\""])
-            .within(20)
+            .eventually()
             .check();
         "attrd_updater -n slots -D -z && attrd_updater -P '^(now|late|private)$' -D"
     } else {
@@ -153,7 +156,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         .step("  the CIB no longer has them", n, &line)
         .lacks(&["name=\"now\"", "name=\"late\""])
         .any_status()
-        .within(20)
+        .eventually()
         .check();
     cluster.same_document(&[1, 2, 3]);
 }
@@ -232,12 +235,12 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
             .runner
             .step("  the other nodes report the target as offline", 1, "crm_mon -1")
             .has(&[&format!("OFFLINE: [ {lost} ]")])
-            .within(TIMEOUT)
+            .eventually()
             .check();
         let line = format!(
             "cibadmin --query --xpath \"//node_state[@uname='{lost}']/transient_attributes\""
         );
-        cluster.runner.step("  its attributes are gone", 1, &line).fails().within(30).check();
+        cluster.runner.step("  its attributes are gone", 1, &line).fails().eventually().check();
         cluster.start(target)?;
         cluster.online("  the target rejoins", &[1, 2, 3])?;
     }
@@ -251,7 +254,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
             .runner
             .step(&format!("the fencing history of {} has all four operations", name(n)), n, line)
             .has(&["4"])
-            .within(60)
+            .eventually()
             .check();
     }
     cluster.same_document(&[1, 2, 3]);

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use fs_err as fs;
 
-use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
+use super::{Cluster, Role, fence_by, sbd};
 use crate::acceptance::fence_agents::dlm_stonith;
+use crate::acceptance::wait::DEADLINE;
 use lab::Lab;
 
 /// Commands whose output does not depend on the host.
@@ -61,7 +62,10 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     }
     cluster.online("our daemons are on one of three nodes", &[1, 2, 3])?;
     cluster.configure(1)?;
-    cluster.runner.step("the cluster becomes idle", 1, "crm_resource --wait --timeout=60").check();
+    cluster
+        .runner
+        .step("the cluster becomes idle", 1, &format!("crm_resource --wait --timeout={DEADLINE}"))
+        .check();
     same_answers(cluster, "commands print the same with both releases' daemons");
     let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
     cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
@@ -86,17 +90,19 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
             "cibadmin --query | grep -c 'id=\"bulk-'",
         )
         .has(&["4000"])
-        .within(30)
+        .eventually()
         .check();
     same_answers(cluster, "commands print the same with a large CIB");
-    let line = "crm_resource --resource quote --set-parameter target-role --meta --parameter-value Stopped && \
-                crm_resource --wait --timeout=60";
+    let line = &format!(
+        "crm_resource --resource quote --set-parameter target-role --meta --parameter-value Stopped && \
+                crm_resource --wait --timeout={DEADLINE}"
+    );
     cluster.runner.step("a resource is stopped through our daemons", 3, line).check();
     cluster
         .runner
         .step("  crm_mon shows it as stopped", 1, "crm_mon -1r")
         .has(&["quote*Stopped"])
-        .within(TIMEOUT)
+        .eventually()
         .check();
     cluster.same_document(&[1, 2, 3]);
     sbd::watch(cluster, 3)?;
@@ -117,7 +123,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .runner
         .step("  it is offline", 3, "crm_mon -1")
         .has(&["OFFLINE: [ pacemaker02 ]"])
-        .within(TIMEOUT)
+        .eventually()
         .check();
     // The failure must be later than that fencing, which would otherwise satisfy the request.
     let line = &format!("sleep 1; {}; echo status $?", dlm_stonith(2, "$(date +%s)"));
@@ -127,7 +133,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .runner
         .step("  dlm_stonith receives the result", 3, "cat /var/log/fence.out")
         .has(&["status 0"])
-        .within(TIMEOUT)
+        .eventually()
         .check();
     Ok(())
 }

@@ -6,7 +6,8 @@ use std::process::Command;
 
 use fs_err as fs;
 
-use super::{CONF, Cluster, Role, TIMEOUT};
+use super::{CONF, Cluster, Role};
+use crate::acceptance::wait::DEADLINE;
 use lab::name;
 
 /// The host outside of the cluster.
@@ -117,23 +118,23 @@ fn cluster_with_remote_node(
             .runner
             .step("  it starts in standby", 1, "crm_mon -1")
             .has(&["RemoteNode far: standby"])
-            .within(TIMEOUT)
+            .eventually()
             .check();
         cluster.runner.step("  it leaves standby", 1, "crm_attribute -N far -n standby -D").check();
     }
     let online = "RemoteOnline: [ far ]";
-    cluster.runner.step("  it is online", 1, "crm_mon -1").has(&[online]).within(TIMEOUT).check();
+    cluster.runner.step("  it is online", 1, "crm_mon -1").has(&[online]).eventually().check();
     cluster
         .runner
         .step("  it runs resources", 1, "crm_mon -1")
         .has(&["*Started: [ far pacemaker01 pacemaker02 ]"])
-        .within(TIMEOUT)
+        .eventually()
         .check();
     let keep = "attrd_updater -n kept -U 1 -N far";
     cluster.runner.step("  it has an attribute", 1, keep).check();
     for n in [2, 1] {
         let line = format!(
-            "crm_resource --move -r far -N {node} && crm_resource --wait --timeout=60 && \
+            "crm_resource --move -r far -N {node} && crm_resource --wait --timeout={DEADLINE} && \
              crm_resource --clear -r far && crm_mon -1 && attrd_updater -Q -n kept -N far",
             node = name(n)
         );

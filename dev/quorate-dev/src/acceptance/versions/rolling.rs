@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Cluster, Role, TIMEOUT, document};
+use super::{Cluster, Role, document};
 
 /// Sets an attribute every second, for about as long as replacing a node takes.
 const LOAD: &str = "for i in $(seq 40); do timeout 20 attrd_updater -n load -U $i; sleep 1; done";
@@ -76,14 +76,14 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .runner
         .step("the CIB is upgraded at the end", 1, line)
         .has(&["pacemaker-4.0"])
-        .within(60)
+        .eventually()
         .check();
     let set = cluster.newest.map_or("", |newest| newest.feature_set.as_str());
     cluster
         .runner
         .step("  the CIB has the newest feature set", 1, "cibadmin --query | head -n 1")
         .has(&[&format!("crm_feature_set=\"{set}\"")])
-        .within(TIMEOUT)
+        .eventually()
         .check();
     Ok(())
 }

@@ -1,11 +1,10 @@
 //! Tests that the `sbd` of another Debian release finds our daemons healthy.
 
 use std::os::unix::net::UnixDatagram;
-use std::time::Duration;
 use std::{fs, io};
 
 use super::Cluster;
-use lab::wait_until;
+use crate::acceptance::wait::wait_for;
 
 /// Runs without root and without a watchdog device, so that it cannot reset the test machine.
 const START: &str = "SBD_MOVE_TO_ROOT_CGROUP=no SBD_PACEMAKER=yes SBD_WATCHDOG_TIMEOUT=120 \
@@ -22,7 +21,7 @@ pub(super) fn watch(cluster: &mut Cluster<'_>, host: usize) -> io::Result<()> {
     let line = format!("chmod 666 /run/lab/syslog && ln -s /run/lab/syslog /dev/log && {START}");
     runner.lab.start(host, &["/bin/sh", "-c", &line], "/var/log/sbd.out")?;
     let mut log = String::new();
-    let healthy = wait_until(Duration::from_secs(60), || {
+    let healthy = wait_for(|| {
         let mut message = [0; 1024];
         while let Ok(length) = syslog.recv(&mut message) {
             log += &String::from_utf8_lossy(&message[..length]);

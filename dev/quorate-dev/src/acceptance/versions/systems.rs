@@ -12,6 +12,7 @@ pub(super) struct Release {
     pub parts: &'static [&'static str],
 }
 
+const OURS: &[&str] = &["join", "found", "fencing"];
 const PACEMAKER_3: &[&str] = &["join", "found", "fencing", "programs", "remote", "certificates"];
 const PACEMAKER_2: &[&str] = &["rolling", "join", "found", "fencing", "programs", "remote"];
 
@@ -22,12 +23,10 @@ pub(super) const RELEASES: &[Release] = &[
     Release { folder: "bookworm", about: "Debian 12", parts: PACEMAKER_2 },
     Release { folder: "trixie", about: "Debian 13", parts: PACEMAKER_3 },
     Release { folder: NEWEST, about: "Debian unstable", parts: PACEMAKER_3 },
-    Release { folder: "243ba4c", about: "our first release", parts: &["join", "found", "fencing"] },
-    Release {
-        folder: "e08af67",
-        about: "our second release",
-        parts: &["join", "found", "fencing"],
-    },
+    Release { folder: "243ba4c", about: "our first release", parts: OURS },
+    Release { folder: "e08af67", about: "our second release", parts: OURS },
+    Release { folder: "c2a89850", about: "Quorate 0.2.0", parts: OURS },
+    Release { folder: "17c4d71c", about: "Quorate 0.3.0", parts: OURS },
 ];
 
 /// How a release is installed on a host.
@@ -109,5 +108,12 @@ mod tests {
         let text = "Pacemaker 2.1.5 (Build: a3f44794f94)\n Supporting v3.16.1:  agent-manpages\n";
         assert_eq!(feature_set(text).as_deref(), Some("3.16.1"));
         assert_eq!(feature_set("pacemakerd: not found"), None);
+    }
+
+    #[test]
+    fn each_of_our_releases_is_tested() {
+        for commit in include_str!("../../../../../tests/releases/list").lines() {
+            assert!(super::RELEASES.iter().any(|release| release.folder == commit), "{commit}");
+        }
     }
 }

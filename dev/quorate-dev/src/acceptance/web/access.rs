@@ -99,17 +99,17 @@ fn own_certificate(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let own = runner.lab.shared().join("own.pem");
     let usual = web.get(3, "/api/v1/status");
     let request = usual.clone().option("--cacert", &own.to_string_lossy());
-    let response = request.until(60, |response| response.status != 0);
+    let response = request.until(|response| response.status != 0);
     response.check(runner, "a custom certificate is used without a restart", 401, &[]);
     output(runner, 3, "echo x >/etc/quorate/web/key.pem")?;
     runner
         .step("an invalid key is logged", 3, &format!("cat {LOG}"))
         .has(&["Cannot use*not an unencrypted private key"])
-        .within(60)
+        .eventually()
         .check();
     request.send().check(runner, "the previous certificate stays in use", 401, &[]);
     output(runner, 3, "rm /etc/quorate/web/*.pem")?;
-    let response = usual.until(60, |response| response.status != 0);
+    let response = usual.until(|response| response.status != 0);
     response.check(
         runner,
         "the cluster's certificate is used again once the files are removed",

@@ -10,7 +10,8 @@ use fs_err as fs;
 use serde_json::{Value, json};
 
 use super::http::{Request, Response};
-use super::{LOG, Web, output, url, within};
+use super::{LOG, Web, output, url};
+use crate::acceptance::wait::wait_for;
 use crate::acceptance::{Runner, fencing};
 use lab::name;
 
@@ -30,12 +31,12 @@ impl Api<'_> {
 
     /// Waits until `GET path` returns status 200 and these texts.
     fn shows(&self, runner: &mut Runner, name: &str, path: &str, texts: &[&str]) {
-        self.get(path).until(90, |it| it.is(200, texts)).check(runner, name, 200, texts);
+        self.get(path).until(|it| it.is(200, texts)).check(runner, name, 200, texts);
     }
 
     /// Waits until the cluster is idle, then plans and commits the operations.
     fn change(&self, ops: &Value) -> Response {
-        self.get("/status").until(90, |it| it.is(200, &["\"at_rest\":true"]));
+        self.get("/status").until(|it| it.is(200, &["\"at_rest\":true"]));
         change(|path| self.post(path), ops)
     }
 }
@@ -65,7 +66,7 @@ impl Stream {
 
     fn check(&self, runner: &mut Runner, name: &str, texts: &[&str]) {
         let read = || fs::read_to_string(&self.1).unwrap_or_default();
-        let has_all = within(60, || texts.iter().all(|text| read().contains(text)));
+        let has_all = wait_for(|| texts.iter().all(|text| read().contains(text))).is_some();
         runner.verdict(
             name,
             has_all
@@ -182,7 +183,7 @@ fn changes(runner: &mut Runner, api: &Api<'_>) {
     runner
         .step("quorate changes names the token", 1, "quorate changes")
         .has(&[&line])
-        .within(30)
+        .eventually()
         .check();
     let undone = api.change(&json!([{"op": "undo", "change": number}]));
     undone.check(runner, "the move is undone", 200, &[&format!("\"undoes\":{number}")]);
@@ -272,14 +273,14 @@ fn access_control(runner: &mut Runner, web: &Web) -> io::Result<()> {
     super::enable_acls(runner);
     let (olga, nina) = (web.login(1, "olga")?, web.login(1, "nina")?);
     let me = web.get(1, "/api/v1/me").session(&olga);
-    me.until(60, |it| it.json()["role"] == "operate").check(runner, "ACLs give a role", 200, &[]);
+    me.until(|it| it.json()["role"] == "operate").check(runner, "ACLs give a role", 200, &[]);
     let post = |path: &str| web.post(1, &format!("/api/v1{path}")).session(&olga);
     let stop = change(post, &json!([{"op": "stop", "resource": "web"}]));
     stop.check(runner, "an operator stops a resource", 200, &["\"by\":\"olga\""]);
     runner
         .step("quorate changes names the operator", 1, "quorate changes")
         .has(&["web by olga"])
-        .within(30)
+        .eventually()
         .check();
     let fence = change(post, &json!([{"op": "fence", "node": name(3), "sure": name(3)}]));
     fence.check(runner, "an operator without write access to the node may not fence it", 403, &[]);
@@ -301,7 +302,8 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     let power_request = runner.lab.shared().join("orders").join(name(3));
     let fenced = std::thread::scope(|scope| {
         let request = scope.spawn(|| api.change(&fence));
-        if within(100, || power_request.exists() || request.is_finished()) && power_request.exists()
+        if wait_for(|| power_request.exists() || request.is_finished()).is_some()
+            && power_request.exists()
         {
             runner.lab.power_off(3)?;
             fs::remove_file(&power_request)?;
@@ -326,9 +328,9 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     output(runner, 1, "pacemakerd --shutdown")?;
     api.shows(runner, "the cluster is down", "/problems", &["cluster_down"]);
     api.shows(runner, "the last known state is still served", "/resources/web", &["quorate-as-of"]);
-    runner.step("the engine stops too", 1, "corosync-cfgtool -H").within(60).check();
+    runner.step("the engine stops too", 1, "corosync-cfgtool -H").eventually().check();
     api.shows(runner, "the votes are unknown", "/status", &["\"votes\":null"]);
-    runner.step("the engine has exited", 1, "! pgrep -x corosync").within(60).check();
+    runner.step("the engine has exited", 1, "! pgrep -x corosync").eventually().check();
     runner.lab.start_cluster(1)?;
     runner.start_all()?;
     api.shows(runner, "the server reconnects", "/status", &["\"live\":true"]);

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::process::{Command, Stdio};
 
-use super::within;
 use crate::acceptance::Runner;
+use crate::acceptance::wait::wait_for;
 
 /// A request, as the arguments of curl.
 #[derive(Clone)]
@@ -78,11 +78,11 @@ impl Request {
         Response { status: status.unwrap_or(0), head: head.to_owned(), body: body.to_owned() }
     }
 
-    /// Repeats the request until `is_done`, for up to this many seconds. Returns the last response.
-    pub fn until(&self, seconds: u64, is_done: impl Fn(&Response) -> bool) -> Response {
+    /// Repeats the request until `is_done`. Returns the last response.
+    pub fn until(&self, is_done: impl Fn(&Response) -> bool) -> Response {
         let mut response = self.send();
         if !is_done(&response) {
-            within(seconds, || {
+            wait_for(|| {
                 response = self.send();
                 is_done(&response)
             });

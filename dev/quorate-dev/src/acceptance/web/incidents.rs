@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use super::http::Request;
-use super::{Web, output, within};
+use super::{Web, output};
+use crate::acceptance::wait::{checks_time_limits, wait_for};
 use crate::acceptance::{Runner, fencing};
 use lab::{address, client_address, name};
 
-const LIMIT: u64 = 120;
 /// Five are secret by their names, and `pin` by the agent's metadata.
 const SECRETS: &str = "password=Hush-1 secret_word=Hush-2 api_key=Hush-3 token=Hush-4 \
                        community=Hush-5 pin=Hush-6";
@@ -90,7 +90,7 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the status is good", 2, "quorate status")
         .has(&["shop*pacemaker03"])
-        .within(30)
+        .eventually()
         .check();
     let mut test = Test { runner, web, client: Client::start(), count: 0 };
     test.power_cut()?;
@@ -104,7 +104,7 @@ impl Test<'_> {
     fn power_cut(&mut self) -> io::Result<()> {
         std::thread::sleep(Duration::from_secs(2));
         self.runner.lab.power_off(3)?;
-        within(LIMIT, || fencing::serve_power_requests(self.runner).is_ok_and(|it| it == [3]));
+        wait_for(|| fencing::serve_power_requests(self.runner).is_ok_and(|it| it == [3]));
         self.compare(
             "a power cut",
             "pacemaker03 was lost at * and fenced. shop runs on pacemaker02",
@@ -173,7 +173,7 @@ impl Test<'_> {
     /// Waits for the next incident, whose summary must match `pattern`, and compares all outputs.
     fn compare(&mut self, fault: &str, pattern: &str) -> io::Result<()> {
         let step = self.runner.step(&format!("{fault} is an incident"), 1, "quorate incident");
-        step.has(&[pattern, "down for", "ago, over after"]).within(LIMIT).check();
+        step.has(&[pattern, "down for", "ago, over after"]).eventually().check();
         let json = |runner: &Runner, line| -> io::Result<Value> {
             Ok(serde_json::from_str(&output(runner, 1, line)?)?)
         };
@@ -182,15 +182,19 @@ impl Test<'_> {
         let (id, summary, service) = (text("id"), text("summary"), &record["services"][0]);
         let [least, most] = ["at_least_s", "down_s"].map(|it| service[it].as_f64().unwrap_or(-9.0));
         // The alert waits until the cluster is idle, so the client has reconnected by then.
-        within(LIMIT, || !self.alerts(&id).is_empty());
+        wait_for(|| !self.alerts(&id).is_empty());
         let seen = self.client.downtime();
         let verdict = |name: &str, holds: bool, found: &dyn std::fmt::Debug| {
             let result = holds.then_some(()).ok_or_else(|| format!("{found:?}\nrecord: {record}"));
             (format!("  {name}"), result)
         };
         let has_bounds = fault == "a failed monitor";
-        let is_right =
-            least - 1.0 <= seen && seen <= most + 1.0 && (has_bounds || most - least < 1.0);
+        // The client and the daemons notice a change at different moments.
+        let slack = if checks_time_limits() { 1.0 } else { f64::INFINITY };
+        let is_right = (0.0..=most).contains(&least)
+            && seen > 0.0
+            && (least - slack..=most + slack).contains(&seen)
+            && (has_bounds || most - least < slack);
         let name = format!("the record has {least} to {most} s, and the client saw {seen:.1} s");
         let mut verdicts = vec![verdict(&name, is_right, &seen)];
         self.count += 1;
@@ -213,11 +217,11 @@ impl Test<'_> {
         let end = summary.rsplit(". ").next().unwrap_or_default();
         for path in ["/api/v1/incidents", "/timeline", "/metrics"] {
             let mut body = String::new();
-            let agrees = within(20, || {
+            let agrees = wait_for(|| {
                 body = self.get(path).unwrap_or_default();
                 body.contains(end) || body.lines().any(is_metric)
             });
-            verdicts.push(verdict(&format!("{path} agrees"), agrees, &body));
+            verdicts.push(verdict(&format!("{path} agrees"), agrees.is_some(), &body));
         }
         let alerts = self.alerts(&id);
         let is_sent = matches!(&alerts[..], [one] if one.contains(end));

@@ -9,11 +9,10 @@ pub(super) mod page;
 
 use std::io;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use super::{MODERN_CONF, Runner, knet};
 use http::{Request, Response};
-use lab::{address, name, wait_until};
+use lab::{address, name};
 
 /// The password of all users.
 pub(super) const PASSWORD: &str = "right-or-nothing";
@@ -122,10 +121,8 @@ impl Web {
     pub fn start_server(&self, runner: &Runner, n: usize) -> io::Result<()> {
         runner.lab.start(n, &["quorate", "web"], LOG)?;
         let request = self.get(n, "/api/v1/me").token(&self.read);
-        if !matches!(
-            request.until(60, |response| !matches!(response.status, 0 | 401)).status,
-            0 | 401
-        ) {
+        if !matches!(request.until(|response| !matches!(response.status, 0 | 401)).status, 0 | 401)
+        {
             return Ok(());
         }
         let log = output(runner, n, &format!("cat {LOG}"))?;
@@ -156,16 +153,4 @@ impl Web {
             .cookie()
             .ok_or_else(|| io::Error::other(format!("{user} cannot log in: {response}")))
     }
-}
-
-/// Polls `done` for up to this many seconds.
-pub(super) fn within(seconds: u64, mut done: impl FnMut() -> bool) -> bool {
-    let attempt = || {
-        done() || {
-            // Each attempt starts a process.
-            std::thread::sleep(Duration::from_millis(200));
-            false
-        }
-    };
-    wait_until(Duration::from_secs(seconds), attempt).is_some()
 }

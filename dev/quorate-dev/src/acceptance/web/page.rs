@@ -82,7 +82,7 @@ pub(in crate::acceptance) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the resources run", 1, "crm_mon -1")
         .has(&["web-server*Started", "Promoted: [ pacemaker02 ]", "db-proxy*Started"])
-        .within(90)
+        .eventually()
         .check();
     browse(runner, &tools, &target.join("acceptance-logs/web-page"))
 }

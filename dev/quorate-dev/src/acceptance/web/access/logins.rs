@@ -4,8 +4,9 @@ use std::io::{self, BufRead, BufReader};
 use std::process::{Child, ChildStdout, Stdio};
 
 use super::super::http::Request;
-use super::super::{LOG, PASSWORD, Web, output, within};
+use super::super::{LOG, PASSWORD, Web, output};
 use crate::acceptance::Runner;
+use crate::acceptance::wait::wait_for;
 
 const ME: &str = "/api/v1/me";
 
@@ -31,7 +32,7 @@ pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
         &[r#""role":"administer""#],
     );
     let elsewhere = web.get(2, ME).session(&cookie);
-    elsewhere.until(30, |it| it.status == 200).check(
+    elsewhere.until(|it| it.status == 200).check(
         runner,
         "a session is valid on another node",
         200,
@@ -49,7 +50,7 @@ pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
     );
     me.send().check(runner, "the logout ends the session", 401, &["session has ended"]);
     stream.ends(runner, "the logout ends the session's event stream");
-    elsewhere.until(30, |it| it.status == 401).check(
+    elsewhere.until(|it| it.status == 401).check(
         runner,
         "the logout ends it on the other node",
         401,
@@ -57,7 +58,7 @@ pub fn sessions(runner: &mut Runner, web: &Web) -> io::Result<()> {
     );
     let me = web.get(1, ME).session(&web.login(1, "olga")?);
     output(runner, 1, "sed -i '/^haclient:/s/olga,//' /etc/group")?;
-    let response = me.until(60, |response| response.status != 200);
+    let response = me.until(|response| response.status != 200);
     response.check(runner, "leaving haclient ends a session", 401, &[]);
     runner
         .step("logins are logged, passwords are not", 1, &format!("cat {LOG}"))
@@ -104,7 +105,7 @@ pub fn rate_limit(runner: &mut Runner, web: &Web) {
 pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let add = |runner: &Runner, words| output(runner, 1, &format!("quorate token add {words}"));
     let short = add(runner, "short --role read --for 1s")?;
-    let response = web.get(2, ME).token(&short).until(60, |response| response.status != 200);
+    let response = web.get(2, ME).token(&short).until(|response| response.status != 200);
     response.check(runner, "a token expires", 401, &["has expired"]);
     let token = add(runner, "ci --role operate")?;
     let me = |n| web.get(n, ME).token(&token);
@@ -140,7 +141,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     stream.ends(runner, "removing a token ends its event stream");
     add(runner, "ci --role operate")?;
     for n in 1..=3 {
-        let response = me(n).until(60, |response| response.status != 200);
+        let response = me(n).until(|response| response.status != 200);
         response.check(runner, "a removed token stays invalid when its name is reused", 401, &[]);
     }
     let link = add(runner, "wall --role read --link")?;
@@ -151,12 +152,13 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     runner
         .step("node 3 has stored the token list", 3, "cat /var/lib/pacemaker/cib/cib.xml")
         .has(&["token-wall"])
-        .within(60)
+        .eventually()
         .check();
     runner.lab.power_off(3)?;
     runner.lab.power_on(3)?;
-    let later = add(runner, "later --role read")?;
     web.start_server(runner, 3)?;
+    // The command waits for the new ring. The token's first seconds must count from its end.
+    let later = add(runner, "later --role read")?;
     let status = web.get(3, "/api/v1/status").token(&later).send();
     status.check(
         runner,
@@ -187,9 +189,9 @@ impl Stream {
         Ok(Stream { curl, _output: output })
     }
 
-    /// Checks that the server ends the stream within a minute.
+    /// Checks that the server ends the stream.
     fn ends(mut self, runner: &mut Runner, name: &str) {
-        within(60, || !matches!(self.curl.try_wait(), Ok(None)));
+        wait_for(|| !matches!(self.curl.try_wait(), Ok(None)));
         // curl has exited already, unless the step fails.
         let _ = self.curl.kill();
         let result = match self.curl.wait() {

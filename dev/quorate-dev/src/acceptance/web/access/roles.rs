@@ -24,9 +24,9 @@ const SETUP: &str = "printf '%s\\n' \
     <recipient id=\"hook-to\" value=\"https://chat.invalid/canary-3\"/></alert></alerts></configuration>' && \
     crm_attribute -N pacemaker01 -n site-secret -v canary-4 && \
     attrd_updater -n db-password -U canary-5 && \
-    crm_resource -r db -p passwd -v canary-new && crm_resource --wait --timeout 120 && \
+    crm_resource -r db -p passwd -v canary-new && crm_resource --wait && \
     crm_resource --fail -r hidden-vault -N $(crm_resource -QWr hidden-vault) && \
-    crm_resource --wait --timeout 120";
+    crm_resource --wait";
 
 /// The web page's routes. [`unlisted_links`] reports links to any others.
 const PAGES: [&str; 10] = [
@@ -52,7 +52,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     output(runner, 1, SETUP)?;
     let is_known = |response: &Response| response.body.contains("passwd");
     let changes = web.get(NODE, "/api/v1/changes?limit=1").token(&web.administer);
-    let number = changes.until(60, is_known).json()["items"][0]["number"].to_string();
+    let number = changes.until(is_known).json()["items"][0]["number"].to_string();
     let stop = json!({"do": [{"op": "stop", "resource": "db"}]}).to_string();
     let plan = web.post(NODE, "/api/v1/plans").token(&web.administer).json(&stop).send();
     plan.check(runner, "an administrator makes a plan", 201, &[]);
@@ -230,7 +230,7 @@ fn operators(runner: &mut Runner, web: &Web) -> io::Result<()> {
     me.send().check(runner, "that token has the role administer", 200, &[r#""role":"administer""#]);
     let demote = "cibadmin -R -X '<acl_target id=\"alice\"><role id=\"reads\"/></acl_target>'";
     output(runner, 1, demote)?;
-    let response = me.until(60, |response| !response.body.contains("administer"));
+    let response = me.until(|response| !response.body.contains("administer"));
     response.check(
         runner,
         "the token is limited to reading when its user is",
