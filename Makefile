@@ -13,7 +13,7 @@ TREE     = $(CURDIR)/target/tree
 # These targets build once. Without the data for incremental builds, that is a fifth faster.
 demo test check: export CARGO_INCREMENTAL ?= 0
 
-.PHONY: all program help demo test test-clusters test-machines test-more test-all test-vms check quick acceptance bench install uninstall tree deb rpm fuzz clean
+.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
@@ -30,7 +30,10 @@ help:
 	@echo 'make test            run the unit tests, the snapshots, a short simulation and the demo'
 	@echo 'make quick [SINCE=COMMIT]   run the tests of the crates that you changed'
 	@echo 'make check           run the formatters and linters'
-	@echo 'make test-clusters, test-machines, test-more, test-all, test-vms   run the other tests (docs/testing.md)'
+	@echo 'make test-clusters   run the simulator, the main scenarios and machines with systemd (as root)'
+	@echo 'make part PART=NAME  run one of the long tests on an unoptimized build (as root)'
+	@echo 'make release [PART=NAME]   build the packages and run all tests on them, or continue (docs/testing.md)'
+	@echo 'make release-report  list the parts of the release test, and the commit on which each has passed'
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (docs/testing.md)'
 	@echo 'make bench           compare performance with the Debian packages'
@@ -71,16 +74,20 @@ deb rpm: packed
 $(OUT)/quorate:
 	@$(MAKE) --no-print-directory all
 
-# FULL=1 runs all tiers with the long settings.
-test test-clusters test-machines test-more test-all: export FULL := $(FULL)
-test:
-	@.ci/steps $(if $(FULL),all,test)
-
-test-clusters test-machines test-more test-all test-vms:
-	@.ci/steps $(@:test-%=%)
-
 check:
-	@.ci/steps check
+	@.ci/steps stages format lint
+
+test:
+	@.ci/steps stages compile test
+
+test-clusters:
+	@.ci/steps stages tools prepare offline clusters
+
+part release:
+	@.ci/steps $@ '$(PART)'
+
+release-report:
+	@.ci/steps report
 
 quick:
 	@.ci/quick $(SINCE)

@@ -12,7 +12,7 @@ install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
     install_all resource-agents fence-agents apache2 iproute2 iputils-arping nftables procps curl python3 bzip2 libxml2-utils \
-        shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
+        valgrind shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
         return
     # Debian's stack, for mixed clusters.
     install_all corosync || skip 'no Debian corosync for mixed rings'
@@ -22,7 +22,6 @@ install_packages() {
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
     install_all prometheus prometheus-alertmanager tinyproxy-bin || skip 'no Prometheus, Alertmanager and proxy'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
-    install_all lintian rpmlint rpm || skip 'no lintian and rpmlint for the packages'
     unpack_qdevice || skip 'no Debian corosync-qdevice and corosync-qnetd for a mixed witness'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0
@@ -88,6 +87,8 @@ install_browser_tools() {
         command -v npm >/dev/null || install_all nodejs npm
     fi
     command -v npm >/dev/null || { skip 'no npm'; return; }
+    cmp -s crates/front/web/browser/package-lock.json target/browser/installed && return
     mkdir -p target/browser && cp crates/front/web/browser/package*.json target/browser &&
-        npm ci --prefix target/browser --ignore-scripts --no-audit --no-fund
+        npm ci --prefix target/browser --ignore-scripts --no-audit --no-fund &&
+        cp target/browser/{package-lock.json,installed}
 }

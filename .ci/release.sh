@@ -1,0 +1,77 @@
+# shellcheck shell=bash disable=SC2154  # runner.sh sets the variables
+# Runs the parts of the stage `release`, and records on which commit each has passed. Source it after
+# runner.sh, with the release's `version`.
+#
+# A result also holds for later commits, except those of `ci` and `packages`. The other parts test the
+# packages, so they do not run unless those are of the current commit.
+
+release=target/releases/$version
+
+# Sets `state` to passed, failed, skipped, unfinished, outdated or `not run`.
+read_record() { # NAME
+    state='not run' commit='' seconds=''
+    [ ! -s "$release/results/$1" ] || read -r state commit seconds <"$release/results/$1"
+    [ "$state" = passed ] || return 0
+    case $1 in
+    ci) [ "$commit" = "$head" ] ;;
+    packages) [ "$commit" = "$head" ] && has_packages ;;
+    *) git merge-base --is-ancestor "$commit" "$head" 2>/dev/null ;;
+    esac || state=outdated
+}
+
+has_passed() { read_record "$1" && [ "$state" = passed ]; }
+
+# Fails unless all parts have passed.
+release_report() {
+    local name count=0 open=0
+    head=$(git rev-parse HEAD) || return
+    echo "Quorate $version at ${head:0:8}"
+    for name in ${parts_in[release]}; do
+        has_passed "$name" || open=$((open + 1))
+        count=$((count + 1))
+        printf '  %-24s%-12s%-9s%8s\n' "$name" "$state" "${commit:0:8}" "${seconds:+$seconds s}" | sed 's/ *$//'
+    done
+    echo "$((count - open)) of $count parts have passed."
+    [ $open = 0 ]
+}
+
+is_committed() {
+    local changes
+    changes=$(git status --short) && [ -z "$changes" ] && [ "$(git rev-parse HEAD)" = "$head" ] && return
+    echo "The files differ from commit ${head:0:8}, so no result can be recorded for it."
+    echo "Commit them and run this again, or try a part with: make part PART=NAME"
+    head -n 10 <<<"$changes"
+    return 1
+}
+
+run_recorded() { # NAME
+    echo "unfinished $head" >"$release/results/$1" || exit
+    run_part "$1"
+    is_committed || exit
+    echo "$result $head $took" >"$release/results/$1" || exit
+    release_report >"$release/report.txt"
+    [ "$result" = passed ]
+}
+
+# Runs the named parts, or else those that have not passed.
+run_release() { # 'PATTERN…'
+    local name status=0
+    head=$(git rev-parse HEAD) && select_parts "${parts_in[release]}" "${1:-*}" && is_committed || return
+    mkdir -p "$release/results" && exec 8>"$release/lock" || return
+    flock --nonblock 8 || { echo "Another release test runs in this clone. See its processes with: fuser -v $release/lock"; return 1; }
+    logs=$release/logs
+    echo "The output of each part goes to $logs. After Ctrl-C, make release continues with that part."
+    run_stages tools || return
+    for name in "${selected[@]}"; do
+        if [ -z "$1" ] && has_passed "$name"; then continue; fi
+        if [[ $name = @(ci|packages) ]]; then
+            run_recorded "$name" || { status=1; break; }
+        else
+            has_passed packages || run_recorded packages || { status=1; break; }
+            run_recorded "$name" || status=1
+        fi
+    done
+    echo
+    release_report | tee "$release/report.txt"
+    return $status
+}
