@@ -55,7 +55,7 @@ impl Node {
 
     fn new(root: PathBuf) -> Node {
         let node = Node(root);
-        assert!(node.sh("mkdir -p run bin agents folder etc/corosync; mount -t tmpfs none /sys
+        assert!(node.sh("mkdir -p run bin agents folder etc/corosync; mount -n -t tmpfs none /sys
              ip link add eth0 type veth peer name eth1
              for card in lo eth0 eth1; do ip link set $card up; done
              ip address add 10.0.0.1/24 dev eth0; ip address add fd00::1/64 dev eth0

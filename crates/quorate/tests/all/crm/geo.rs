@@ -52,8 +52,8 @@ impl Host {
     /// Runs `crm cluster WORDS`. Returns the exit status and standard error.
     fn cluster(&self, words: &[&str]) -> (i32, String) {
         // The namespaces keep the command away from the machine's daemons.
-        let line = "mount --bind etc /etc && mount --bind sbin /usr/sbin && \
-                    mount -t tmpfs run /run && exec ./crm cluster \"$@\"";
+        let line = "mount -n --bind etc /etc && mount -n --bind sbin /usr/sbin && \
+                    mount -n -t tmpfs run /run && exec ./crm cluster \"$@\"";
         let output = Command::new("unshare")
             .args(["--map-root-user", "--mount", "--net", "sh", "-c", line, "crm"])
             .args(words)
@@ -73,7 +73,7 @@ impl Host {
 
 /// Whether bind mounts in a user namespace are available.
 fn can_mount() -> bool {
-    let line = ["--map-root-user", "--mount", "--net", "mount", "--bind", "/tmp", "/tmp"];
+    let line = ["--map-root-user", "--mount", "--net", "mount", "-n", "--bind", "/tmp", "/tmp"];
     let can = Command::new("unshare").args(line).output().is_ok_and(|out| out.status.success());
     needs::check(can, "user namespaces")
 }
