@@ -92,15 +92,11 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
     let line = printed.lines().find(|line| line.contains(&add)).unwrap_or_default();
     let configure = format!(
         "crm configure property stonith-enabled=false && crm configure rsc_defaults resource-stickiness=100 && \
-         crm configure primitive r ocf:pacemaker:Dummy && crm configure location l r 50: {}",
+         crm configure primitive r ocf:pacemaker:Dummy && crm configure location l r 500: {}",
         name(2)
     );
     runner.step("Pacemaker starts", 1, "crm_mon -1").has(&["Online:*01*02"]).eventually().check();
-    must(
-        &runner.lab,
-        1,
-        &format!("{configure} && crm -w resource move r {} && crm resource clear r", name(2)),
-    )?;
+    must(&runner.lab, 1, &format!("{configure} && crm_resource --wait"))?;
     let without_tls = format!("{add} --no-tls");
     runner.step("a code is needed", 1, &without_tls).fails().has(&["requires TLS"]).check();
     runner.step("the witness is added", 1, line).has(&["all nodes have the vote"]).check();
