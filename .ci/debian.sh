@@ -7,14 +7,6 @@ as_root() {
 
 can_be_root() { as_root true 2>/dev/null; }
 
-# Debian's systems and our earlier releases do not depend on the commit under test: keep them between runs.
-link_cache() {
-    local cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate folder
-    for folder in systems machines released; do
-        [ -e target/$folder ] || { mkdir -p "$cache/$folder" && ln -sfn "$cache/$folder" target/$folder; } || return
-    done
-}
-
 # No service of these packages is started on this machine.
 install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }

@@ -110,8 +110,9 @@ simulate() { # FIRST-SEED COUNT OPTION…
     "$quorate" sim --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 ${*:3}"
 }
 
+# `known-seeds` runs these and many more.
 fixed_seeds() {
-    simulate 0 150 && simulate 0 40 --knet && simulate 0 200 --witness && simulate 0 25 --gray &&
+    simulate 0 150 && simulate 0 12 --knet && simulate 0 200 --witness && simulate 0 25 --gray &&
         simulate 0 10 --stack && simulate 0 10 --stack --fencing
 }
 
@@ -187,7 +188,7 @@ acceptance() { # VARIABLE=VALUE… ARGUMENT…
 
 # A new scenario runs in CI unless it is named here.
 main_scenarios() {
-    acceptance QUORATE_VERSIONS_ONLY="bookworm: join,$previous: join" --jobs 5 --except \
+    acceptance QUORATE_VERSIONS_ONLY="bookworm: join,$previous: join" --jobs 6 --except \
         bundles clients handbook-knet keepalived merges mixed nozzle pload web-api web-page
 }
 
