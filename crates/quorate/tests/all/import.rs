@@ -1,7 +1,7 @@
 //! `quorate import` and its `--check`, with the real shell and the agents of this machine.
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt as _, symlink};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -224,6 +224,16 @@ fn check_follows_the_rules_for_this_node_and_starts_nothing() {
 fn a_result_that_does_not_load_creates_no_cluster() {
     let folder = result("create", "primitive s ocf:quorate:Script params start=true");
     let mut command = folder.command("quorate", &["cluster", "create", "--from", "new"]);
+    // The command refuses other users than root.
+    if folder.0.metadata().unwrap().uid() != 0 {
+        let probe = Command::new("unshare").args(["--map-root-user", "true"]).output();
+        if !needs::check(probe.is_ok_and(|it| it.status.success()), "user namespaces") {
+            return;
+        }
+        let plain = std::mem::replace(&mut command, Command::new("unshare"));
+        command.args(["--map-root-user", QUORATE]).args(plain.get_args()).current_dir(&folder.0);
+        command.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    }
     let output = command.env("QUORATE_ROOT", &folder.0).output().unwrap();
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(
