@@ -25,6 +25,7 @@ save_crates() {
     folder=$(crates_folder)
     [ ! -d "$folder" ] || return 0
     rm -rf "$cache/crates" && mkdir -p "$copy/debug" || return
+    # `cargo clean` in dev/fuzz would also remove the dependency `ring`, which has the name of a fuzz target.
     cp -a target/debug/{.fingerprint,build,deps} "$copy/debug" && cargo clean --workspace --target-dir "$copy" &&
-        cargo clean --workspace --target-dir "$copy" --manifest-path dev/fuzz/Cargo.toml && mv "$copy/debug" "$folder"
+        rm -rf "$copy"/debug/.fingerprint/quorate-fuzz-* && mv "$copy/debug" "$folder" && rm -r "$copy"
 }
