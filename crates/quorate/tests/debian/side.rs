@@ -81,6 +81,8 @@ impl Sides {
             .env("LC_ALL", "C")
             .env_remove("CIB_shadow")
             .env_remove("CIB_user")
+            // Both sides must see the same files, and Debian's knows only the standard paths.
+            .env_remove("QUORATE_ROOT")
             .stdin(Stdio::null())
             .output()
             .expect("Debian's commands (pacemaker-cli-utils) run");
