@@ -131,7 +131,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let Some(id) = ticket else { return Err(Fail::usage("Must supply ticket ID with -t")) };
     let old = states.first();
     if command == "cleanup" {
-        if old.is_none() && without_state(&document).iter().any(|state| state.id() == Some(id)) {
+        let is_known = || without_state(&document).iter().any(|state| state.id() == Some(id));
+        if old.is_none() && (parsed.has("force") || is_known()) {
             // The ticket has no state to clean up.
             return Ok(CrmExit::Ok);
         }

@@ -65,7 +65,9 @@ pub fn get(cluster: &Cluster, parameter: &Parameter<'_>) -> Result<Option<String
     Ok(match parameter.kind {
         Kind::Element => cluster
             .configured(&cluster.config_id(rsc))
-            .and_then(|element| element.get(name).map(str::to_owned)),
+            .and_then(|element| element.get(name).map(str::to_owned))
+            // What a template or a bundle defines is not in the resource's own element.
+            .or_else(|| r.xml.get(name).map(str::to_owned)),
         Kind::Meta => r.meta.get(name).map(ToString::to_string),
         Kind::Instance => own(rsc).or_else(|| own(r.parent?)),
         Kind::Utilization => r.utilization.get(name).map(ToString::to_string),

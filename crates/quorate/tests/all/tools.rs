@@ -241,6 +241,25 @@ fn options_that_pacemaker_hides_are_accepted() {
     assert!(!std::fs::read_to_string(&other).unwrap().contains("ticket"));
 }
 
+/// The expected results are those of Pacemaker 2.1.5.
+#[test]
+fn filters_templates_and_missing_tickets_give_pacemakers_results() {
+    let file = cib("as-pacemaker", "3.16.1", "", "");
+    std::fs::write(&file, include_str!("../debian/cluster.xml")).unwrap();
+    for (line, status, expected) in [
+        ("crm_mon --output-as=xml --resource=fs", 0, r#"number_resources="2""#),
+        ("crm_resource -r ping -Y -N alpha --output-as=xml", 0, r#"<reason running_on="alpha">"#),
+        ("crm_resource -r fs -Y -N alpha --output-as=xml", 0, "<reason>"),
+        ("crm_resource -r made -G type", 0, "Dummy"),
+        ("crm_resource -r box-0 -G type", 0, "remote"),
+        ("crm_ticket -t nope -C", 105, "No such ticket"),
+    ] {
+        let result = run(&file, line);
+        assert!(result.0 == status && result.1.contains(expected), "{line}: {result:?}");
+    }
+    assert_eq!(run(&file, "crm_ticket -t nope -C -f"), (0, String::new()));
+}
+
 /// The expected nodes are those that Pacemaker 3.0.3 selects.
 #[test]
 fn an_agents_environment_selects_the_node() {

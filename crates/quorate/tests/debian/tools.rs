@@ -328,7 +328,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let has = |option: &str| line.iter().any(|word| word == option);
     let printed = |end: &Outcome, text: &str| end.err.contains(text) || end.out.contains(text);
     let codes = (theirs.code, ours.code);
-    let cases: [(bool, Reason); 21] = [
+    let cases: [(bool, Reason); 24] = [
         (theirs.code < 0 || theirs.code == 134, "that crash 2.1.5"),
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
@@ -351,19 +351,32 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
             tool == "crm_attribute" && has("-P") && has("nodes") && theirs.code == 64,
             "patterns for permanent attributes",
         ),
+        (
+            has("-g") && has("globally-unique") && printed(theirs, "not found"),
+            "a clone's implied `globally-unique`",
+        ),
+        (codes == (0, 107) && printed(ours, "invalid value"), "an invalid value"),
+        (
+            line.iter().any(|word| word.starts_with("--node="))
+                && missing_in_xml(theirs, ours).is_some_and(|what| what.starts_with("group: no ")),
+            "group members on other nodes",
+        ),
         (has("-z") && codes == (78, 0), "utilization of a cloned resource"),
         (tool == "crm_error" && codes == (0, 0), "the list of codes"),
         (has("-F") && codes == (102, 105), "failing an unknown resource"),
         (tool == "iso8601" && line.len() == 1, "`iso8601` without options"),
         (tool == "crm_diff" && ours.code == 65, "input that is not well-formed"),
         (
-            tool == "crm_failcount" && codes == (0, 105) && printed(ours, "Could not map name="),
+            matches!(tool, "crm_failcount" | "crm_standby")
+                && codes == (0, 105)
+                && printed(ours, "Could not map name="),
             "an unknown node",
         ),
         (printed(ours, "Invalid lifetime"), "an invalid keyword"),
         // No schema rejects the invalid id in the status section.
         (
-            has("a b") && (codes == (78, 0) || has("tickets") && codes == (0, 0)),
+            (has("a b") || has("fail-count-vip#monitor_10000"))
+                && (codes == (78, 0) || has("tickets") && codes == (0, 0)),
             "names that are not valid ids",
         ),
         (has("nope") && codes == (0, 64), "an invalid keyword"),

@@ -139,7 +139,7 @@ pub(super) const ROWS: &[Row] = &[
     ("constraints", "", "(rsc_location|rsc_colocation)*"),
     ("rsc_location", "node rsc id score:s", ""),
     ("rsc_colocation", "id rsc with-rsc score:s node-attribute rsc-role? with-rsc-role?", ""),
-    ("reason", "running:b?", "(check|resources.reasons)?"),
+    ("reason", "running:b? running_on?", "(check|resources.reasons)?"),
     ("resources.reasons", "", "resource.reason*"),
     ("resource.reason", "id running:b host?", "check"),
     ("check", "id remain_stopped:b? promotable:b? unmanaged:b? locked-to? unhealthy:b?", ""),

@@ -104,6 +104,7 @@ pub(super) fn show(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
             (Some(node), Some(host)) => {
                 if runs_on(job, rsc, node) {
                     job.out.line(&format!("Resource {id} is running on host {host}"));
+                    reason.set("running_on", host.as_str());
                 } else {
                     job.out.line(&format!("Resource {id} is not running on host {host}"));
                 }
