@@ -61,7 +61,7 @@ fn run_with_trees(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::R
 
 fn mixed_cluster(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     hosts_with_a_key(runner)?;
-    start_remoted(runner, daemon)?;
+    start_remoted(runner, &[daemon])?;
     runner.lab.start_cluster(1)?;
     let online = "RemoteOnline: [ rem ]";
     runner

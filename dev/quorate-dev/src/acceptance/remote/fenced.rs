@@ -17,7 +17,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     fencing::agents_everywhere(runner)?;
     hosts_with_a_key(runner)?;
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     for n in 1..=2 {
         runner.lab.start_cluster(n)?;
     }
@@ -68,7 +68,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     // file is removed (`dev/quorate-dev/agents/switch`).
     let power_request = runner.lab.shared().join("orders/far");
     runner.lab.power_on(REMOTE_HOST)?;
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     fs_err::remove_file(&power_request)?;
     runner
         .step("the node and its service are back", 1, "crm_mon -1")

@@ -14,7 +14,7 @@ use std::io;
 use super::{MODERN_CONF, Runner};
 
 /// The host outside of the cluster.
-const REMOTE_HOST: usize = 3;
+pub(super) const REMOTE_HOST: usize = 3;
 
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
@@ -48,6 +48,12 @@ fn install_key(runner: &Runner, n: usize, key: &str) -> io::Result<()> {
     fs_err::write(folder.join("authkey"), key)
 }
 
-fn start_remoted(runner: &Runner, program: &str) -> io::Result<()> {
-    runner.lab.start(REMOTE_HOST, &[program], "/var/log/pacemaker-remoted.out")
+/// Waits until the daemon listens. Debian's first searches for a prime number, which can take longer
+/// than the connection's start may.
+pub(super) fn start_remoted(runner: &mut Runner, command: &[&str]) -> io::Result<()> {
+    runner.lab.start(REMOTE_HOST, command, "/var/log/pacemaker-remoted.out")?;
+    // Port 3121 in the state LISTEN. Not every test system has `ss`.
+    let line = "grep -qs ':0C31 .* 0A ' /proc/net/tcp /proc/net/tcp6";
+    runner.step("  the remote daemon listens", REMOTE_HOST, line).eventually().check();
+    Ok(())
 }

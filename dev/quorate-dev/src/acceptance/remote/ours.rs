@@ -41,7 +41,7 @@ fn tools_without_controller(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .has(&["'99999' is not a valid port"])
         .check();
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     let line = "crm_node -n";
     runner
         .step("without a controller, tools report a remote I/O error", REMOTE_HOST, line)
@@ -180,7 +180,7 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         .has(&[OFFLINE])
         .eventually()
         .check();
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     runner
         .step("the remote node rejoins", 1, "crm_mon -1")
         .has(&[ONLINE, RUNS])
@@ -207,7 +207,7 @@ fn leaves(runner: &mut Runner) -> io::Result<()> {
         .has(&[OFFLINE, "svc*Started pacemaker0"])
         .eventually()
         .check();
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     // Otherwise the cluster would reconnect only at the next recheck or CIB change.
     runner
         .step(
@@ -287,7 +287,7 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the guest's daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
         .check();
-    start_remoted(runner, DAEMON)?;
+    start_remoted(runner, &[DAEMON])?;
     let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
     runner.step("the virtual machine is restarted", place, line).eventually().check();
     runner

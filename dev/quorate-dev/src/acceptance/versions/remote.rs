@@ -7,11 +7,9 @@ use std::process::Command;
 use fs_err as fs;
 
 use super::{CONF, Cluster, Role};
+use crate::acceptance::remote::{REMOTE_HOST, start_remoted};
 use crate::acceptance::wait::DEADLINE;
 use lab::name;
-
-/// The host outside of the cluster.
-const REMOTE_HOST: usize = 3;
 
 /// Where `tests/releases/systems` unpacks the other release's remote daemon, whose package conflicts with
 /// `pacemaker`.
@@ -107,7 +105,7 @@ fn cluster_with_remote_node(
     }
     cluster.runner.lab.power_on(REMOTE_HOST)?;
     let command = credentials.command(&["PCMK_node_start_state=standby", daemon]);
-    cluster.runner.lab.start(REMOTE_HOST, &command, "/var/log/pacemaker-remoted.out")?;
+    start_remoted(cluster.runner, &command)?;
     cluster.online(what, &[1, 2])?;
     cluster.configure(1)?;
     let line = format!("cibadmin --create --scope resources --xml-text '{REMOTE}'");
