@@ -76,14 +76,18 @@ impl View {
 
     fn group_xml(&self, rsc: RscIx, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
+        let mut below = Element::new("group");
+        self.add_children(rsc, show, &mut below);
         let mut element = Element::new("group")
             .with("id", r.id.as_str())
-            .with("number_resources", r.children.len().to_string())
+            .with("number_resources", below.children().count().to_string())
             .with("maintenance", flag(r.maintenance))
             .with("managed", flag(r.managed))
             .with("disabled", flag(self.sched.is_disabled(rsc)));
         self.add_description(r, show, &mut element);
-        self.add_children(rsc, show, &mut element);
+        for child in below.shared_children() {
+            element.push(child.clone());
+        }
         element
     }
 

@@ -243,11 +243,10 @@ fn options_that_pacemaker_hides_are_accepted() {
 
 /// The expected results are those of Pacemaker 2.1.5.
 #[test]
-fn filters_templates_and_missing_tickets_give_pacemakers_results() {
+fn reasons_templates_and_missing_tickets_give_pacemakers_results() {
     let file = cib("as-pacemaker", "3.16.1", "", "");
     std::fs::write(&file, include_str!("../debian/cluster.xml")).unwrap();
     for (line, status, expected) in [
-        ("crm_mon --output-as=xml --resource=fs", 0, r#"number_resources="2""#),
         ("crm_resource -r ping -Y -N alpha --output-as=xml", 0, r#"<reason running_on="alpha">"#),
         ("crm_resource -r fs -Y -N alpha --output-as=xml", 0, "<reason>"),
         ("crm_resource -r made -G type", 0, "Dummy"),

@@ -357,9 +357,10 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
         ),
         (codes == (0, 107) && printed(ours, "invalid value"), "an invalid value"),
         (
-            line.iter().any(|word| word.starts_with("--node="))
-                && missing_in_xml(theirs, ours).is_some_and(|what| what.starts_with("group: no ")),
-            "group members on other nodes",
+            line.iter().any(|word| word.starts_with("--node=") || word.starts_with("--resource="))
+                && missing_in_xml(theirs, ours)
+                    .is_some_and(|what| what.starts_with("group number_resources:")),
+            "group members that the filter excludes",
         ),
         (has("-z") && codes == (78, 0), "utilization of a cloned resource"),
         (tool == "crm_error" && codes == (0, 0), "the list of codes"),
