@@ -146,7 +146,8 @@ demo() { # QUORATE OPTION…
 }
 
 demos() {
-    needs_namespaces && demo "$quorate" && demo "$quorate" --plain && demo_without_root && kept_demo &&
+    needs_namespaces && demo "$quorate" --token 3000 && demo "$quorate" --token 3000 --plain &&
+        demo_without_root && kept_demo &&
         as_root tests/interrupted-demo "$quorate" && as_root tests/interrupted-demo "$quorate" --plain
 }
 
@@ -154,7 +155,7 @@ demos() {
 demo_without_root() {
     local folder
     folder=$(mktemp -d) && chmod 755 "$folder" && cp "$quorate" "$folder" || return
-    (cd "$folder" && as_root setpriv --reuid 65534 --regid 65534 --clear-groups ./quorate demo)
+    (cd "$folder" && as_root setpriv --reuid 65534 --regid 65534 --clear-groups ./quorate demo --token 3000)
     local status=$?
     rm -rf "$folder"
     return $status
@@ -163,7 +164,7 @@ demo_without_root() {
 # `demo --keep` closes its output, prevents a second kept demo, and ends with `lab stop`.
 kept_demo() {
     local status=0
-    timeout 300 sh -c "$quorate demo --keep 2>&1 | tail -n 4" || status=1
+    timeout 600 sh -c "$quorate demo --token 3000 --keep 2>&1 | tail -n 4" || status=1
     "$quorate" demo --keep && { echo "a second one has the same names"; status=1; }
     "$quorate" lab stop
     [ -z "$("$quorate" lab hosts)" ] && return $status
@@ -194,7 +195,7 @@ main_scenarios() {
 
 all_scenarios() {
     install_schemathesis && acceptance QUORATE_NOISE_SECONDS=600 QUORATE_SCHEMATHESIS_SECONDS=600 \
-        QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300 QUORATE_CLIENTS_DEBIAN=0 --jobs 2 --except versions keepalived
+        QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=1000 QUORATE_CLIENTS_DEBIAN=0 --jobs 2 --except versions keepalived
 }
 
 versions() { systems && acceptance --jobs 6 versions; }
@@ -220,7 +221,7 @@ sctp() { needs_qemu && install_all linux-image-amd64 busybox-static && tests/sct
 # ---- alone on the machine
 
 time_limits() {
-    acceptance QUORATE_TIME_LIMITS=1 doctor events handbook handbook-knet incidents knet progress &&
+    demo "$quorate" && acceptance QUORATE_TIME_LIMITS=1 doctor events handbook handbook-knet incidents knet progress &&
         QUORATE_TIME_LIMITS=1 on_machines trixie first-cluster "$quorate"
 }
 

@@ -11,17 +11,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use base::CrmExit;
 use fs_err as fs;
 use rustix::process::Signal;
 
-use crate::lab::wait_until;
+use crate::lab::{DEADLINE, wait_until};
 use crate::root::{Plan, become_host};
 use crate::{demo, sandbox};
 
 /// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
-
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The command that the user typed to run this task.
 fn command_name(task: &str) -> String {
@@ -72,14 +71,18 @@ fn fresh_tree() -> io::Result<PathBuf> {
 
 /// The descriptions of `demo` and `lab`.
 pub fn commands() -> [cli::Command; 2] {
-    use cli::{command, flag, operand, operands};
+    use cli::{command, flag, operand, operands, value};
     let plain = || flag("plain", ' ', "do not use namespaces");
     let demo = command("demo", "watch a web server fail over between three simulated hosts")
         .before_help(
             "Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power\n\
              of the active node, and reports the downtime. Needs no other packages and no root privileges.",
         )
-        .args([flag("keep", ' ', "leave the cluster running, for `quorate lab enter` and `quorate lab stop`"), plain()]);
+        .args([
+            flag("keep", ' ', "leave the cluster running, for `quorate lab enter` and `quorate lab stop`"),
+            plain(),
+            value("token", ' ', "MS", "the token timeout (default 1000); raise it on a busy machine"),
+        ]);
     let lab = command("lab", "run persistent test hosts in namespaces")
         .subcommand_required(true)
         .subcommands([
@@ -108,7 +111,21 @@ and run everything as one user. A power cut kills all processes of a host.
 
 pub(crate) fn demo(args: &[String]) -> i32 {
     let [command, _] = commands();
-    cli::run(command, args, |parsed| run_lab("demo", &[], parsed.has("keep"), parsed.has("plain")))
+    cli::run(command, args, |parsed| {
+        let args = Vec::from_iter(parsed.value("token").map(str::to_owned));
+        if let Err(error) = demo_token(&args) {
+            report_error("demo", &error);
+            return CrmExit::Usage.code();
+        }
+        run_lab("demo", &args, parsed.has("keep"), parsed.has("plain"))
+    })
+}
+
+/// Parses the arguments of the task `demo`: none, or a token timeout.
+fn demo_token(args: &[String]) -> io::Result<Duration> {
+    let Some(text) = args.first() else { return Ok(demo::DEFAULT_TOKEN) };
+    let ms = doctor::token::parse_timeout(text).map_err(io::Error::other)?;
+    Ok(Duration::from_millis(ms.into()))
 }
 
 /// Whether the first argument is a help option.
@@ -252,7 +269,7 @@ pub type Task = fn(&str, &Path, &[String]) -> io::Result<bool>;
 
 /// The tasks of `quorate` itself.
 pub(crate) fn own_task(what: &str, tree: &Path, args: &[String]) -> io::Result<bool> {
-    if what == "demo" { demo::run(tree) } else { up(tree, args) }.map(|()| true)
+    if what == "demo" { demo::run(tree, demo_token(args)?) } else { up(tree, args) }.map(|()| true)
 }
 
 /// `lab-director WHAT TREE keep|end ARGS…`: performs the task WHAT. In a sandbox, it is PID 1.
@@ -455,11 +472,11 @@ fn manage(parsed: &cli::Parsed) -> i32 {
                 let left = ["lab-director", "lab-guardian"].into_iter().flat_map(find_processes);
                 left.chain(running_hosts()).next().is_none()
             };
-            if wait_until(STOP_TIMEOUT, are_gone).is_none() {
+            if wait_until(DEADLINE, are_gone).is_none() {
                 eprintln!(
                     "quorate lab: some hosts are still running after {} s; `quorate lab hosts` \
                      lists them with their process IDs",
-                    STOP_TIMEOUT.as_secs()
+                    DEADLINE.as_secs()
                 );
                 return 1;
             }

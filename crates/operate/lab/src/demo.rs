@@ -6,9 +6,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::client::Client;
-use crate::lab::{Lab, floating_address, wait_until};
+use crate::lab::{DEADLINE, Lab, floating_address, wait_until};
 use crate::timeline;
 
+pub(crate) const DEFAULT_TOKEN: Duration = Duration::from_secs(1);
 const PORT: u16 = 80;
 /// For hosts without namespaces ([`crate::plain`]), where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
@@ -16,7 +17,7 @@ const PLAIN_PORT: u16 = 8080;
 /// The `corosync.conf` for `n` hosts: unicast UDP, a token timeout of one second, and log time
 /// stamps with milliseconds.
 pub fn engine_conf(n: usize) -> String {
-    engine_conf_with_token(n, Duration::from_secs(1))
+    engine_conf_with_token(n, DEFAULT_TOKEN)
 }
 
 /// Like [`engine_conf`], with a custom token timeout. Many hosts on one machine need a longer one.
@@ -46,8 +47,8 @@ fn failed(what: &str) -> io::Error {
 }
 
 /// Runs the demo. Must run inside a sandbox.
-pub fn run(tree: &Path) -> io::Result<()> {
-    let conf = engine_conf(3);
+pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
+    let conf = engine_conf_with_token(3, token);
     let mut lab = Lab::new(3, tree, &conf)?;
     if lab.is_plain() {
         println!("Three hosts, each a folder and ordinary processes of this machine:");
@@ -62,7 +63,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
     for n in 1..=3 {
         lab.start_cluster(n)?;
     }
-    let idle = wait_until(Duration::from_secs(60), || {
+    let idle = wait_until(DEADLINE, || {
         (1..=3).all(|n| {
             lab.sh(n, "crm_mon -1").is_ok_and(|output| {
                 output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
@@ -78,9 +79,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
             )?
             .text
         );
-        return Err(failed(
-            "the cluster did not form within a minute; see the status and logs above",
-        ));
+        return Err(failed("the cluster did not form; see the status and logs above"));
     }
     println!(
         "The cluster is up {:.1} s after the daemons were started.\n",
@@ -112,17 +111,18 @@ pub fn run(tree: &Path) -> io::Result<()> {
     }
     let client = Client::start(service, port);
     let begun = Instant::now();
-    if wait_until(Duration::from_secs(30), || client.first_good_after(begun).is_some()).is_none() {
+    if wait_until(DEADLINE, || client.first_good_after(begun).is_some()).is_none() {
         println!("{}", lab.sh(1, "crm_mon -1 -rf")?.text);
-        return Err(failed(
-            "the web server did not respond within 30 seconds; see the status above",
-        ));
+        return Err(failed("the web server did not respond; see the status above"));
+    }
+    // Let the first monitors finish, so that the cluster is idle at the power cut.
+    let idle = lab.sh(1, &format!("crm_resource --wait --timeout {}s", DEADLINE.as_secs()))?;
+    if !idle.is_ok() {
+        return Err(failed(&format!("the cluster did not become idle: {}", idle.text)));
     }
     println!("pacemaker01# crm_mon -1");
     println!("{}", lab.sh(1, "crm_mon -1")?.text);
 
-    // Let the first monitors finish, so that the cluster is idle at the power cut.
-    std::thread::sleep(Duration::from_secs(1));
     let served_by = (1..=3)
         .find(|n| {
             lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|output| {
@@ -137,10 +137,10 @@ pub fn run(tree: &Path) -> io::Result<()> {
     let moment = timeline::now();
     let cut = Instant::now();
     lab.power_off(served_by)?;
-    if wait_until(Duration::from_secs(60), || has_recovered(&client, cut)).is_none() {
+    if wait_until(DEADLINE + 3 * token, || has_recovered(&client, cut)).is_none() {
         println!("{}", lab.sh(survivor, "crm_mon -1 -rf")?.text);
         return Err(failed(
-            "the web server did not respond within a minute of the power cut; see the status above",
+            "the web server did not respond after the power cut; see the status above",
         ));
     }
     let outage = client.outage_after(cut).unwrap_or_default();
@@ -165,14 +165,16 @@ pub fn run(tree: &Path) -> io::Result<()> {
         page.trim().replace('\n', " ")
     );
     println!(
-        "\nThe service was away for {:.2} s (token timeout 1.00 s, consensus 1.20 s).\n",
-        outage.as_secs_f64()
+        "\nThe service was away for {:.2} s (token timeout {:.2} s, consensus {:.2} s).\n",
+        outage.as_secs_f64(),
+        token.as_secs_f64(),
+        token.as_secs_f64() * 1.2
     );
 
     println!("{}'s power is restored.", lab.host(served_by).name());
     lab.power_on(served_by)?;
     lab.start_cluster(served_by)?;
-    let back = wait_until(Duration::from_secs(60), || {
+    let back = wait_until(DEADLINE, || {
         lab.sh(survivor, "crm_mon -1").is_ok_and(|output| {
             output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
         })
@@ -180,7 +182,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
     let Some(back) = back else {
         println!("{}", lab.sh(survivor, "crm_mon -1")?.text);
         return Err(failed(&format!(
-            "{} did not rejoin the cluster within a minute; see the status above",
+            "{} did not rejoin the cluster; see the status above",
             lab.host(served_by).name()
         )));
     };

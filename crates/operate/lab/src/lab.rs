@@ -217,8 +217,8 @@ impl Lab {
             ))
         })?;
         let ready = plan.disk.join("ready");
-        wait_until(Duration::from_secs(10), || ready.exists()).ok_or_else(|| {
-            io::Error::other(format!("the host {} did not boot within 10 s", plan.name))
+        wait_until(DEADLINE, || ready.exists()).ok_or_else(|| {
+            io::Error::other(format!("the host {} did not boot within {DEADLINE:?}", plan.name))
         })?;
         fs::remove_file(&ready)?;
         self.hosts[n - 1].init = Some(pid);
@@ -329,7 +329,7 @@ impl Lab {
         }
         let process = sandbox::pidfd(pid)?;
         rustix::process::pidfd_send_signal(&process, rustix::process::Signal::KILL)?;
-        wait_until(Duration::from_secs(10), || {
+        wait_until(DEADLINE, || {
             sandbox::reap(false);
             !Path::new(&format!("/proc/{pid}")).exists()
         });
@@ -441,6 +441,9 @@ fn command_output(output: &Output) -> CommandOutput {
     text.push_str(&String::from_utf8_lossy(&output.stderr));
     CommandOutput { status: output.status.code().unwrap_or(255), text }
 }
+
+/// How long a lab waits for anything. Even a busy machine reaches it only after a failure.
+pub const DEADLINE: Duration = Duration::from_secs(240);
 
 /// Polls `done` until it is true. Returns the elapsed time, or `None` after `limit`.
 pub fn wait_until(limit: Duration, mut done: impl FnMut() -> bool) -> Option<Duration> {
