@@ -70,14 +70,12 @@ static void negotiate(corosync_cfg_handle_t h, int flags, corosync_cfg_shutdown_
 	opinion = says;
 	asked = 0;
 	corosync_cfg_fd_get(h, &fd);
-	for (double end = seconds() + 8; seconds() < end;) {
-		if (ready(fd, 100))
-			corosync_cfg_dispatch(h, CS_DISPATCH_ALL);
-		if (waitpid(pid, &status, WNOHANG) == pid)
-			break;
-	}
-	if (ready(fd, 300))
+	for (int has_ended = 0; !has_ended;) {
+		ready(fd, 100);
+		/* The engine asks before it answers, so one more dispatch finds every question. */
+		has_ended = waitpid(pid, &status, WNOHANG) != 0;
 		corosync_cfg_dispatch(h, CS_DISPATCH_ALL);
+	}
 	printf("asked %d times, the answer: %s\n", asked, cs_strerror(WEXITSTATUS(status)));
 }
 
@@ -135,8 +133,8 @@ void do_shutdown(void)
 	CALL(corosync_cfg_initialize(&h, &callbacks));
 	CALL(corosync_cfg_trackstart(h, 0));
 	negotiate(h, COROSYNC_CFG_SHUTDOWN_FLAG_REQUEST, COROSYNC_CFG_SHUTDOWN_FLAG_YES);
-	cs_error_t e = CS_OK;
-	for (double end = seconds() + 10; e == CS_OK && seconds() < end; usleep(100000))
-		e = corosync_cfg_dispatch(h, CS_DISPATCH_ALL);
+	cs_error_t e;
+	while ((e = corosync_cfg_dispatch(h, CS_DISPATCH_ALL)) == CS_OK)
+		usleep(10000);
 	printf("then: %s\n", cs_strerror(e));
 }

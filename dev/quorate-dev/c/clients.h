@@ -5,6 +5,8 @@
  * that two engines can be compared by comparing text. Whatever differs between two runs of one
  * engine (process ids, ring numbers, times) is printed as a word instead.
  *
+ * Its waits have no timeout: the scenario ends the program at its own deadline.
+ *
  * SPDX-License-Identifier: MIT OR Apache-2.0
  */
 #ifndef CLIENTS_H
@@ -33,8 +35,7 @@
 #define CALL(...)                                                                                  \
 	({                                                                                         \
 		cs_error_t result_;                                                                \
-		int tries_ = 0;                                                                    \
-		while ((result_ = (__VA_ARGS__)) == CS_ERR_TRY_AGAIN && tries_++ < 500)            \
+		while ((result_ = (__VA_ARGS__)) == CS_ERR_TRY_AGAIN)                              \
 			usleep(10000);                                                             \
 		printf("%s: %s\n", plain(#__VA_ARGS__), cs_strerror(result_));                     \
 		result_;                                                                           \
@@ -51,7 +52,10 @@
 const char *plain(const char *call);
 const char *who(uint32_t pid);
 void know(uint32_t pid, const char *name);
+enum { FOREVER = -1 };
 int ready(int fd, int ms);
+int join_silently(cpg_handle_t *h, cpg_callbacks_t *callbacks, const char *group);
+void await_engine(void);
 uint32_t sum_of(const void *bytes, size_t length);
 double seconds(void);
 

@@ -52,10 +52,8 @@ static void notify(cmap_handle_t h, cmap_track_handle_t t, int32_t event, const 
 
 static void drain(cmap_handle_t h)
 {
-	int fd;
-	cmap_fd_get(h, &fd);
-	while (ready(fd, 100))
-		cmap_dispatch(h, CS_DISPATCH_ALL);
+	await_engine();
+	cmap_dispatch(h, CS_DISPATCH_ALL);
 }
 
 /* For every type: set, get with the right and a wrong getter, increment and decrement. */
@@ -335,7 +333,7 @@ void do_stats(void)
 	printf("notified without a change: %s\n", ready(fd, 3500) ? "yes" : "no");
 	cmap_dispatch(h, CS_DISPATCH_ALL);
 	CALL(cmap_initialize(&other));
-	printf("notified of a change: %s\n", ready(fd, 3500) ? "yes" : "no");
+	printf("notified of a change: %s\n", ready(fd, FOREVER) ? "yes" : "no");
 	cmap_dispatch(h, CS_DISPATCH_ALL);
 	CALL(cmap_finalize(other));
 	CALL(cmap_track_delete(h, t));

@@ -54,15 +54,14 @@ static void totem(cpg_handle_t h, struct cpg_ring_id ring, uint32_t n, const uin
 	events++;
 }
 
-/* Waits for the given number of callbacks and reports a timeout. */
+/* Waits for the given number of callbacks. */
 static void await(cpg_handle_t h, int n)
 {
 	int fd;
-	double end = seconds() + 10;
 	cpg_fd_get(h, &fd);
-	for (n += events; events < n && seconds() < end;)
-		if (ready(fd, 200))
-			cpg_dispatch(h, CS_DISPATCH_ALL);
+	for (n += events; events < n;)
+		if (ready(fd, FOREVER) && cpg_dispatch(h, CS_DISPATCH_ALL) != CS_OK)
+			break;
 	if (events < n)
 		printf("  ! %d callbacks did not come\n", n - events);
 	/* Check for unexpected extra callbacks. */
@@ -117,6 +116,17 @@ static void members(cpg_handle_t h, const char *group)
 	}
 }
 
+/* Waits until a group has this many members. */
+static void await_members(cpg_handle_t h, struct cpg_name group, int count)
+{
+	struct cpg_address list[CPG_MEMBERS_MAX];
+	for (;; usleep(10000)) {
+		int n = CPG_MEMBERS_MAX;
+		if (cpg_membership_get(h, &group, list, &n) == CS_OK && n == count)
+			return;
+	}
+}
+
 static void iterate(cpg_handle_t h, cpg_iteration_type_t type, const char *group)
 {
 	cpg_iteration_handle_t it = 0;
@@ -158,6 +168,7 @@ void do_cpg(void)
 		return;
 	memset(longest.value, 'n', 128);
 	CALL(cpg_initialize(&h, &callbacks));
+	await_members(h, name_of("echo"), 1);
 	CALL(cpg_local_get(h, &node));
 	printf("node %u\n", node);
 	CALL(cpg_fd_get(h, &fd));
@@ -220,7 +231,8 @@ void do_cpg(void)
 	iterate(h2, CPG_ITERATION_ONE_GROUP, NULL);
 	iterate(h2, 9, NULL);
 	CALL(cpg_finalize(h2));
-	usleep(300000);
+	longest.length = 128;
+	await_members(h, longest, 0);
 	iterate(h, CPG_ITERATION_NAME_ONLY, NULL);
 
 	CALL(cpg_leave(h, &g));
@@ -234,8 +246,7 @@ void do_cpg(void)
 
 	CALL(cpg_initialize(&h, &callbacks));
 	CALL(cpg_join(h, &empty));
-	if (ready((cpg_fd_get(h, &fd), fd), 1000))
-		cpg_dispatch(h, CS_DISPATCH_ALL);
+	await(h, 1);
 	CALL(cpg_finalize(h));
 	CALL(cpg_initialize(&h, NULL));
 	CALL(cpg_finalize(h));
@@ -264,15 +275,11 @@ static void child(const char *name, void (*life)(void), cpg_handle_t h, int call
 	close(go[1]);
 }
 
+static cpg_callbacks_t quiet = {NULL, NULL};
+
 static void joins(cpg_handle_t *h)
 {
-	static struct cpg_name g;
-	static cpg_callbacks_t quiet = {NULL, NULL};
-	g = name_of("family");
-	cpg_initialize(h, &quiet);
-	while (cpg_join(*h, &g) == CS_ERR_TRY_AGAIN)
-		usleep(1000);
-	usleep(200000);
+	join_silently(h, &quiet, "family");
 }
 
 static void leaves(void)
@@ -318,15 +325,11 @@ static void trio(cpg_handle_t h)
 		pids[i] = fork();
 		if (pids[i] == 0) {
 			cpg_handle_t own;
-			struct cpg_name group = name_of(i == 1 ? "duo" : "family");
-			cpg_callbacks_t quiet = {NULL, NULL};
-			cpg_initialize(&own, &quiet);
-			while (cpg_join(own, &group) == CS_ERR_TRY_AGAIN)
-				usleep(1000);
+			join_silently(&own, &quiet, i == 1 ? "duo" : "family");
 			pause();
 		}
 		know(pids[i], names[i]);
-		usleep(400000);
+		await_members(h, name_of("duo"), i >= 1);
 		await(h, i == 1 ? 0 : 1);
 	}
 	iterate(h, CPG_ITERATION_NAME_ONLY, NULL);
@@ -335,6 +338,7 @@ static void trio(cpg_handle_t h)
 	for (int i = 0; i < 3; i++) {
 		kill(pids[i], SIGKILL);
 		waitpid(pids[i], NULL, 0);
+		await_members(h, name_of("duo"), i < 1);
 		await(h, i == 1 ? 0 : 1);
 	}
 }
@@ -406,15 +410,12 @@ void do_echo(void)
 {
 	static cpg_callbacks_t answers = {echo, NULL};
 	struct cpg_name g = name_of("echo");
-	double end = seconds() + 300;
-	int fd;
-	cpg_initialize(&echo_handle, &answers);
-	cpg_join(echo_handle, &g);
-	cpg_fd_get(echo_handle, &fd);
-	while (!echo_ends && seconds() < end)
-		if (ready(fd, 500))
-			cpg_dispatch(echo_handle, CS_DISPATCH_ALL);
+	int fd = join_silently(&echo_handle, &answers, "echo");
+	while (!echo_ends)
+		if (ready(fd, FOREVER) && cpg_dispatch(echo_handle, CS_DISPATCH_ALL) != CS_OK)
+			return;
 	cpg_leave(echo_handle, &g);
-	usleep(200000);
+	/* The next event is its own leave. */
+	ready(fd, FOREVER);
 	cpg_finalize(echo_handle);
 }

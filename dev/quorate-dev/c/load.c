@@ -31,7 +31,7 @@ void do_flood(void)
 	CALL(cpg_initialize(&h, &counting));
 	CALL(cpg_join(h, &g));
 	cpg_fd_get(h, &fd);
-	for (double end = seconds() + 60; received < COUNT && seconds() < end;) {
+	while (received < COUNT) {
 		for (int i = 0; i < 50 && sent < COUNT; i++) {
 			memcpy(bytes, &sent, 4);
 			struct iovec part = {bytes, 16 + sent * 7 % (sizeof(bytes) - 16)};
@@ -39,25 +39,23 @@ void do_flood(void)
 				break;
 			sent++;
 		}
-		if (ready(fd, sent < COUNT ? 0 : 100))
-			cpg_dispatch(h, CS_DISPATCH_ALL);
+		if (ready(fd, sent < COUNT ? 0 : FOREVER) && cpg_dispatch(h, CS_DISPATCH_ALL) != CS_OK)
+			break;
 	}
 	printf("sent %u, received %u, out of order %u\n", sent, received, disordered);
 	CALL(cpg_finalize(h));
 }
 
 /*
- * Joins, stops reading, then checks its connection. The engine must neither block nor grow
+ * Joins, and does not read until it is disconnected. The engine must neither block nor grow
  * without bound. The queue size is up to the engine, so the output is not compared.
  */
 void do_stalled(void)
 {
 	cpg_handle_t h;
-	struct cpg_name g = {5, "flood"};
-	const char *text = getenv("WATCH_SECONDS");
-	cpg_initialize(&h, &counting);
-	cpg_join(h, &g);
-	sleep(atoi(text ? text : "5"));
+	struct pollfd hangup = {.fd = join_silently(&h, &counting, "flood")};
+	printf("joined\n");
+	poll(&hangup, 1, FOREVER);
 	cs_error_t e;
 	while ((e = cpg_dispatch(h, CS_DISPATCH_ONE_NONBLOCKING)) == CS_OK)
 		;
@@ -67,7 +65,7 @@ void do_stalled(void)
 /* Sends many messages before reading. TRY_AGAIN is allowed; message loss is not. */
 void do_selfish(void)
 {
-	enum { COUNT = 8000 };
+	enum { COUNT = 8000, MUCH = 500 };
 	cpg_handle_t h;
 	struct cpg_name g = {7, "selfish"};
 	static char bytes[16384];
@@ -78,7 +76,8 @@ void do_selfish(void)
 	CALL(cpg_initialize(&h, &counting));
 	CALL(cpg_join(h, &g));
 	cpg_fd_get(h, &fd);
-	for (double last = seconds(); sent < COUNT && seconds() - last < 1;) {
+	/* Beyond MUCH, the engine may refuse until the client reads. */
+	for (double last = seconds(); sent <= MUCH || (sent < COUNT && seconds() - last < 1);) {
 		memcpy(bytes, &sent, 4);
 		struct iovec part = {bytes, sizeof(bytes)};
 		cs_error_t e = cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1);
@@ -92,13 +91,13 @@ void do_selfish(void)
 			usleep(1000);
 		}
 	}
-	while (received < sent && ready(fd, 5000) && cpg_dispatch(h, CS_DISPATCH_ALL) == CS_OK)
+	while (received < sent && ready(fd, FOREVER) && cpg_dispatch(h, CS_DISPATCH_ALL) == CS_OK)
 		;
-	printf("much was sent: %s; it came back: %s, out of order %u\n", sent > 500 ? "yes" : "no",
+	printf("much was sent: %s; it came back: %s, out of order %u\n", sent > MUCH ? "yes" : "no",
 	       received == sent ? "all" : "not all", disordered);
 	/* The connection is still usable. */
 	struct iovec part = {bytes, 100};
 	CALL(cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1));
-	printf("notified: %s\n", ready(fd, 5000) ? "yes" : "no");
+	printf("notified: %s\n", ready(fd, FOREVER) ? "yes" : "no");
 	CALL(cpg_finalize(h));
 }

@@ -39,6 +39,60 @@ int ready(int fd, int ms)
 	return poll(&p, 1, ms) > 0;
 }
 
+/* Repeats a call on TRY_AGAIN. Any other error ends the program. */
+#define MUST(...)                                                                                  \
+	for (cs_error_t result_; (result_ = (__VA_ARGS__)) != CS_OK; usleep(1000))                 \
+		if (result_ != CS_ERR_TRY_AGAIN) {                                                 \
+			printf("%s: %s\n", plain(#__VA_ARGS__), cs_strerror(result_));             \
+			_exit(1);                                                                  \
+		}
+
+/* Connects, and waits until the process is a member of the group. Returns the descriptor. */
+int join_silently(cpg_handle_t *h, cpg_callbacks_t *callbacks, const char *group)
+{
+	struct cpg_name name = {.length = strlen(group)};
+	int fd;
+	memcpy(name.value, group, name.length);
+	MUST(cpg_initialize(h, callbacks));
+	MUST(cpg_join(*h, &name));
+	MUST(cpg_fd_get(*h, &fd));
+	/* The first event is its own join. */
+	ready(fd, FOREVER);
+	return fd;
+}
+
+static int has_returned;
+
+static void note_return(cpg_handle_t h, const struct cpg_name *group, uint32_t node, uint32_t pid,
+			void *message, size_t length)
+{
+	(void)h, (void)group, (void)node, (void)pid, (void)message, (void)length;
+	has_returned = 1;
+}
+
+/*
+ * Waits until the engine has sent the notifications for all earlier calls. The ring delivers the
+ * messages of all services in one order, so a message to ourselves arrives after theirs. Each further
+ * round covers one generation of messages that the engines send in response.
+ */
+void await_engine(void)
+{
+	enum { ROUNDS = 4 };
+	static cpg_callbacks_t callbacks = {note_return, NULL};
+	static cpg_handle_t h;
+	static int fd = -1;
+	struct iovec part = {"?", 1};
+	if (fd < 0)
+		fd = join_silently(&h, &callbacks, "await");
+	for (int round = 0; round < ROUNDS; round++) {
+		MUST(cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1));
+		for (has_returned = 0; !has_returned;) {
+			ready(fd, FOREVER);
+			MUST(cpg_dispatch(h, CS_DISPATCH_ALL));
+		}
+	}
+}
+
 uint32_t sum_of(const void *bytes, size_t length)
 {
 	uint32_t sum = 2166136261u;

@@ -39,10 +39,8 @@ static void v1_nodes(quorum_handle_t h, struct quorum_ring_id ring, uint32_t nm,
 
 static void drain(quorum_handle_t h)
 {
-	int fd;
-	quorum_fd_get(h, &fd);
-	while (ready(fd, 100))
-		quorum_dispatch(h, CS_DISPATCH_ALL);
+	await_engine();
+	quorum_dispatch(h, CS_DISPATCH_ALL);
 }
 
 static void tracks(quorum_handle_t h)
@@ -122,10 +120,16 @@ static votequorum_callbacks_t votes = {votes_quorum, votes_expected, votes_nodes
 
 static void votes_drain(votequorum_handle_t h)
 {
-	int fd;
-	votequorum_fd_get(h, &fd);
-	while (ready(fd, 150))
-		votequorum_dispatch(h, CS_DISPATCH_ALL);
+	await_engine();
+	votequorum_dispatch(h, CS_DISPATCH_ALL);
+}
+
+/* Waits until node 1 has lost a flag. */
+static void await_loss_of(votequorum_handle_t h, unsigned flag)
+{
+	struct votequorum_info i;
+	while (votequorum_getinfo(h, 1, &i) != CS_OK || i.flags & flag)
+		usleep(10000);
 }
 
 static void info(votequorum_handle_t h, unsigned node)
@@ -277,7 +281,7 @@ void do_qdevice(void)
 	CALL(votequorum_qdevice_poll(h, "newname", 1, last_ring));
 	votes_drain(h);
 	/* The device stops polling and loses its vote. */
-	sleep(4);
+	await_loss_of(h, VOTEQUORUM_INFO_QDEVICE_ALIVE);
 	votes_drain(h);
 	info(h, 1);
 	CALL(votequorum_qdevice_poll(h, "newname", 1, last_ring));
@@ -291,40 +295,23 @@ void do_qdevice(void)
 	CALL(votequorum_finalize(h));
 }
 
-/* Prints each service's notifications separately, until the timeout. */
+/* Prints each service's notifications separately, up to the loss of quorum. */
 void do_watch(void)
 {
 	quorum_handle_t q;
 	votequorum_handle_t v;
 	quorum_model_v1_data_t model1 = {QUORUM_MODEL_V1, v1_quorum, v1_nodes};
-	const char *text = getenv("WATCH_SECONDS");
 	uint32_t type;
-	int quorum_fd, votes_fd;
-	FILE *out = stdout;
-	char *said[2];
-	size_t length[2];
-	FILE *pages[2] = {open_memstream(&said[0], &length[0]), open_memstream(&said[1], &length[1])};
 	CALL(quorum_model_initialize(&q, QUORUM_MODEL_V1, (quorum_model_data_t *)&model1, &type, NULL));
 	CALL(votequorum_initialize(&v, &votes));
 	CALL(quorum_trackstart(q, CS_TRACK_CHANGES));
 	CALL(votequorum_trackstart(v, 1, CS_TRACK_CHANGES));
-	quorum_fd_get(q, &quorum_fd);
-	votequorum_fd_get(v, &votes_fd);
 	printf("watching\n");
-	for (double end = seconds() + atoi(text ? text : "5"); seconds() < end;) {
-		struct pollfd fds[2] = {{quorum_fd, POLLIN, 0}, {votes_fd, POLLIN, 0}};
-		poll(fds, 2, 100);
-		stdout = pages[0];
-		if (fds[0].revents)
-			quorum_dispatch(q, CS_DISPATCH_ALL);
-		stdout = pages[1];
-		if (fds[1].revents)
-			votequorum_dispatch(v, CS_DISPATCH_ALL);
-		stdout = out;
-	}
-	fclose(pages[0]);
-	fclose(pages[1]);
-	printf("quorum:\n%svotes:\n%s", said[0], said[1]);
+	await_loss_of(v, VOTEQUORUM_INFO_QUORATE);
+	printf("quorum:\n");
+	drain(q);
+	printf("votes:\n");
+	votes_drain(v);
 	info(v, 1);
 	info(v, 2);
 }

@@ -1,6 +1,9 @@
 /* Process health checks: libsam. SPDX-License-Identifier: MIT OR Apache-2.0 */
 #include "clients.h"
 
+/* libsam kills a process that sends no health check for this long. */
+enum { INTERVAL_MS = 5000 };
+
 static int checks;
 
 static int healthy(void)
@@ -50,7 +53,7 @@ static void restarts(int policy)
 	unsigned instance = 0;
 	char data[16] = "";
 	size_t size = 0;
-	CALL(sam_initialize(2000, policy));
+	CALL(sam_initialize(INTERVAL_MS, policy));
 	CALL(sam_data_store("kept data", 10));
 	CALL(sam_register(&instance));
 	printf("instance %u\n", instance);
@@ -67,11 +70,11 @@ static void restarts(int policy)
 		cs_error_t refused = sam_mark_failed();
 		if (refused != CS_OK)
 			printf("sam_mark_failed(): %s\n", cs_strerror(refused));
-		sleep(5);
+		pause();
 	} else if (instance == 2) {
 		/* Without health checks the process is killed. */
 		CALL(sam_data_store("third life", 11));
-		sleep(5);
+		pause();
 	} else {
 		CALL(sam_stop());
 		own_keys();
@@ -84,13 +87,13 @@ static void restarts(int policy)
 static void quits(void)
 {
 	unsigned instance = 0;
-	CALL(sam_initialize(300, SAM_RECOVERY_POLICY_QUIT));
+	CALL(sam_initialize(INTERVAL_MS, SAM_RECOVERY_POLICY_QUIT));
 	CALL(sam_register(&instance));
 	CALL(sam_hc_callback_register(healthy));
 	CALL(sam_warn_signal_set(SIGUSR1));
 	CALL(sam_start());
 	CALL(sam_hc_callback_register(healthy));
-	sleep(5);
+	pause();
 	_exit(0);
 }
 

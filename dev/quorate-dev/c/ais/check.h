@@ -8,7 +8,8 @@
 
 #include <saAis.h>
 
-#define SECOND SA_TIME_ONE_SECOND
+/* The timeout of calls that must not time out. The scenario's deadline comes first. */
+#define HOUR SA_TIME_ONE_HOUR
 #define MILLISECOND SA_TIME_ONE_MILLISECOND
 
 static inline void equal(long long found, long long expected, const char *what, int line)

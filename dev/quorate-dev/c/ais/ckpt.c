@@ -112,7 +112,7 @@ int main(int argc, char **argv)
 	FAILS(NOT_EXIST, create(checkpoint, &one, ""));
 	OK(saCkptActiveReplicaSet(checkpoint));
 	sections(checkpoint);
-	OK(saCkptCheckpointSynchronize(checkpoint, SECOND));
+	OK(saCkptCheckpointSynchronize(checkpoint, HOUR));
 	OK(saCkptCheckpointSynchronizeAsync(checkpoint, 5));
 	attributes.maxSections = 3;
 	OK(saCkptCheckpointOpenAsync(handle, SA_AIS_ERR_EXIST, name("c"), &attributes, ALL));

@@ -61,10 +61,10 @@ int main(int argc, char **argv)
 	EQUAL(items, 3);
 	OK(saClmClusterTrackStop(handle));
 
-	OK(saClmClusterNodeGet(handle, SA_CLM_LOCAL_NODE_ID, SECOND, &node));
+	OK(saClmClusterNodeGet(handle, SA_CLM_LOCAL_NODE_ID, HOUR, &node));
 	TRUE(node.member && node.bootTimestamp > 0 && node.nodeAddress.family == SA_CLM_AF_INET);
 	FAILS(TIMEOUT, saClmClusterNodeGet(handle, 1, 0, &node));
-	FAILS(NOT_EXIST, saClmClusterNodeGet(handle, 9, SECOND, &node));
+	FAILS(NOT_EXIST, saClmClusterNodeGet(handle, 9, HOUR, &node));
 	OK(saClmClusterNodeGetAsync(handle, 2, 2));
 	OK(saClmClusterNodeGetAsync(handle, 9, 9));
 	OK(saClmDispatch(handle, SA_DISPATCH_ONE));

@@ -81,15 +81,15 @@ int main(int argc, char **argv)
 	OK(saEvtInitialize(&handle, &callbacks, &version));
 	OK(saEvtSelectionObjectGet(handle, &descriptor));
 	if (is_role(argv, "read")) {
-		OK(saEvtChannelOpen(handle, name(argv[2]), ALL, SECOND, &channel));
+		OK(saEvtChannelOpen(handle, name(argv[2]), ALL, HOUR, &channel));
 		OK(saEvtEventSubscribe(channel, &none, 5));
 		OK(saEvtDispatch(handle, SA_DISPATCH_ONE));
 		return puts(received) < 0;
 	}
 	life_cycle();
-	FAILS(NOT_EXIST, saEvtChannelOpen(handle, name("e"), 1, SECOND, &channel));
+	FAILS(NOT_EXIST, saEvtChannelOpen(handle, name("e"), 1, HOUR, &channel));
 	FAILS(TIMEOUT, saEvtChannelOpen(handle, name("e"), ALL, 0, &channel));
-	OK(saEvtChannelOpen(handle, name("e"), ALL, SECOND, &channel));
+	OK(saEvtChannelOpen(handle, name("e"), ALL, HOUR, &channel));
 	OK(saEvtChannelOpenAsync(handle, SA_AIS_OK, name("e"), SA_EVT_CHANNEL_SUBSCRIBER));
 	OK(saEvtDispatch(handle, SA_DISPATCH_ONE));
 	publish(channel, "a0", 0, 0);

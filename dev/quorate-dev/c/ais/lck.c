@@ -87,7 +87,7 @@ static void threads(SaLckHandleT a, SaLckHandleT b)
 	pthread_create(&thread, NULL, wait_for_lock, &a2);
 	OK(saLckDispatch(b, SA_DISPATCH_ONE));
 	EQUAL(lock(b1, &id, EX, 0), SA_LCK_LOCK_DEADLOCK);
-	OK(saLckResourceUnlock(other, SECOND));
+	OK(saLckResourceUnlock(other, HOUR));
 	pthread_join(thread, NULL);
 }
 
@@ -97,8 +97,8 @@ static void rules(SaLckHandleT a, SaLckHandleT b)
 	SaLckLockIdT id, other;
 	SaLckLockStatusT status;
 
-	FAILS(NOT_EXIST, saLckResourceOpen(a, name("missing"), 0, SECOND, &rb));
-	FAILS(BAD_FLAGS, saLckResourceOpen(a, name("r"), 2, SECOND, &rb));
+	FAILS(NOT_EXIST, saLckResourceOpen(a, name("missing"), 0, HOUR, &rb));
+	FAILS(BAD_FLAGS, saLckResourceOpen(a, name("r"), 2, HOUR, &rb));
 	OK(saLckResourceOpenAsync(b, SA_AIS_ERR_NOT_EXIST, name("missing"), 0));
 	OK(saLckResourceOpenAsync(b, SA_AIS_OK, name("r"), 0));
 	OK(saLckDispatch(b, SA_DISPATCH_ALL));
@@ -114,7 +114,7 @@ static void rules(SaLckHandleT a, SaLckHandleT b)
 	OK(saLckDispatch(a, SA_DISPATCH_ALL));
 	OK(saLckDispatch(b, SA_DISPATCH_ONE));
 	TRUE(unlocked == 8 && granted == SA_LCK_LOCK_GRANTED);
-	FAILS(NOT_EXIST, saLckResourceUnlock(id, SECOND));
+	FAILS(NOT_EXIST, saLckResourceUnlock(id, HOUR));
 
 	EQUAL(lock(open_resource(a, "s"), &id, EX, 0), SA_LCK_LOCK_GRANTED);
 	OK(saLckResourceLockAsync(open_resource(b, "s"), 7, &id, PR, 0, 44));
@@ -122,7 +122,7 @@ static void rules(SaLckHandleT a, SaLckHandleT b)
 	EQUAL(last_signal, 44);
 
 	OK(saLckFinalize(b));
-	FAILS(NOT_EXIST, saLckResourceUnlock(other, SECOND));
+	FAILS(NOT_EXIST, saLckResourceUnlock(other, HOUR));
 	FAILS(BAD_HANDLE, saLckResourceClose(rb));
 	EQUAL(lock(ra, &id, EX, SA_LCK_LOCK_ORPHAN), SA_LCK_LOCK_ORPHANED);
 	OK(saLckLockPurge(ra));
@@ -144,7 +144,7 @@ int main(int argc, char **argv)
 		EQUAL(lock(open_resource(a, argv[2]), &id, EX, 0), SA_LCK_LOCK_GRANTED);
 		puts("held");
 		getchar();
-		WHILE(TRY_AGAIN, result = saLckResourceUnlock(id, SECOND));
+		WHILE(TRY_AGAIN, result = saLckResourceUnlock(id, HOUR));
 		printf("unlock: %d\n", result);
 		return 0;
 	} else if (is_role(argv, "try")) {

@@ -66,7 +66,7 @@ static void serve(SaMsgHandleT handle)
 {
 	SaMsgQueueHandleT queue;
 
-	OK(saMsgQueueOpen(handle, name("service"), &attributes, SA_MSG_QUEUE_CREATE, SECOND, &queue));
+	OK(saMsgQueueOpen(handle, name("service"), &attributes, SA_MSG_QUEUE_CREATE, HOUR, &queue));
 	for (puts("serving");;) {
 		SaMsgMessageT request = { 0 };
 		SaMsgSenderIdT requester;
@@ -74,9 +74,9 @@ static void serve(SaMsgHandleT handle)
 		WHILE(TRY_AGAIN, result = saMsgMessageGet(queue, &request, NULL, &requester, SA_TIME_END));
 		OK(result);
 		OK(saMsgMessageDataFree(handle, request.data));
-		FAILS(NO_SPACE, saMsgMessageReply(handle, message("too long", 0), &requester, SECOND));
+		FAILS(NO_SPACE, saMsgMessageReply(handle, message("too long", 0), &requester, HOUR));
 		OK(saMsgMessageReplyAsync(handle, 3, message("pong", 0), &requester, 0));
-		FAILS(NOT_EXIST, saMsgMessageReply(handle, message("pong", 0), &requester, SECOND));
+		FAILS(NOT_EXIST, saMsgMessageReply(handle, message("pong", 0), &requester, HOUR));
 	}
 }
 
@@ -86,9 +86,9 @@ static void groups(SaMsgHandleT handle, SaMsgQueueHandleT a)
 	SaMsgQueueThresholdsT thresholds = { { 1, 1, 1, 1 }, { 1, 1, 1, 1 } }, found;
 	SaMsgQueueHandleT b;
 
-	OK(saMsgQueueOpen(handle, name("b"), &attributes, SA_MSG_QUEUE_CREATE, SECOND, &b));
+	OK(saMsgQueueOpen(handle, name("b"), &attributes, SA_MSG_QUEUE_CREATE, HOUR, &b));
 	OK(saMsgQueueGroupCreate(handle, name("g"), SA_MSG_QUEUE_GROUP_ROUND_ROBIN));
-	FAILS(QUEUE_NOT_AVAILABLE, saMsgMessageSend(handle, name("g"), message("1", 0), SECOND));
+	FAILS(QUEUE_NOT_AVAILABLE, saMsgMessageSend(handle, name("g"), message("1", 0), HOUR));
 	OK(saMsgQueueGroupInsert(handle, name("g"), name("a")));
 	OK(saMsgQueueGroupInsert(handle, name("g"), name("b")));
 	FAILS(EXIST, saMsgQueueGroupInsert(handle, name("g"), name("b")));
@@ -96,7 +96,7 @@ static void groups(SaMsgHandleT handle, SaMsgQueueHandleT a)
 	OK(saMsgQueueCapacityThresholdsGet(a, &found));
 	EQUAL(found.capacityReached[3], 1);
 	for (int i = 0; i < 3; i++)
-		OK(saMsgMessageSend(handle, name("g"), message(&"123"[i], 0), SECOND));
+		OK(saMsgMessageSend(handle, name("g"), message(&"123"[i], 0), HOUR));
 	expect(a, "123");
 	expect(b, "23");
 	expect(b, "3");
@@ -129,7 +129,7 @@ int main(int argc, char **argv)
 	if (is_role(argv, "serve"))
 		serve(handle);
 	if (is_role(argv, "ask")) {
-		OK(saMsgMessageSendReceive(handle, name("service"), message("ping", 0), &small, NULL, 20 * SECOND));
+		OK(saMsgMessageSendReceive(handle, name("service"), message("ping", 0), &small, NULL, HOUR));
 		return puts(buffer) < 0;
 	}
 	life_cycle();
@@ -139,10 +139,10 @@ int main(int argc, char **argv)
 	OK(saMsgQueueOpenAsync(handle, SA_AIS_OK, name("a"), &attributes,
 		SA_MSG_QUEUE_CREATE | SA_MSG_QUEUE_RECEIVE_CALLBACK));
 	OK(saMsgDispatch(handle, SA_DISPATCH_ONE));
-	FAILS(BUSY, saMsgQueueOpen(handle, name("a"), NULL, 0, SECOND, &other));
-	FAILS(NOT_EXIST, saMsgMessageSend(handle, name("missing"), message("", 0), SECOND));
-	OK(saMsgMessageSend(handle, name("a"), message("later", 3), SECOND));
-	OK(saMsgMessageSend(handle, name("a"), message("first", 0), SECOND));
+	FAILS(BUSY, saMsgQueueOpen(handle, name("a"), NULL, 0, HOUR, &other));
+	FAILS(NOT_EXIST, saMsgMessageSend(handle, name("missing"), message("", 0), HOUR));
+	OK(saMsgMessageSend(handle, name("a"), message("later", 3), HOUR));
+	OK(saMsgMessageSend(handle, name("a"), message("first", 0), HOUR));
 	OK(saMsgMessageSendAsync(handle, 3, name("a"), message("extra", 0), SA_MSG_MESSAGE_DELIVERED_ACK));
 	OK(saMsgDispatch(handle, SA_DISPATCH_ALL));
 	TRUE(result == SA_AIS_ERR_QUEUE_FULL && arrivals == 2);
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
 
 	OK(saMsgQueueRetentionTimeSet(opened, &retention));
 	OK(saMsgQueueClose(opened));
-	OK(saMsgMessageSend(handle, name("a"), message("kept", 1), SECOND));
+	OK(saMsgMessageSend(handle, name("a"), message("kept", 1), HOUR));
 	OK(saMsgQueueStatusGet(handle, name("a"), &status));
 	TRUE(status.closeTime > 0 && status.saMsgQueueUsage[1].queueUsed == 4);
 	arrivals = 0;

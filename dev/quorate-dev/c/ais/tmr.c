@@ -29,7 +29,7 @@ int main(void)
 	OK(saTmrInitialize(&handle, &callbacks, &version));
 	OK(saTmrSelectionObjectGet(handle, &descriptor));
 	OK(saTmrTimerStart(handle, &once, &last_count, &timer, &start));
-	TRUE(is_readable(descriptor, 20000));
+	TRUE(is_readable(descriptor, -1));
 	OK(saTmrDispatch(handle, SA_DISPATCH_ALL));
 	OK(saTmrTimeGet(handle, &now));
 	TRUE(last_count == 1 && now - start >= 20 * MILLISECOND && !is_readable(descriptor, 0));

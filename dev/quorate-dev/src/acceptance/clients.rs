@@ -7,7 +7,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 use fs_err as fs;
 
@@ -175,16 +174,11 @@ fn run_all_parts(
         all.push(((*part).to_owned(), output.text));
     }
     // Record the notifications when the other node dies.
-    let watch = format!("WATCH_SECONDS=6 exec {PROGRAM} watch");
-    runner.lab.start(1, &["/bin/sh", "-c", &watch], "/var/log/watch.out")?;
-    let has_begun =
-        || runner.lab.sh(1, "grep -q watching /var/log/watch.out").is_ok_and(|s| s.is_ok());
-    wait_for(has_begun);
+    runner.lab.start(1, &[PROGRAM, "watch"], "/var/log/watch.out")?;
+    runner.step("a client watches", 1, "grep watching /var/log/watch.out").eventually().check();
     runner.lab.power_off(2)?;
-    let is_over =
-        || runner.lab.sh(1, "grep -q '^node 2' /var/log/watch.out").is_ok_and(|s| s.is_ok());
-    wait_for(is_over);
-    all.push(("watch".into(), runner.lab.sh(1, "sleep 0.2; cat /var/log/watch.out")?.text));
+    let step = runner.step("  it notices a power cut", 1, "cat /var/log/watch.out");
+    all.push(("watch".into(), step.has(&["node 2 state"]).eventually().check()));
     all.push((
         "shutdown".into(),
         runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, "shutdown"])?.text,
@@ -196,8 +190,11 @@ fn run_all_parts(
     ));
     // Repeat the transport-dependent parts on knet.
     start_two_nodes(runner, KNET_CONF, tree, hide)?;
-    // Wait for path MTU discovery.
-    std::thread::sleep(Duration::from_secs(4));
+    runner
+        .step("both links know their MTU", 1, "corosync-cfgtool -n")
+        .has(&["LINK: 0*connected mtu: 1397", "LINK: 1*connected mtu: 1397"])
+        .eventually()
+        .check();
     for part in KNET_PARTS {
         let output = runner.lab.run(1, &["timeout", &DEADLINE.to_string(), PROGRAM, part])?;
         let text = output.text.replacen("=== ", "=== knet ", 1);
@@ -242,8 +239,8 @@ fn compare(part: &str, output: &str) -> Result<(), String> {
 fn stalled(runner: &mut Runner) -> io::Result<()> {
     let tree = runner.lab.tree(1).to_owned();
     start_two_nodes(runner, CONF, &tree, true)?;
-    let stall = format!("WATCH_SECONDS=30 exec {PROGRAM} stalled");
-    runner.lab.start(1, &["/bin/sh", "-c", &stall], "/var/log/stalled.out")?;
+    runner.lab.start(1, &[PROGRAM, "stalled"], "/var/log/stalled.out")?;
+    runner.step("a client stalls", 1, "grep joined /var/log/stalled.out").eventually().check();
     for round in 1..=3 {
         runner
             .step(
