@@ -103,7 +103,7 @@ impl Cluster {
         (1..=3).try_for_each(|n| lab.start_cluster(n))?;
         let holds = |line: &str, what: &str| {
             let is_done = || lab.sh(1, line).is_ok_and(|output| output.is_ok());
-            wait_until(Duration::from_secs(120), is_done)
+            wait_until(lab::DEADLINE, is_done)
                 .map(drop)
                 .ok_or_else(|| io::Error::other(what.to_owned()))
         };

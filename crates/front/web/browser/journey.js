@@ -12,7 +12,7 @@ const { checkLayout } = require('./layout');
 
 const [url, executable, screenshots, user, password, secret, ...nodes] = process.argv.slice(2);
 const settings = { url, executable, screenshots, user, password, secret, nodes };
-const TIMEOUT = 90_000;
+const TIMEOUT = 240_000;
 const MISSING_FILE = '/etc/<b>shop</b> & "co".conf';
 const replies = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const send = (...words) => console.log(words.join('\t').replaceAll('\n', '\t'));

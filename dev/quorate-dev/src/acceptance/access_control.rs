@@ -218,26 +218,21 @@ fn files(runner: &mut Runner) {
 }
 
 fn signals(runner: &mut Runner) {
-    let daemons = "d=$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort | tr '\\n' ' ')";
-    runner.step(
-        "the daemons survive the flight recorder signals",
-        1,
-        &format!(
-            "{daemons}; before=$d; for s in TRAP USR1 HUP PIPE TRAP USR2; do kill -$s $d; sleep 0.3; \
-             done; {daemons}; [ \"$before\" = \"$d\" ] && echo daemons: $(echo $d | wc -w)"
-        ),
-    )
-    .has(&["daemons: 7"])
-    .check();
-    runner
-        .step(
-            "each daemon wrote two flight recorder files",
-            1,
-            "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')",
-        )
-        .has(&["pacemaker-controld-*.2", "pacemakerd-*.1", "files: 14"])
-        .eventually()
-        .check();
+    let daemons = "$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort)";
+    let files = "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')";
+    let before = runner.step("the daemons are listed", 1, &format!("echo {daemons}")).check();
+    let before = before.trim();
+    // Two pending signals of one kind would merge, so each round waits for its files.
+    for (signals, written) in [
+        ("TRAP", ["pacemakerd-*.1", "files: 7"]),
+        ("USR1 HUP PIPE USR2 TRAP", ["pacemaker-controld-*.2", "files: 14"]),
+    ] {
+        let line = format!("for s in {signals}; do kill -$s {before} || exit; done");
+        runner.step(&format!("they get the signals {signals}"), 1, &line).check();
+        let step = runner.step("  each writes a flight recorder file", 1, files);
+        step.has(&written).eventually().check();
+    }
+    runner.step("  they survive", 1, &format!("echo {daemons}")).has(&[before]).check();
 }
 
 /// Newlines and terminal control characters are escaped in the log.

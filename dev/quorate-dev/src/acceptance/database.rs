@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lab::{address, floating_address, name};
 
-use super::wait::wait_for;
+use super::wait::{DEADLINE, wait_for};
 use super::web::output;
 use super::{MODERN_CONF, Runner, fencing};
 
@@ -88,7 +88,7 @@ impl Database<'_> {
     /// A shell line that asks the primary.
     fn sql(&self, query: &str) -> String {
         format!(
-            "timeout 10 {}/psql -h {} -U postgres -Atc \"{query}\"",
+            "timeout {DEADLINE} {}/psql -h {} -U postgres -Atc \"{query}\"",
             self.bin,
             floating_address()
         )

@@ -23,7 +23,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_on(1)?;
     runner.lab.start_cluster(1)?;
-    let ready = "until crmadmin -t 1 -S pacemaker01 >/dev/null 2>&1; do sleep 0.05; done";
+    let ready = "until crmadmin -S pacemaker01 >/dev/null 2>&1; do sleep 0.05; done";
     runner.step("one of three nodes is running", 1, ready).check();
     let begun = Instant::now();
     // Fields 14 to 17 are the CPU time of the shell and its children, in clock ticks.

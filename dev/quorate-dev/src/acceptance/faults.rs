@@ -39,15 +39,13 @@ fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
         "import socket,time; s=socket.create_server((\"\",7)); s.accept(); time.sleep(3600)";
     runner.lab.start(1, &["python3", "-c", listen], "/var/log/listen.out")?;
     let sender = format!(
-        "exec 3<>/dev/tcp/{}/7 && touch /run/connected && until [ -e /run/speak ]; do sleep 0.1; \
-         done && echo hello >&3 && touch /run/spoken; sleep 3600",
+        "until exec 3<>/dev/tcp/{}/7; do sleep 0.1; done; touch /run/connected; \
+         until [ -e /run/speak ]; do sleep 0.1; done; echo hello >&3 && touch /run/spoken; sleep 3600",
         address(1)
     );
-    let line = format!(
-        "for try in $(seq 50); do (setsid bash -c '{sender}' >/dev/null 2>&1 &); sleep 0.2; \
-         [ -e /run/connected ] && exit; done; exit 1"
-    );
-    runner.step("a TCP connection between two hosts is opened", 2, &line).check();
+    runner.lab.start(2, &["bash", "-c", &sender], "/var/log/sender.out")?;
+    let line = "test -e /run/connected";
+    runner.step("a TCP connection between two hosts is opened", 2, line).eventually().check();
     // Disconnect host 1, so that it cannot acknowledge the data.
     runner.lab.plug_link(1, 0, false)?;
     let line = "touch /run/speak; until [ -e /run/spoken ]; do sleep 0.1; done";

@@ -44,7 +44,7 @@ const OLD: &[OldCluster] = &[
             HOSTS,
             (
                 "ha.cf",
-                "# saved on Windows\r\nkeepalive 500ms\r\ndeadtime 3\r\ninitdead 10\r\nbcast \
+                "# saved on Windows\r\nkeepalive 500ms\r\ndeadtime 7\r\ninitdead 14\r\nbcast \
                  eth0\r\n\
                  auto_failback off\r\nnode pacemaker01 pacemaker02\r\n",
             ),
@@ -62,7 +62,7 @@ const OLD: &[OldCluster] = &[
             HOSTS,
             (
                 "cluster.conf",
-                "<cluster name=\"old\" config_version=\"3\"><totem token=\"1500\"/><clusternodes>\n\
+                "<cluster name=\"old\" config_version=\"3\"><totem token=\"3000\"/><clusternodes>\n\
                  <clusternode name=\"pacemaker01\" nodeid=\"1\"/><clusternode \
                  name=\"pacemaker02\" nodeid=\"2\"/>\n\
                  </clusternodes><cman two_node=\"1\" expected_votes=\"1\"/><rm><failoverdomains>\n\

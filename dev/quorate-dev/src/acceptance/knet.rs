@@ -3,8 +3,6 @@
 
 use std::io;
 use std::process::Stdio;
-use std::thread::sleep;
-use std::time::Duration;
 
 use fs_err as fs;
 
@@ -49,6 +47,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             "info*[KNET  ] host: host: 1 (passive) best link: 0 (pri: 2)",
             "info*[KNET  ] pmtud: Global data MTU changed to: 1397",
         ])
+        .eventually()
         .check();
     load(runner, "messages of all three nodes arrive in the same order", "500", |_| Ok(()))?;
     load(runner, "large messages arrive in the same order", "60000", |_| Ok(()))?;
@@ -71,6 +70,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("its links are down", 1, "corosync-cfgtool -s")
         .has(&["nodeid:*2:*disconnected", "nodeid:*3:*connected"])
+        .eventually()
         .check();
     Ok(())
 }
@@ -128,7 +128,7 @@ fn load_with(
     Ok(())
 }
 
-/// Runs `times` copies of a command on each host concurrently, and returns their outputs.
+/// Runs `times` copies of `cpg-load` on each host concurrently, and returns their outputs.
 fn on_all(
     runner: &mut Runner,
     words: &[&str],
@@ -141,7 +141,12 @@ fn on_all(
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         running.push(command.spawn()?);
     }
-    sleep(Duration::from_secs(1));
+    // The load begins when all have joined.
+    let joined = format!("[ $(corosync-cpgtool | grep -c 192.168) -ge {} ]", running.len());
+    wait_for(|| {
+        runner.lab.sh(1, &joined).is_ok_and(|output| output.is_ok())
+            || running.iter_mut().any(|child| !matches!(child.try_wait(), Ok(None)))
+    });
     meanwhile(runner)?;
     let outputs = running.into_iter().map(|child| {
         let output = child.wait_with_output()?;
@@ -188,6 +193,7 @@ fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("link 1 carries the data", 1, "grep 'best link: 1' /var/log/corosync.out")
         .has(&["host: host: 2 (passive) best link: 1 (pri: 1)"])
+        .eventually()
         .check();
     let after = ring_id(runner, 1);
     let result =

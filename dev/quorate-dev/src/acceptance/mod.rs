@@ -44,7 +44,7 @@ mod pages;
 mod planned;
 mod pload;
 mod progress;
-mod remote;
+pub(crate) mod remote;
 mod remote_admin;
 mod report;
 mod resources;

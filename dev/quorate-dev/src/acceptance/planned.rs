@@ -95,7 +95,9 @@ fn maintain(runner: &mut Runner) -> io::Result<()> {
     // The folder is a lock: `mkdir` fails if two nodes work at the same time.
     let work = "#!/bin/sh -e\nmkdir /run/lab/working\n\
                 if crm_resource -W -r web | grep \"$(crm_node -n)\"; then exit 1; fi\n\
-                crm_node -n >>/run/lab/worked\nsleep 1\nrmdir /run/lab/working\n";
+                crm_node -n >>/run/lab/worked\n\
+                until grep -qs 'Waiting for the turn' /run/lab/maintain?; do sleep 0.1; done\n\
+                sleep 1\nrmdir /run/lab/working\n";
     runner.lab.share("work", work)?;
     for n in 1..=3 {
         let line = format!(

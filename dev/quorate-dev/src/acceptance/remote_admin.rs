@@ -7,6 +7,7 @@
 use std::io;
 
 use super::Runner;
+use crate::acceptance::wait::DEADLINE;
 use lab::{address, name};
 
 const PASSWORD: &str = "right-or-nothing";
@@ -212,7 +213,7 @@ fn acls(runner: &mut Runner) {
 fn unauthenticated_clients(runner: &mut Runner) {
     let server = address(SERVER);
     let hold = format!(
-        "for n in $(seq 40); do bash -c 'exec 3<>/dev/tcp/{server}/4001; timeout 60 cat <&3; \
+        "for n in $(seq 40); do bash -c 'exec 3<>/dev/tcp/{server}/4001; timeout {DEADLINE} cat <&3; \
          [ $? != 124 ] || echo one stayed' & done; wait"
     );
     runner
@@ -221,11 +222,11 @@ fn unauthenticated_clients(runner: &mut Runner) {
         .check();
     let noise = format!(
         "for port in 4000 4001; do for n in 1 2 3 4 5 6 7 8; do \
-         timeout 20 bash -c 'head -c 50000 /dev/urandom >/dev/tcp/{server}/'$port; done; done; true"
+         timeout {DEADLINE} bash -c 'head -c 50000 /dev/urandom >/dev/tcp/{server}/'$port; done; done; true"
     );
     runner.step("random bytes are sent to both ports", CLIENT, &noise).check();
     let line = on_client(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
-    // Retry: the last of those connections may still count towards the server's connection limit.
+    // The last of those connections may still count towards the server's connection limit.
     runner
         .step("  a valid client can still log in", CLIENT, &line)
         .has(&["*value=4000"])

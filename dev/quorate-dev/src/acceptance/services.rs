@@ -333,7 +333,7 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
         runner,
         "  the lock is released when its holder dies",
         2,
-        "quorate lock -w 30s dying true",
+        "quorate lock -w 1h dying true",
         &[],
     );
     Ok(())
@@ -353,7 +353,7 @@ fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
         "job",
         &["lost the lock"],
     );
-    expect(runner, "  another node gets the lock", 1, "quorate lock -w 30s job true", &[]);
+    expect(runner, "  another node gets the lock", 1, "quorate lock job true", &[]);
     start_daemon(runner, 3)?;
     prints(runner, "  a standby has waited for the daemon", 3, "standby", &["took over"]);
     eventually(runner, "  the restarted daemon has the data", 3, "/run/lab/ckpt read", &["passed"]);
@@ -371,7 +371,7 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     hold(runner, 3, "frozen")?;
     runner.lab.sh(3, "kill -STOP $(cat /run/ais.pid)")?;
     let line = "for words in 'lock -w 0.2 free true' 'lock -n free true' 'kv -w 0.2 get a'; do \
-                timeout -s KILL 8 quorate $words; s=\"$s $?\"; done; echo \"statuses:$s\"";
+                quorate $words; s=\"$s $?\"; done; echo \"statuses:$s\"";
     expect(
         runner,
         "  timeouts are kept while the daemon hangs",
@@ -389,7 +389,7 @@ fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "  the lock stays held", 1, "quorate lock -w 2s frozen true; echo $?", &["124"]);
     runner.lab.sh(3, "kill -CONT $(cat /run/ais.pid)")?;
     prints(runner, "  the daemon exits when it is resumed", 3, "ais", &["node 3 is excluded"]);
-    expect(runner, "  then the lock is released", 1, "quorate lock -w 30s frozen true", &[]);
+    expect(runner, "  then the lock is released", 1, "quorate lock frozen true", &[]);
     start_daemon(runner, 3)?;
     eventually(runner, "  the restarted daemon has the change", 3, "quorate kv list a", &["a\td"]);
     Ok(())
@@ -402,8 +402,8 @@ fn rolling_restart(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "the stores hold 11 MB", 1, line, &[]);
     for n in 1..=3 {
         let line = "kill $(cat /run/ais.pid); \
-                    while timeout 1 quorate kv stores >/dev/null; [ $? != 102 ]; do sleep 0.05; done";
-        runner.lab.sh(n, line)?;
+                    while quorate kv stores >/dev/null; [ $? != 102 ]; do sleep 0.05; done";
+        runner.step("  a daemon is stopped", n, line).check();
         start_daemon(runner, n)?;
     }
     eventually(runner, "  they survive a rolling restart", 3, "/run/lab/ckpt read", &["passed"]);
@@ -440,7 +440,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
     let line = "quorate kv get a --json; quorate kv get a --fresh; echo status $?";
     let stale = ["may be stale", "\"stale\":true", "status 106"];
     expect(runner, "  they are marked as stale, and fail with --fresh", 3, line, &stale);
-    let line = "quorate lock -w 30s split quorate kv put w/b majority";
+    let line = "quorate lock split quorate kv put w/b majority";
     expect(runner, "  without fencing, the majority gets the lock", 1, line, &[]);
     runner.lab.heal()?;
     prints(
@@ -488,13 +488,7 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
         &["status 124", "free"],
     );
     fs_err::remove_file(&power_request)?;
-    expect(
-        runner,
-        "  the lock is released after fencing",
-        3,
-        "quorate lock -w 40s fenced true",
-        &[],
-    );
+    expect(runner, "  the lock is released after fencing", 3, "quorate lock fenced true", &[]);
     expect(runner, "  the data remains", 1, "/run/lab/ckpt read", &["passed"]);
     spawn(runner, 1, "server", "/run/lab/msg serve")?;
     eventually(

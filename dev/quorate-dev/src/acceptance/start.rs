@@ -11,8 +11,8 @@ const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, soc
 
 /// A name server that never answers.
 const SILENT_DNS: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
-                          s.bind(('127.0.0.1', 53)); s.recv(1); print('asked', flush=True); \
-                          time.sleep(3600)";
+                          s.bind(('127.0.0.1', 53)); print('bound', flush=True); s.recv(1); \
+                          print('asked', flush=True); time.sleep(3600)";
 const CONF: &str = "/etc/corosync/corosync.conf";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
@@ -126,7 +126,9 @@ fn without_name_server(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .check();
     runner.lab.start(1, &["python3", "-c", SILENT_DNS], "/var/log/dns.out")?;
-    let line = "timeout 1 corosync-cfgtool -R; cat /var/log/dns.out";
+    let line = "cat /var/log/dns.out";
+    runner.step("a silent name server runs", 1, line).has(&["bound"]).eventually().check();
+    runner.lab.start(1, &["corosync-cfgtool", "-R"], "/var/log/reload.out")?;
     runner
         .step("a reload waits for a silent name server", 1, line)
         .has(&["asked"])

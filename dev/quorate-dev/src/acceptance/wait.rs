@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 /// Seconds that any wait may take. It is reached only if a test fails.
-pub(super) const DEADLINE: u64 = 240;
+pub(super) const DEADLINE: u64 = lab::DEADLINE.as_secs();
 
 /// The deadline in a scenario that has already failed, whose other steps often cannot pass.
 pub(super) const DEADLINE_AFTER_FAILURE: u64 = 40;

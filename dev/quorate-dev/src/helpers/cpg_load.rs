@@ -241,17 +241,20 @@ impl Load {
 
     fn run(mut self) -> Result<i32, String> {
         let group = self.options.group.clone();
-        let pause = Duration::from_millis(1);
-        corosync_client::retry(10_000, pause, || self.cpg.join(group.as_bytes(), 0))
+        let pause = lab::DEADLINE / 100_000;
+        let deadline = lab::DEADLINE.as_secs();
+        corosync_client::retry(100_000, pause, || self.cpg.join(group.as_bytes(), 0))
             .map_err(failed("cannot join the process group"))?;
-        self.wait_for("all processes to join", 30, |load| load.present >= load.options.members)?;
+        self.wait_for("all processes to join", deadline, |load| {
+            load.present >= load.options.members
+        })?;
         // Members of an earlier run may still be leaving, so the group can look complete too early.
         // Repeat READY for members that join later.
         while !self.is_running() {
             if std::mem::take(&mut self.has_joined) {
                 self.send_now(READY)?;
             }
-            self.wait_for("all processes to be ready", 30, |load| {
+            self.wait_for("all processes to be ready", deadline, |load| {
                 load.has_joined || load.is_running()
             })?;
         }
@@ -263,7 +266,7 @@ impl Load {
         if !self.options.listen {
             self.send_now(DONE)?;
         }
-        let timeout = self.options.seconds + 120;
+        let timeout = self.options.seconds + deadline;
         self.wait_for("all senders to finish", timeout, |load| load.done >= load.senders())?;
         self.report();
         self.cpg.leave().map_err(failed("cannot leave the process group"))?;

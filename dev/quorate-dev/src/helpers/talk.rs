@@ -135,7 +135,7 @@ impl<'a> Client<'a> {
         let file = File::create(options.dir.join(format!("record.{me}.{}", options.incarnation)))?;
         let mut record = BufWriter::new(file);
         writeln!(record, "me {me} {} {}", options.incarnation, std::process::id())?;
-        retry(3000, Duration::from_millis(10), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))?;
+        retry(20_000, lab::DEADLINE / 20_000, || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))?;
         Ok(Client {
             options,
             cpg,

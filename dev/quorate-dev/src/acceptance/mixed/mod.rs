@@ -3,7 +3,7 @@
 //! verifies the test clients' records.
 //!
 //! Environment: `QUORATE_MIXED_MESSAGES` is the minimum number of messages per ring (default 3000).
-//! `QUORATE_MIXED_SECONDS` (20) is the total time for the two rings with random faults, and
+//! `QUORATE_MIXED_SECONDS` (80) is the total time for the two rings with random faults, and
 //! `QUORATE_MIXED_SEED` (1) their seed. `QUORATE_MIXED_ONLY` selects rings by a substring of their
 //! name. `QUORATE_MIXED_KEEP` is a directory for the records and logs of failed runs.
 //! `QUORATE_MIXED_DEBUG` enables debug logging.
@@ -44,6 +44,7 @@ const TRANSPORTS: [Transport; 5] = [
 /// Incarnation numbers reserved for each start of a test client. Each connection to the engine is a
 /// new incarnation.
 const INCARNATIONS_PER_START: usize = 1000;
+const TOKEN_MS: u64 = 3000;
 /// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
 
@@ -61,7 +62,7 @@ impl Settings {
         };
         Settings {
             messages: number("QUORATE_MIXED_MESSAGES", 3000) as usize,
-            seconds: number("QUORATE_MIXED_SECONDS", 20),
+            seconds: number("QUORATE_MIXED_SECONDS", 80),
             seed: number("QUORATE_MIXED_SEED", 1),
             only: std::env::var("QUORATE_MIXED_ONLY").unwrap_or_default(),
         }
@@ -429,8 +430,8 @@ fn conf(transport: &Transport) -> String {
     };
     let debug = std::env::var_os("QUORATE_MIXED_DEBUG").map_or("off", |_| "on");
     format!(
-        "totem {{\n version: 2\n cluster_name: mixed\n {}\n token: 700\n token_coefficient: 0\n \
-         consensus: 840\n}}\nnodelist {{\n{}{}{}}}\nquorum {{\n provider: corosync_votequorum\n}}\n\
+        "totem {{\n version: 2\n cluster_name: mixed\n {}\n token: {TOKEN_MS}\n \
+         token_coefficient: 0\n}}\nnodelist {{\n{}{}{}}}\nquorum {{\n provider: corosync_votequorum\n}}\n\
          logging {{\n to_stderr: yes\n to_syslog: no\n timestamp: hires\n debug: {debug}\n}}\n",
         transport.totem,
         node(1),

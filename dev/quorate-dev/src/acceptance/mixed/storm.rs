@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::{Ring, Settings};
+use super::{Ring, Settings, TOKEN_MS};
 use lab::cable::Impairment;
 use lab::xorshift::Xorshift;
 
@@ -70,11 +70,12 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
     while begun.elapsed() < Duration::from_secs(settings.seconds.div_ceil(2)) {
         let fault = rng.fault();
         faults.push(fault);
-        let duration = rng.millis(100, 3000);
+        // A new membership takes 2.2 token timeouts. Faults end before and after that.
+        let duration = rng.millis(100, 4 * TOKEN_MS);
         let result = inject(ring, &impairment, fault, duration);
         result
             .map_err(|error| format!("cannot inject a fault ({}): {error}", describe(&[fault])))?;
-        sleep(rng.millis(0, 2000));
+        sleep(rng.millis(0, 2 * TOKEN_MS));
     }
     ring.wait_for_members("after the random faults", &[1, 2, 3], 3)
         .map_err(|why| format!("{why}\nthe faults were: {}", describe(&faults)))?;

@@ -8,24 +8,20 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use super::super::{Runner, mixed};
-use super::{debian, install_key, two_nodes};
+use super::{LISTENS, debian, install_key, two_nodes};
 use crate::acceptance::wait::DEADLINE;
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
 const THEIRS: &str = "/var/opt/pacemaker-remoted";
-/// A wrapper for the podman substitute. After `run`, it waits until the remote daemon listens on
-/// port 3121 (in `/proc/net/tcp`: port 0C31, state 0A), because a published port opens earlier. An
-/// early connection is dropped, which Debian's controller treats as a wrong key.
+/// A wrapper for the podman substitute. After `run`, it waits until the remote daemon listens,
+/// because a published port opens earlier. An early connection is dropped, which Debian's controller
+/// treats as a wrong key. The start's timeout ends the wait.
 const PODMAN: &str = r#"#!/bin/sh
 /run/lab/bin/stand-in "$@" || exit
 [ "$1" = run ] || exit 0
 name=$(echo "$*" | grep -o 'b-podman-[0-9]' | head -n 1)
-sleep 3
-for _ in 1 2 3 4 5 6 7 8 9 10; do
-    /run/lab/bin/stand-in exec "$name" grep -qs ':0C31 .* 0A ' /proc/net/tcp /proc/net/tcp6 && break
-    sleep 1
-done
+until /run/lab/bin/stand-in exec "$name" LISTENS; do sleep 0.5; done
 "#;
 const KEY: &str = "a key for tests, which is not a secret";
 
@@ -46,7 +42,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     let programs = runner.lab.shared().join("bin");
     fs_err::create_dir_all(&programs)?;
     fs_err::write(programs.join("stand-in"), include_str!("../../../agents/podman"))?;
-    fs_err::write(programs.join("podman"), PODMAN)?;
+    fs_err::write(programs.join("podman"), PODMAN.replace("LISTENS", LISTENS))?;
     for program in ["podman", "stand-in"] {
         fs_err::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
     }
@@ -122,7 +118,8 @@ fn lifecycle(
         .check();
     let command = remoted.map(|_| format!("run-command='{THEIRS}'")).unwrap_or_default();
     let line = format!(
-        "crm_attribute -n stonith-enabled -v false; cibadmin -C -o resources -X \"<bundle id='b'>\
+        "crm_attribute -n stonith-enabled -v false; crm_attribute -t op_defaults -n timeout -v {DEADLINE}s; \
+         cibadmin -C -o resources -X \"<bundle id='b'>\
          <podman image='none' replicas='2' promoted-max='1' {command}/>\
          <network ip-range-start='192.168.100.150' host-netmask='24'/>\
          <primitive id='app' class='ocf' provider='pacemaker' type='Stateful'><operations>\
@@ -155,7 +152,7 @@ fn lifecycle(
         .check();
     let line = &format!(
         "crm_resource --wait --timeout={DEADLINE}; crm_resource --cleanup; crm_resource --wait \
-                --timeout=60; crm_mon -1"
+                --timeout={DEADLINE}; crm_mon -1"
     );
     runner.step("the container is started again", 1, line).has(&healthy).check();
     snapshots.push(("that has lost a container", snapshot(runner)?));

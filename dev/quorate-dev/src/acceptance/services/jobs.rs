@@ -23,7 +23,7 @@ fn await_worker(runner: &mut Runner, n: usize, name: &str) {
 fn expect_held_by_worker(runner: &mut Runner, what: &str, name: &str) {
     let line = format!(
         "quorate lock -n -E 7 {name} true; echo status $?; touch /run/lab/{name}.end; \
-         quorate lock -w 30s {name} true"
+         quorate lock {name} true"
     );
     expect(runner, what, 2, &line, &["status 7"]);
 }

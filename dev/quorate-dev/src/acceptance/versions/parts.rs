@@ -265,7 +265,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
 fn fence(cluster: &mut Cluster<'_>, target: usize, requester: Option<usize>) -> Result<(), String> {
     let line = match requester {
         None => "kill -9 $(pidof corosync)".to_owned(),
-        Some(_) => format!("stonith_admin --reboot {} --timeout 60", name(target)),
+        Some(_) => format!("stonith_admin --reboot {} --timeout {DEADLINE}", name(target)),
     };
     super::fence_by(cluster, target, requester.unwrap_or(target), &line)
 }

@@ -67,7 +67,10 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         .step("the cluster becomes idle", 1, &format!("crm_resource --wait --timeout={DEADLINE}"))
         .check();
     same_answers(cluster, "commands print the same with both releases' daemons");
-    let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
+    let line = &format!(
+        "pcs resource disable quote --wait={DEADLINE} && pcs resource enable quote --wait={DEADLINE} \
+         && pcs status resources"
+    );
     cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
     // Far more than fits into one IPC message.
     let attributes: String = (0..4000)
@@ -143,7 +146,7 @@ fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
     let mut wrong = String::new();
     for line in COMMANDS {
         let answer = |n: usize| {
-            let output = cluster.runner.lab.sh(n, &format!("timeout 30 {line}"));
+            let output = cluster.runner.lab.sh(n, &format!("timeout {DEADLINE} {line}"));
             output.map_or_else(
                 |error| error.to_string(),
                 |output| format!("{}(status {})", normalize(&output.text), output.status),

@@ -5,7 +5,6 @@ mod roles;
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use super::http::Request;
 use super::{LOG, Web, output};
@@ -24,7 +23,7 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     roles::run(runner, &web)?;
     logins::tokens(runner, &web)?;
     logins::rate_limit(runner, &web);
-    stalled.set_read_timeout(Some(Duration::from_secs(120)))?;
+    stalled.set_read_timeout(Some(lab::DEADLINE))?;
     let end = stalled.read_to_end(&mut Vec::new()).map(drop).map_err(|error| error.to_string());
     runner.verdict("a stalled connection is closed", end);
     Ok(())

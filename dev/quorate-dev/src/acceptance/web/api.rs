@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::http::{Request, Response};
 use super::{LOG, Web, output, url};
-use crate::acceptance::wait::wait_for;
+use crate::acceptance::wait::{DEADLINE, wait_for};
 use crate::acceptance::{Runner, fencing};
 use lab::name;
 
@@ -252,7 +252,7 @@ fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
         .arg(&web.ca)
         .args(["--phases", "examples,coverage,fuzzing", "--max-examples", "20", "--seed", "1"])
         .args(["--suppress-health-check", "all", "--generation-database", "none", "--no-color"])
-        .args(["--request-timeout", "100", "--max-redirects", "0"])
+        .args(["--request-timeout", &DEADLINE.to_string(), "--max-redirects", "0"])
         // It would remove its own token, whose name it learns from the responses.
         .args(["--exclude-method", "DELETE"])
         .env("NO_PROXY", "*")

@@ -1,10 +1,12 @@
 //! Sends HTTP requests with curl.
 
 use std::fmt;
-use std::process::{Command, Stdio};
+use std::io::{self, BufRead, BufReader, Read};
+use std::process::{Command, Output, Stdio};
+use std::time::Duration;
 
 use crate::acceptance::Runner;
-use crate::acceptance::wait::wait_for;
+use crate::acceptance::wait::{DEADLINE, wait_for};
 
 /// A request, as the arguments of curl.
 #[derive(Clone)]
@@ -20,8 +22,17 @@ pub struct Response {
 
 impl Request {
     pub fn new(method: &str, url: &str) -> Request {
-        let fixed =
-            ["-q", "-sSi", "--globoff", "--noproxy", "*", "--max-time", "120", "-H", "Expect:"];
+        let fixed = [
+            "-q",
+            "-sSi",
+            "--globoff",
+            "--noproxy",
+            "*",
+            "--max-time",
+            &DEADLINE.to_string(),
+            "-H",
+            "Expect:",
+        ];
         Request(fixed.map(String::from).into()).option("--request", method).flag(url)
     }
 
@@ -67,7 +78,28 @@ impl Request {
     }
 
     pub fn send(&self) -> Response {
-        let (text, error) = match self.command().output() {
+        Self::response(self.command().output())
+    }
+
+    /// Waits until a stream begins, and returns what it sends in the next seconds.
+    pub fn sample(&self) -> Response {
+        let read = || {
+            let mut curl = self.command().stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+            let mut pipe = BufReader::new(curl.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?);
+            pipe.fill_buf()?;
+            let mut stdout = Vec::new();
+            std::thread::scope(|scope| {
+                let reader = scope.spawn(|| pipe.read_to_end(&mut stdout));
+                lab::wait_until(Duration::from_secs(3), || reader.is_finished());
+                curl.kill()
+            })?;
+            Ok(Output { stdout, ..curl.wait_with_output()? })
+        };
+        Self::response(read())
+    }
+
+    fn response(curl: io::Result<Output>) -> Response {
+        let (text, error) = match curl {
             Ok(output) => [output.stdout, output.stderr]
                 .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
                 .into(),

@@ -42,9 +42,17 @@ impl Client {
         Client(successes)
     }
 
+    fn await_success(&self) {
+        let now = Instant::now();
+        wait_for(|| self.0.lock().is_ok_and(|all| all.last().is_some_and(|last| *last > now)));
+    }
+
     /// The longest time between two successes since the last call, in seconds.
     fn downtime(&self) -> f64 {
+        self.await_success();
         let all = self.0.lock().map(|mut all| std::mem::take(&mut *all)).unwrap_or_default();
+        // The next downtime needs a success before it.
+        self.await_success();
         all.windows(2).map(|pair| (pair[1] - pair[0]).as_secs_f64()).fold(0.0, f64::max)
     }
 }
@@ -102,7 +110,7 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
 
 impl Test<'_> {
     fn power_cut(&mut self) -> io::Result<()> {
-        std::thread::sleep(Duration::from_secs(2));
+        self.client.await_success();
         self.runner.lab.power_off(3)?;
         wait_for(|| fencing::serve_power_requests(self.runner).is_ok_and(|it| it == [3]));
         self.compare(
@@ -132,7 +140,7 @@ impl Test<'_> {
     }
 
     fn failed_monitor(&mut self) -> io::Result<()> {
-        output(self.runner, 2, "crm_resource --wait; sleep 2; kill $(cat /run/shop-shop.pid)")?;
+        output(self.runner, 2, "crm_resource --wait; kill $(cat /run/shop-shop.pid)")?;
         self.compare("a failed monitor", "The monitor of shop failed on pacemaker02")
     }
 
@@ -181,7 +189,6 @@ impl Test<'_> {
         let text = |key: &str| record[key].as_str().unwrap_or("missing").to_owned();
         let (id, summary, service) = (text("id"), text("summary"), &record["services"][0]);
         let [least, most] = ["at_least_s", "down_s"].map(|it| service[it].as_f64().unwrap_or(-9.0));
-        // The alert waits until the cluster is idle, so the client has reconnected by then.
         wait_for(|| !self.alerts(&id).is_empty());
         let seen = self.client.downtime();
         let verdict = |name: &str, holds: bool, found: &dyn std::fmt::Debug| {

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::{PASSWORD, output, url};
+use crate::acceptance::wait::DEADLINE;
 use crate::acceptance::{Runner, fencing};
 use lab::name;
 
@@ -134,7 +135,9 @@ fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
         ["parameter", name] => output(runner, 1, &format!("crm_resource -r web-server -g {name}")),
         ["configuration"] => output(runner, 1, "crm configure show"),
         ["site"] => {
-            let page = "curl -s --noproxy '*' -m 20 -o /dev/null -w '%{http_code}' http://192.168.100.100/";
+            let page = format!(
+                "curl -s --noproxy '*' -m {DEADLINE} -o /dev/null -w '%{{http_code}}' http://192.168.100.100/"
+            );
             output(runner, 3, &format!("echo $({page}) $(findmnt -no FSTYPE /run/site)"))
         }
         // A read-only login link, as for a screen on a wall.

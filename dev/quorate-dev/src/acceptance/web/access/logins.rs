@@ -105,7 +105,8 @@ pub fn rate_limit(runner: &mut Runner, web: &Web) {
 pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
     let add = |runner: &Runner, words| output(runner, 1, &format!("quorate token add {words}"));
     let short = add(runner, "short --role read --for 1s")?;
-    let response = web.get(2, ME).token(&short).until(|response| response.status != 200);
+    let response =
+        web.get(2, ME).token(&short).until(|response| response.is(401, &["has expired"]));
     response.check(runner, "a token expires", 401, &["has expired"]);
     let token = add(runner, "ci --role operate")?;
     let me = |n| web.get(n, ME).token(&token);

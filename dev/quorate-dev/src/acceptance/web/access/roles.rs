@@ -63,8 +63,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     // `authenticate` adds a token or a session cookie to the request.
     let send = |(method, path, format): &Route, authenticate: &dyn Fn(Request) -> Request| {
         let request = web.request(NODE, method, path).header(&format!("Accept: {format}"));
-        authenticate(match path.as_str() {
-            _ if format == "text/event-stream" => request.option("--max-time", "3"),
+        let request = authenticate(match path.as_str() {
             "/plan" => request.field("verb", "stop").field("subject", "db"),
             "/commit" => request.field("plan", &plan),
             "/api/v1/plans" => request.json(&stop),
@@ -72,8 +71,8 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
                 request.json(r#"{"name":"x","role":"read","lifetime_s":60}"#)
             }
             _ => request,
-        })
-        .send()
+        });
+        if format == "text/event-stream" { request.sample() } else { request.send() }
     };
     let open = routes.iter().filter(|route| !matches!(send(route, &|it| it).status, 303 | 401));
     let open: Vec<String> = open.map(|route| format!("{route:?}")).collect();
@@ -87,7 +86,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
     for (who, authenticate, secrets) in readers {
         let mut findings = Vec::new();
         let mut all = String::new();
-        for route @ (method, path, format) in &routes {
+        for route @ (method, path, _) in &routes {
             let response = send(route, authenticate);
             // Routes that a reader may not use.
             let is_for_others =
@@ -96,8 +95,7 @@ pub fn run(runner: &mut Runner, web: &Web) -> io::Result<()> {
                 403 => method != "GET" || is_for_others,
                 404 | 409 => method == "GET" && (is_for_others || path.contains("/incidents/")),
                 200 => method == "GET" && !is_for_others,
-                // On a busy machine, a stream may not begin in time.
-                status => status == 0 && format == "text/event-stream",
+                _ => false,
             };
             let leaks = secrets.iter().any(|secret| response.body.contains(secret));
             if leaks || !is_expected {
