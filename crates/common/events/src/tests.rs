@@ -43,7 +43,7 @@ fn texts(events: &[Event]) -> Vec<&str> {
 }
 
 fn update(follower: &mut Follower) -> Vec<Event> {
-    match follower.wait(Duration::from_secs(60)).unwrap() {
+    match follower.wait(needs::DEADLINE).unwrap() {
         JournalUpdate::Events(events) => events,
         JournalUpdate::Reset => panic!("unexpected reset"),
     }

@@ -159,7 +159,7 @@ mod tests {
         });
         assert_eq!((accepted, QUEUE.take_dropped()), ([true, true, false], 1));
         drop(release);
-        QUEUE.flush(Duration::from_secs(60));
+        QUEUE.flush(needs::DEADLINE);
         assert_eq!(results.take(), [1, 2]);
     }
 }

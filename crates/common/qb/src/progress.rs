@@ -79,7 +79,7 @@ mod tests {
         step();
         step();
         assert!(steps_of(pid).unwrap() >= before + 2);
-        let mut child = std::process::Command::new("sleep").arg("10").spawn().unwrap();
+        let mut child = std::process::Command::new("sleep").arg("600").spawn().unwrap();
         assert_eq!(steps_of(child.id()), None, "not inherited");
         child.kill().unwrap();
         child.wait().unwrap();

@@ -99,10 +99,14 @@ pub fn command(command: &Command, timeout: Duration) -> Finished {
 }
 
 fn command_until(command: &Command, deadline: Instant) -> Finished {
-    let mut process = match Process::start(command) {
-        Ok(process) => process,
-        Err(ended) => return Finished { ended, stdout: String::new(), stderr: String::new() },
-    };
+    match Process::start(command) {
+        Ok(process) => finish(process, deadline),
+        Err(ended) => Finished { ended, stdout: String::new(), stderr: String::new() },
+    }
+}
+
+/// Waits for a process, and kills it at the deadline.
+fn finish(mut process: Process, deadline: Instant) -> Finished {
     loop {
         if let Some(finished) = process.advance() {
             return finished;
@@ -287,11 +291,18 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_agent_is_killed_with_its_children() {
-        // The timeout grows until the agent has had the time to start its child.
-        let agent = shell("sleep 600 & echo $!; sleep 300; echo survived");
-        let mut runs = (0..8).map(|n| command(&agent, Duration::from_millis(300 << n)));
-        let ran = runs.find(|ran| !ran.stdout.is_empty()).unwrap();
+    fn a_slow_agent_times_out() {
+        assert_eq!(command(&shell("sleep 600"), Duration::from_millis(50)).ended, Ended::TimedOut);
+    }
+
+    #[test]
+    fn an_agent_is_killed_with_its_children() {
+        let folder = tempfile::tempdir().unwrap();
+        let forked = folder.path().join("forked");
+        let script = format!("sleep 600 & echo $!; : >{forked:?}; sleep 300; echo survived");
+        let process = Process::start(&shell(&script)).unwrap();
+        assert!(needs::eventually(|| forked.exists()));
+        let ran = finish(process, Instant::now());
         assert_eq!((&ran.ended, ran.stdout.lines().count()), (&Ended::TimedOut, 1));
         assert!(needs::eventually(|| !is_alive(ran.stdout.trim())));
     }

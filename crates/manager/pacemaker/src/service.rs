@@ -491,7 +491,7 @@ mod tests {
             }
             let mut buffer = Vec::new();
             loop {
-                self.ipc.recv(&mut buffer, Some(Duration::from_secs(60))).unwrap();
+                self.ipc.recv(&mut buffer, Some(needs::DEADLINE)).unwrap();
                 if let Some(frame) = self.responses.take(&buffer).unwrap() {
                     return frame;
                 }
@@ -501,7 +501,7 @@ mod tests {
         fn event(&mut self) -> String {
             let mut buffer = Vec::new();
             loop {
-                assert!(self.ipc.event(&mut buffer, Some(Duration::from_secs(60))).unwrap());
+                assert!(self.ipc.event(&mut buffer, Some(needs::DEADLINE)).unwrap());
                 if let Some(frame) = self.events.take(&buffer).unwrap() {
                     return frame.text;
                 }
@@ -602,7 +602,7 @@ mod tests {
             bad.splice(40..42, *b"\xff\xff");
             caller.ipc.send(&[&bad]).unwrap();
             let mut buffer = Vec::new();
-            caller.ipc.recv(&mut buffer, Some(Duration::from_secs(60))).unwrap();
+            caller.ipc.recv(&mut buffer, Some(needs::DEADLINE)).unwrap();
             let answer = caller.responses.take(&buffer).unwrap().unwrap();
             assert!(answer.id == 9 && answer.text.contains("status=\"76\""), "{answer:?}");
         }

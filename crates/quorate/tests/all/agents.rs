@@ -5,7 +5,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 const NOT_RUNNING: i32 = 7;
 
@@ -24,7 +23,7 @@ impl Node {
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
         command.arg0(agent).arg(action).current_dir(&self.0).process_group(0).stderr(Stdio::null());
         command.env("QUORATE_ROOT", &self.0).env("OCF_RESOURCE_INSTANCE", "r");
-        command.env("OCF_RESKEY_CRM_meta_timeout", "60000");
+        command.env("OCF_RESKEY_CRM_meta_timeout", needs::DEADLINE.as_millis().to_string());
         command
             .env("OCF_RESKEY_CRM_meta_interval", if action == "monitor" { "30000" } else { "0" });
         command.envs(params.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)));
@@ -59,16 +58,12 @@ impl Drop for Node {
 }
 
 fn wait_until(what: &str, done: impl Fn() -> bool) {
-    let begun = Instant::now();
-    while !done() {
-        assert!(begun.elapsed() < Duration::from_secs(60), "timeout: {what}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    assert!(needs::eventually(done), "timeout: {what}");
 }
 
 /// A command that hangs with four processes: itself, a child, a daemon, and that daemon's child.
-const FAMILY: &str = "echo $$ >>pids; sleep 100 & echo $! >>pids; \
-                      (setsid sh -c 'echo $$ >>pids; sleep 100 & echo $! >>pids; wait' &); wait";
+const FAMILY: &str = "echo $$ >>pids; sleep 600 & echo $! >>pids; \
+                      (setsid sh -c 'echo $$ >>pids; sleep 600 & echo $! >>pids; wait' &); wait";
 
 #[test]
 fn a_killed_start_is_gone_with_all_descendants_before_the_stop_runs() {
@@ -114,7 +109,7 @@ fn a_check_that_times_out_fails_and_leaves_nothing() {
 fn the_daemon_of_a_successful_start_lives_on() {
     let node = Node::new("daemon");
     // The daemon answers after the start has ended, and keeps the agent's output open till then.
-    let start = "timeout 60 sh -c 'until test -e ask; do sleep 0.1; done; echo alive >answer' &";
+    let start = "timeout 600 sh -c 'until test -e ask; do sleep 0.1; done; echo alive >answer' &";
     assert_eq!(node.run("Script", "start", &[("start", start), ("stop", "true")]), 0);
     fs::write(node.0.join("ask"), "").unwrap();
     wait_until("the daemon answers", || node.read("answer") == "alive\n");

@@ -238,7 +238,7 @@ mod tests {
     fn listener(name: &str) -> (PathBuf, UnixDatagram) {
         let path = tempfile::NamedTempFile::with_prefix(name).unwrap().path().to_owned();
         let listener = UnixDatagram::bind(&path).unwrap();
-        listener.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        listener.set_read_timeout(Some(needs::DEADLINE)).unwrap();
         (path, listener)
     }
 
@@ -264,7 +264,7 @@ mod tests {
             let line = read(&listener);
             assert!(line.ends_with(&format!(": line {nth}.")), "{line}, not {nth}");
         }
-        syslog.flush(Duration::from_secs(20));
+        syslog.flush(needs::DEADLINE);
         send(&syslog, "direct");
         assert!(read(&listener).ends_with(": direct"));
         std::fs::remove_file(path).unwrap();
@@ -294,7 +294,7 @@ mod tests {
     fn lines_are_discarded_without_a_log_daemon() {
         let syslog = Syslog::at("/nonexistent/log");
         send(&syslog, "x");
-        syslog.flush(Duration::from_secs(20));
+        syslog.flush(needs::DEADLINE);
         assert!(lock(&syslog.state).backlog.lines.is_empty());
     }
 }

@@ -142,7 +142,7 @@ mod tests {
     use std::net::TcpListener;
 
     fn finish(mut dial: Dial) -> Result<TcpStream, DialError> {
-        let end = now() + Duration::from_secs(60);
+        let end = now() + needs::DEADLINE;
         loop {
             let lp = Loop::new().unwrap();
             lp.add(&dial, Token(0), dial.interest()).unwrap();

@@ -175,7 +175,7 @@ mod tests {
             ],
             Rules::Ocf,
         );
-        let end = finish(&mut Job::of_plan(plan, Duration::from_secs(5)));
+        let end = finish(&mut Job::of_plan(plan, needs::DEADLINE));
         assert_eq!((end.outcome.rc, end.stdout.as_str()), (7, "written"));
         assert!(!file.exists());
         std::fs::remove_dir_all(file.parent().unwrap().parent().unwrap()).unwrap();
@@ -186,17 +186,17 @@ mod tests {
         let flood = "yes | head -c 1100000; echo login hunter2 >&2; sleep 600; exit 0";
         let plan = Plan::Steps(vec![Step::Run(shell(flood))], Rules::Ocf);
         let mut job = Job::of_plan(plan, Duration::from_secs(3));
-        let details = (0..12_000).find_map(|_| {
-            std::thread::sleep(Duration::from_millis(5));
+        let mut details = Vec::new();
+        let is_waiting = needs::eventually(|| {
             assert!(job.advance().is_none());
-            let stall = job.examine(&["hunter2".to_owned()])?;
-            let has_output = stall.details().contains(&"output: login ******".to_owned());
-            (has_output && stall.summary()?.starts_with("in sleep, waiting"))
-                .then(|| stall.details())
+            let Some(stall) = job.examine(&["hunter2".to_owned()]) else { return false };
+            details = stall.details();
+            details.contains(&"output: login ******".to_owned())
+                && stall.summary().is_some_and(|it| it.starts_with("in sleep, waiting"))
         });
         job.kill(true);
         let reason = finish(&mut job).outcome.reason.unwrap();
-        assert!(!details.unwrap().concat().contains("hunter2"));
+        assert!(is_waiting && !details.concat().contains("hunter2"), "{details:?}");
         let start = "Resource agent did not complete within 3s: in sleep, waiting";
         assert!(reason.starts_with(start), "{reason}");
     }
@@ -204,8 +204,8 @@ mod tests {
     #[test]
     fn a_job_killed_in_any_step_reports_a_timeout() {
         for steps in [
-            vec![Step::Run(shell("sleep 30"))],
-            vec![Step::Prepare(shell("sleep 30")), Step::Run(shell("exit 0"))],
+            vec![Step::Run(shell("sleep 600"))],
+            vec![Step::Prepare(shell("sleep 600")), Step::Run(shell("exit 0"))],
         ] {
             let mut job = Job::of_plan(Plan::Steps(steps, Rules::Ocf), Duration::from_secs(3));
             assert!(job.advance().is_none());

@@ -357,7 +357,7 @@ mod tests {
         port: u16,
         identity: Identity,
     ) -> (Vec<Event>, Result<RemoteExecutor, Failure>) {
-        let end = now() + Duration::from_secs(60);
+        let end = now() + needs::DEADLINE;
         let mut controller = RemoteExecutor::begin_as(identity, "127.0.0.1", port, end).unwrap();
         let mut events = Vec::new();
         while now() < end {
@@ -406,7 +406,7 @@ mod tests {
         );
         assert_eq!(connections.next_deadline(), None);
         drop(controller.unwrap());
-        let end = now() + Duration::from_secs(60);
+        let end = now() + needs::DEADLINE;
         loop {
             let events = connections.handle_ready(now()).unwrap();
             if !events.is_empty() {

@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn all_commands_must_succeed_in_time() {
-        let pass = |lines: [&str; 2]| commands_pass(&lines.map(Into::into), Duration::from_secs(2));
+        let pass = |lines: [&str; 2]| commands_pass(&lines.map(Into::into), needs::DEADLINE);
         assert!(pass(["true", "test a = a"]));
         assert!(!pass(["true", "false"]));
         assert!(!commands_pass(&["sleep 60".into()], Duration::from_millis(50)));

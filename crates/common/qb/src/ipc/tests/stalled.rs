@@ -23,12 +23,26 @@ fn service(transport: Transport) -> (Server, Loop, String) {
     (server, lp, name)
 }
 
-/// Serves until `enough` returns true. Returns the number of requests read.
+fn connect(server: &mut Server, lp: &Loop, name: String, size: u32) -> (Client, ConnId) {
+    let client = std::thread::spawn(move || Client::connect(&name, size).unwrap());
+    let mut connected = None;
+    assert!(eventually(|| {
+        serve(server, lp, |event| {
+            if let ServerEvent::Connect { conn, .. } = event {
+                connected = Some(*conn);
+            }
+            false
+        });
+        connected.is_some()
+    }));
+    (client.join().unwrap(), connected.unwrap())
+}
+
+/// Serves until `enough` returns true, without waiting. Returns the number of requests read.
 fn serve(server: &mut Server, lp: &Loop, mut enough: impl FnMut(&ServerEvent) -> bool) -> usize {
     let (mut events, mut request, mut taken) = (vec![], vec![], 0);
     for _ in 0..200 {
-        let soon = crate::mainloop::now() + Duration::from_millis(10);
-        lp.wait(Some(soon), &mut events).unwrap();
+        lp.wait(Some(crate::mainloop::now()), &mut events).unwrap();
         while let Some(event) = server.next(&mut request) {
             match event {
                 ServerEvent::Connect { conn, .. } => server.accept(conn),
@@ -55,17 +69,7 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
     for (transport, more) in [(Transport::Shm, 0), (Transport::Socket, 0), (Transport::Shm, 30_000)]
     {
         let (mut server, lp, name) = service(transport);
-        let join = std::thread::spawn(move || Client::connect(&name, 12_328).unwrap());
-        let mut connected = None;
-        serve(&mut server, &lp, |event| {
-            connected = match event {
-                ServerEvent::Connect { conn, .. } => Some(*conn),
-                _ => connected,
-            };
-            connected.is_some()
-        });
-        let conn = connected.unwrap();
-        let stalled = join.join().unwrap();
+        let (stalled, conn) = connect(&mut server, &lp, name, 12_328);
         server.extend_queue_limit(conn, more);
         let mut event = wire::response(9, 1, 24);
         event.resize(1000, 0);
@@ -93,41 +97,21 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
 #[test]
 fn unread_responses_pause_a_clients_requests() {
     let (mut server, lp, name) = service(Transport::Shm);
-    let join = std::thread::spawn(move || {
-        let mut client = Client::connect(&name, 60_000).unwrap();
-        let request = message(b"more");
-        let mut sent = 0;
-        // Stay below the roughly 270 unread wakeups that the socket holds, or client and server
-        // would wait for each other.
-        for _ in 0..REQUESTS {
-            sent += usize::from(client.send(&[&request]).is_ok());
-        }
-        (client, sent)
-    });
+    let (mut client, _) = connect(&mut server, &lp, name, 60_000);
+    // Stay below the roughly 270 unread wakeups that the socket holds, or the client would block.
+    let sent = (0..REQUESTS).filter(|_| client.send(&[&message(b"more")]).is_ok()).count();
     let taken = serve(&mut server, &lp, |_| false);
-    let (mut client, sent) = join.join().unwrap();
-    assert!(sent == REQUESTS && taken < 100, "{taken} of {sent} answered");
+    assert!(sent == REQUESTS && (1..100).contains(&taken), "{taken} of {sent} answered");
     // Once the client reads, every request gets its response.
     let reader = std::thread::spawn(move || {
         let mut answer = vec![];
         (0..sent).filter(|_| client.recv(&mut answer, TIMEOUT).is_ok()).count()
     });
     let mut total = taken;
-    for _ in 0..100 {
-        if total == sent {
-            break;
-        }
-        let mut left = sent - total;
-        total += serve(&mut server, &lp, |event| {
-            left -= usize::from(matches!(event, ServerEvent::Request { .. }));
-            left == 0
-        });
-    }
-    let (events, mut request) = (&mut vec![], vec![]);
-    while !reader.is_finished() {
-        lp.wait(Some(crate::mainloop::now() + Duration::from_millis(5)), events).unwrap();
-        while server.next(&mut request).is_some() {}
-    }
+    assert!(eventually(|| {
+        total += serve(&mut server, &lp, |_| false);
+        reader.is_finished()
+    }));
     assert_eq!((total, reader.join().unwrap()), (sent, sent));
 }
 
@@ -136,8 +120,7 @@ fn unread_responses_pause_a_clients_requests() {
 fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
     let (mut events, mut request, mut taken) = (vec![], vec![], 0);
     for _ in 0..20 {
-        let soon = crate::mainloop::now() + Duration::from_millis(10);
-        lp.wait(Some(soon), &mut events).unwrap();
+        lp.wait(Some(crate::mainloop::now()), &mut events).unwrap();
         if events.is_empty() {
             continue;
         }
@@ -159,59 +142,27 @@ fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
 #[test]
 fn an_interrupted_pass_loses_no_requests() {
     let (mut server, lp, name) = service(Transport::Shm);
-    let (sent, has_sent) = std::sync::mpsc::channel();
-    let (go_on, going_on) = std::sync::mpsc::channel();
-    let sender = std::thread::spawn(move || {
-        let mut client = Client::connect(&name, 60_000).unwrap();
-        let request = message(b"more");
-        // Together the batches exceed the 256 requests that one pass reads from a client, but each
-        // one's wakeups fit into the socket.
-        for count in [150, 200] {
-            going_on.recv().unwrap();
-            for _ in 0..count {
-                client.send(&[&request]).unwrap();
-            }
-            sent.send(()).unwrap();
-        }
-        client
-    });
+    let (mut client, _) = connect(&mut server, &lp, name, 60_000);
     let mut taken = 0;
-    for enough in [usize::MAX, 3, usize::MAX] {
+    // Together the batches exceed the 256 requests that one pass reads from a client, but each
+    // one's wakeups fit into the socket.
+    for (count, enough) in [(150, 3), (200, usize::MAX)] {
+        (0..count).for_each(|_| client.send(&[&message(b"more")]).unwrap());
         taken += take(&mut server, &lp, enough);
-        if taken < 350 {
-            go_on.send(()).unwrap();
-            has_sent.recv().unwrap();
-        }
     }
     assert_eq!(taken, 350);
-    drop(sender.join().unwrap());
 }
 
 /// `try_next_recent` must not lose or duplicate requests, or leave the descriptor readable.
 #[test]
 fn recent_clients_can_be_read_without_polling() {
     let (mut server, lp, name) = service(Transport::Shm);
-    let (go_on, going_on) = std::sync::mpsc::channel();
-    let (sent, has_sent) = std::sync::mpsc::channel();
-    let sender = std::thread::spawn(move || {
-        let mut client = Client::connect(&name, 60_000).unwrap();
-        while let Ok(count) = going_on.recv() {
-            for number in 0..count {
-                client.send(&[&message(&[number; 9])]).unwrap();
-            }
-            sent.send(()).unwrap();
-        }
-    });
-    let send = |server: &mut Server, count: u8| {
-        go_on.send(count).unwrap();
-        if count == 1 {
-            assert_eq!(take(server, &lp, usize::MAX), 1);
-        }
-        has_sent.recv().unwrap();
-    };
+    let (mut client, _) = connect(&mut server, &lp, name, 60_000);
+    let mut send = |count: u8| (0..count).for_each(|n| client.send(&[&message(&[n; 9])]).unwrap());
     // The first request marks the client as recently active.
-    send(&mut server, 1);
-    send(&mut server, 5);
+    send(1);
+    assert_eq!(take(&mut server, &lp, usize::MAX), 1);
+    send(5);
     let mut request = Vec::new();
     let mut numbers = Vec::new();
     while server.try_next_recent(&mut request).is_some() {
@@ -225,10 +176,8 @@ fn recent_clients_can_be_read_without_polling() {
     let mut events = Vec::new();
     lp.wait(Some(crate::mainloop::now() + Duration::from_millis(5)), &mut events).unwrap();
     assert!(events.is_empty(), "{events:?}");
-    send(&mut server, 2);
+    send(2);
     assert_eq!(take(&mut server, &lp, usize::MAX), 2);
-    drop(go_on);
-    sender.join().unwrap();
 }
 
 #[test]

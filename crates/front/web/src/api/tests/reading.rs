@@ -1,7 +1,5 @@
 //! Tests the API routes that only read: state, lists, errors, events and the API reference.
 
-use std::time::Duration;
-
 use events::{ActionResult, At, Draft, EventData};
 use futures_util::StreamExt;
 use serde_json::json;
@@ -219,7 +217,7 @@ async fn a_stream_resumes_without_gaps_or_duplicates() {
     cluster.state.live_events().send(LiveEvent::Reset).unwrap();
     let (mut chunks, mut text) = (response.into_body().into_data_stream(), String::new());
     while !text.contains("event: reset") {
-        let chunk = tokio::time::timeout(Duration::from_secs(60), chunks.next()).await;
+        let chunk = tokio::time::timeout(needs::DEADLINE, chunks.next()).await;
         text.push_str(str::from_utf8(&chunk.unwrap().unwrap().unwrap()).unwrap());
     }
     let tasks: Vec<&str> =

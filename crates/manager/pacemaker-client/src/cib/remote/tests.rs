@@ -104,8 +104,7 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
     ]);
     let mut live = Live::connect_to(&target, "crm_test").unwrap();
     live.subscribe().unwrap();
-    let query =
-        |live: &mut Live| live.call(Op::Query, &Request::default(), Duration::from_secs(60));
+    let query = |live: &mut Live| live.call(Op::Query, &Request::default(), needs::DEADLINE);
     assert_eq!(query(&mut live).unwrap_err().rc, cib::ResultCode::ENXIO);
     assert_eq!(query(&mut live).unwrap().unwrap().name(), "a");
     // Buffered events make the descriptor readable.
@@ -113,7 +112,7 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
     assert_eq!(poll(&mut fds, Some(&Timespec { tv_sec: 60, tv_nsec: 0 })), Ok(1));
     let mut n_diffs = 0;
     loop {
-        match live.event(Duration::from_secs(60)) {
+        match live.event(needs::DEADLINE) {
             Ok(Some(Event::Diff { .. })) => n_diffs += 1,
             // An unsolicited reply.
             Ok(Some(Event::Reply { call: 1, .. })) => {}

@@ -72,7 +72,7 @@ fn next(
     node: &mut Node,
     mut answer: impl FnMut(&mut Node, Element),
 ) -> Result<Event, Failure> {
-    let end = now() + Duration::from_secs(60);
+    let end = now() + needs::DEADLINE;
     while now() < end {
         for message in node.turn() {
             answer(node, message);
@@ -91,7 +91,7 @@ fn next(
 /// A controller that has registered with a mock node. Both use `text` as the key.
 fn registered(text: &str) -> (RemoteExecutor, Node) {
     let (mut node, port) = Node::new(text);
-    let limit = now() + Duration::from_secs(60);
+    let limit = now() + needs::DEADLINE;
     let mut controller = RemoteExecutor::begin_as(key(text), "127.0.0.1", port, limit).unwrap();
     assert!(controller.next_deadline().is_some() && !controller.is_registered());
     let event = next(&mut controller, &mut node, |node, hello| {
@@ -177,7 +177,7 @@ fn wrong_key_closed_port_and_lost_connection_differ() {
         return;
     }
     let (mut node, port) = Node::new("one key");
-    let limit = now() + Duration::from_secs(60);
+    let limit = now() + needs::DEADLINE;
     let begin = |text: &str| RemoteExecutor::begin_as(key(text), "127.0.0.1", port, limit);
     let mut controller = begin("another key").unwrap();
     let refused = next(&mut controller, &mut node, |_, _| {});
@@ -205,7 +205,7 @@ fn an_unresponsive_node_times_out() {
     let mut controller = RemoteExecutor::begin_as(key("key"), "127.0.0.1", port, limit).unwrap();
     let outer = Loop::new().unwrap();
     outer.add(controller.fd(), Token(1), Interest::READ).unwrap();
-    let end = now() + Duration::from_secs(60);
+    let end = now() + needs::DEADLINE;
     loop {
         outer.wait(controller.next_deadline(), &mut Vec::new()).unwrap();
         match controller.next(now()) {

@@ -14,7 +14,7 @@ fn pair() -> (TcpStream, TcpStream) {
 
 /// Drives both handshakes until they complete or one fails.
 fn run_handshake(a: &mut Session, b: &mut Session) -> io::Result<()> {
-    let end = Instant::now() + Duration::from_secs(60);
+    let end = Instant::now() + needs::DEADLINE;
     let (mut a_done, mut b_done) = (false, false);
     while !(a_done && b_done) {
         assert!(Instant::now() < end, "the handshake does not end");
@@ -93,7 +93,7 @@ fn a_peer_without_tls_fails_the_handshake() {
     assert_eq!(server.handshake().unwrap_err().kind(), io::ErrorKind::WouldBlock);
     assert!(!server.wants_write());
     io::Write::write_all(&mut client, &[0x55; 400]).unwrap();
-    let end = Instant::now() + Duration::from_secs(60);
+    let end = Instant::now() + needs::DEADLINE;
     loop {
         match server.handshake() {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock && Instant::now() < end => {}
@@ -178,7 +178,7 @@ fn only_the_right_key_is_accepted() {
         run_handshake(&mut client, &mut server).unwrap();
         assert_eq!(client.write(b"hello").unwrap(), 5);
         let mut buffer = [0; 10];
-        let end = Instant::now() + Duration::from_secs(60);
+        let end = Instant::now() + needs::DEADLINE;
         loop {
             match server.read(&mut buffer) {
                 Ok(n) => break assert_eq!(&buffer[..n], b"hello"),
