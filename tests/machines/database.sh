@@ -4,9 +4,9 @@
 
 address=10.0.0.100
 
-# Runs m1's psql outside the machines.
+# Runs m1's psql outside the machines. A writer sets SQL_TIMEOUT, to give up on a server that is gone.
 sql() {
-    chroot "$MACHINES/m1/root" env PGCONNECT_TIMEOUT=2 LC_ALL=C timeout 20 \
+    chroot "$MACHINES/m1/root" env LC_ALL=C timeout "${SQL_TIMEOUT:-$DEADLINE}" \
         "$bin/psql" -h $address -U postgres -Atqc "$1" postgres 2>/dev/null
 }
 
@@ -44,7 +44,7 @@ write_rows() {
     local n=0
     while sleep 0.2; do
         n=$((n + 1))
-        sql "insert into written values ($n)" && echo $n >>"$MACHINES/written"
+        SQL_TIMEOUT=20 PGCONNECT_TIMEOUT=2 sql "insert into written values ($n)" && echo $n >>"$MACHINES/written"
     done
 }
 
