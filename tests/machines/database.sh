@@ -33,7 +33,8 @@ group service db-ip db meta resource-stickiness=1000
 property stonith-enabled=true
 CRM
     must 'the database is configured as a resource' on m1 crm configure load update /root/db.crm
-    must 'the database accepts a write' eventually sql 'create table written (n bigint primary key)'
+    must 'the database answers' eventually sql 'select 1'
+    must '  and accepts a write' sql 'create table written (n bigint primary key)'
     : >"$MACHINES/written"
     write_rows &
     writer=$!

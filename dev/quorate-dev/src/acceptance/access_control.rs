@@ -48,7 +48,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     runner.step("test users are created", 1, ACCOUNTS).check();
     runner.lab.start(1, &["quorate-ais", "--foreground"], "/var/log/ais.out")?;
-    runner.step("quorate-ais accepts requests", 1, "quorate kv put marker 0").eventually().check();
+    runner.step("quorate-ais has quorum", 1, "quorate kv list --fresh").eventually().check();
+    runner.step("quorate-ais accepts requests", 1, "quorate kv put marker 0").check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
             "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \
@@ -152,14 +153,12 @@ fn roles(runner: &mut Runner) {
             .has(&[&format!("status {status}.")])
             .check();
     }
+    let set = as_user("helper", "attrd_updater -n marker-of-helper -U 1");
+    let line = format!("{set} && attrd_updater -n marker-of-root -U 1");
+    runner.step("two users set attributes", 1, &line).check();
+    let line = "cibadmin -Q -o status | grep -o 'name=\"marker-of-[a-z]*'";
     runner
-        .step("an attribute that the role does not allow stays out of the CIB", 1, &{
-            let set = as_user("helper", "attrd_updater -n marker-of-helper -U 1");
-            format!(
-                "{set} && attrd_updater -n marker-of-root -U 1; \
-             cibadmin -Q -o status | grep -o 'name=\"marker-of-[a-z]*'"
-            )
-        })
+        .step("  the one that the role does not allow stays out of the CIB", 1, line)
         .has(&["marker-of-root"])
         .lacks(&["marker-of-helper"])
         .eventually()
@@ -237,12 +236,13 @@ fn signals(runner: &mut Runner) {
 
 /// Newlines and terminal control characters are escaped in the log.
 fn log_escaping(runner: &mut Runner) {
+    let line = r#"attrd_updater -n colour -U "$(printf '\033[31mred\nforged line')""#;
+    runner.step("an attribute gets control characters", 1, line).check();
     runner
         .step(
             "control characters are escaped in the log",
             1,
-            "attrd_updater -n colour -U \"$(printf '\\033[31mred\\nforged line')\"; \
-         cd /var/log/pacemaker; echo raw: $(grep -c \"$(printf '\\033')\" pacemaker.log).; \
+            "cd /var/log/pacemaker; echo raw: $(grep -c \"$(printf '\\033')\" pacemaker.log).; \
          echo forged: $(grep -c '^forged' pacemaker.log).; grep colour pacemaker.log",
         )
         .any_status()

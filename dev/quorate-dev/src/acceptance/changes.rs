@@ -134,7 +134,7 @@ fn show_load_round_trip(runner: &mut Runner) {
 fn running_resources(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
-    runner.step("a resource for an IP address is started", 1, line).eventually().check();
+    runner.step("a resource for an IP address is started", 1, line).check();
     let Some(active_host) = runner.host_of(1, "vip") else {
         return Err(io::Error::other("no host is running the resource vip"));
     };
@@ -186,7 +186,6 @@ fn running_resources(runner: &mut Runner) -> io::Result<()> {
         .step("a forced deletion stops the resource first, and commits nothing else", 1, line)
         .has(&["stopping vip first"])
         .lacks(&["batch-limit=31"])
-        .eventually()
         .check();
     runner
         .step("  its address is removed", active_host, LIST_ADDRESSES)
@@ -204,7 +203,6 @@ fn undo(runner: &mut Runner) {
         .step("undo reverts the given change", 1, line)
         .has(&["Change * is taken back:", "cli-ban-a-on-pacemaker0"])
         .lacks(&["\tbatch-limit=23"])
-        .eventually()
         .check();
     let line = "crm node standby pacemaker03 && \
                 OCF_RESOURCE_INSTANCE=db crm_attribute -N pacemaker03 -n db-data -v LATEST && \
@@ -213,7 +211,6 @@ fn undo(runner: &mut Runner) {
         .step("  undo skips changes made by agents", 1, line)
         .has(&["crm_attribute@db by root", "db-data=LATEST"])
         .lacks(&["\tstandby=on"])
-        .eventually()
         .check();
     let line = "crm node standby reboot && crm_attribute -N pacemaker01 -n standby -l reboot -G -q && \
                 crm node online";

@@ -136,10 +136,6 @@ fn await_links(runner: &mut Runner) {
     }
 }
 
-fn start_member_service(runner: &Runner, n: usize) -> io::Result<()> {
-    runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")
-}
-
 /// Starts three engines with two links, a token timeout of 3000 ms and an explicit `consensus`.
 fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
@@ -159,19 +155,18 @@ fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
         .has(&["stats.srp.orf_token_rx"])
         .lacks(&["stats.quorate"])
         .check();
-    (1..=2).try_for_each(|n| start_member_service(runner, n))?;
+    (1..=2).try_for_each(|n| runner.start_member(n))?;
     runner
         .step("--apply needs quorate-member on all nodes", 1, "quorate doctor --apply --token 1000")
         .fails()
         .has(&["no reply from quorate-member on pacemaker03", "`token: 1000`"])
-        .eventually()
         .check();
-    start_member_service(runner, 3)?;
+    runner.start_member(3)?;
+    runner.step("the measurements are reset", 1, "corosync-cmapctl -C all").check();
     runner
         .step("--apply changes nothing without measurements", 1, "quorate doctor --apply")
         .fails()
         .has(&["the timeout was not changed: too few measurements"])
-        .eventually()
         .check();
     Ok(())
 }
@@ -266,13 +261,12 @@ fn with_debian_engine(runner: &mut Runner) -> io::Result<()> {
     knet::power_on(runner, 3, &knet::KEY)?;
     runner.lab.start_engine(3)?;
     await_members(runner, 3);
-    start_member_service(runner, 3)?;
+    runner.start_member(3)?;
     let line = "! quorate doctor --apply --token 2000 && grep token: /etc/corosync/corosync.conf";
     runner
         .step("with Debian's engine in the ring, --apply lists the manual steps", 1, line)
         .has(&["the engine on pacemaker03 is Corosync's", "set `token: 2000`*cfgtool -R"])
         .has(&["  token: 3200"])
-        .eventually()
         .check();
     runner.lab.power_off(3)?;
     runner.lab.set_tree(3, &ours, true);

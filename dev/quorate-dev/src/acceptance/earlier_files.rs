@@ -60,7 +60,7 @@ fn pair_with_witness(runner: &mut Runner) -> io::Result<()> {
             .has(&["Online:"])
             .eventually()
             .check();
-        runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
+        runner.start_member(n)?;
         runner.lab.start(n, &["quorate-ais"], "/var/log/ais.log")?;
     }
     runner

@@ -226,7 +226,6 @@ fn units(runner: &mut Runner) -> io::Result<()> {
             "crm resource stop u && crm_resource --wait; crm_mon -1 -r",
         )
         .has(&["u*Stopped (disabled)"])
-        .eventually()
         .check();
     runner.step("  its process is gone", host, find_process).fails().check();
     runner
@@ -242,7 +241,6 @@ fn units(runner: &mut Runner) -> io::Result<()> {
         1,
         "crm_resource --cleanup -r u; crm_resource --wait; crm configure delete u && crm_resource --wait",
     )
-    .eventually()
     .check();
     Ok(())
 }
@@ -289,7 +287,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     let line = "crm_resource --wait; crm_attribute -n stonith-enabled -v true; crm_resource --wait";
-    runner.step("fencing is enabled without a device", other, line).eventually().check();
+    runner.step("fencing is enabled without a device", other, line).check();
     let isolated = runner.host_of(1, "d").unwrap_or(1);
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;

@@ -100,12 +100,9 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         "  d has left the first node",
         moved.map(|_| ()).ok_or_else(|| "d did not run on another node".into()),
     );
+    runner.step("d is cleaned up", 1, "crm resource cleanup d").check();
     runner
-        .step(
-            "cleanup clears the failures",
-            1,
-            "crm resource cleanup d && crm_resource --wait; crm_mon -1 -f",
-        )
+        .step("cleanup clears the failures", 1, "crm_resource --wait; crm_mon -1 -f")
         .lacks(&["fail-count", "Failed Resource Actions"])
         .eventually()
         .check();
@@ -144,7 +141,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .eventually()
         .check();
-    runner.step("healed: the cluster settles", other, "crm_resource --wait").eventually().check();
+    runner.step("healed: the cluster settles", other, "crm_resource --wait").check();
     let copies = (1..=3)
         .filter(|n| {
             runner.lab.sh(*n, &format!("test -n \"{STATE}\"")).is_ok_and(|output| output.is_ok())
@@ -180,7 +177,7 @@ fn engine(runner: &mut Runner, host: usize) -> io::Result<()> {
         .lacks(&["pending"])
         .eventually()
         .check();
-    runner.step("  the cluster settles", host, "crm_resource --wait").eventually().check();
+    runner.step("  the cluster settles", host, "crm_resource --wait").check();
     Ok(())
 }
 
@@ -218,7 +215,7 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
             .lacks(&["pending"])
             .eventually()
             .check();
-        runner.step("  the cluster settles", host, "crm_resource --wait").eventually().check();
+        runner.step("  the cluster settles", host, "crm_resource --wait").check();
         let now = runner.lab.sh(host, &stamp)?.text;
         let same = if now == before {
             Ok(())

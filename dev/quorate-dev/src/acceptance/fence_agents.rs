@@ -46,14 +46,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 fn stand_alone(runner: &mut Runner) -> io::Result<()> {
     runner.power_on(2)?;
     runner.lab.start(2, &["/usr/lib/pacemaker/pacemaker-fenced", "-s"], "/var/log/fenced.out")?;
+    runner.step("a stand-alone fencer answers", 2, "stonith_admin -L").eventually().check();
     let line = "stonith_admin -R dummy -a fence_dummy -o pcmk_host_list=other \
                 -o status_file=/tmp/power && printf on >/tmp/power && \
                 stonith_admin --fence other && cat /tmp/power";
-    runner
-        .step("a stand-alone fencer works without Corosync", 2, line)
-        .has(&["off"])
-        .eventually()
-        .check();
+    runner.step("a stand-alone fencer works without Corosync", 2, line).has(&["off"]).check();
     Ok(())
 }
 
@@ -181,7 +178,6 @@ fn slow_controller(runner: &mut Runner) -> io::Result<()> {
         .step("  run by hand, it times out while the host is on", 3, &by_hand("off"))
         .has(&["Timed out waiting to power OFF"])
         .fails()
-        .eventually()
         .check();
     let line = format!(
         "rm /run/lab/bmc/pacemaker02.* && crm configure primitive bmc stonith:fence_ipmilan \

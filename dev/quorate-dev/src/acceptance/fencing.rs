@@ -76,7 +76,7 @@ fn dc_fences_itself(runner: &mut Runner) -> io::Result<usize> {
         .lacks(&["UNCLEAN"])
         .eventually()
         .check();
-    runner.step("  the cluster settles", other, "crm_resource --wait").eventually().check();
+    runner.step("  the cluster settles", other, "crm_resource --wait").check();
     let switched = format!("reboot {} by", name(dc));
     let log = runner
         .step("  the log of the fence agents is read", other, "cat /run/lab/fence.log")

@@ -178,10 +178,7 @@ fn configure(runner: &mut Runner) {
 
 fn check_web_site(runner: &mut Runner) {
     // WebSite may have started elsewhere before its colocation was committed.
-    runner
-        .step("the cluster applies the constraints", 1, "crm_resource --wait")
-        .eventually()
-        .check();
+    runner.step("the cluster applies the constraints", 1, "crm_resource --wait").check();
     runner
         .step("ClusterIP and WebSite run", 1, "crm_mon -1")
         .has(&[
@@ -277,7 +274,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .eventually()
         .check();
-    runner.step("the cluster settles", other, "crm_resource --wait").eventually().check();
+    runner.step("the cluster settles", other, "crm_resource --wait").check();
     let now = runner.host_of(other, "WebSite");
     let stayed = if now.is_some() && now == place {
         Ok(())

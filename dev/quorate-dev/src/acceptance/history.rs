@@ -38,7 +38,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
                 printf 'primitive web ocf:pacemaker:Dummy op monitor interval=2s\\n\
                 primitive mail ocf:pacemaker:Dummy op monitor interval=2s\\ngroup shop web mail\\n' | \
                 crm configure && crm_resource --wait";
-    runner.step("a group of two services is started", 1, line).eventually().check();
+    runner.step("a group of two services is started", 1, line).check();
     let Some(victim) = runner.host_of(1, "web") else {
         return Err(io::Error::other("no host is running the resource web"));
     };

@@ -21,7 +21,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         step.eventually().check();
         let members = runner.step("  in one ring", n, "corosync-quorumtool -s");
         members.has(&["Nodes:*3"]).eventually().check();
-        runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
+        runner.start_member(n)?;
     }
     let ring = must(&runner.lab, 3, RING)?;
     let link = |words: &str| format!("crm corosync link {words}");
@@ -29,11 +29,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let add =
         format!("add {first}=192.168.100.10 {}=192.168.100.11 {last}=192.168.100.12", name(2));
 
-    runner
-        .step("link 0 is removed", 1, &link("remove 0"))
-        .has(&["was removed"])
-        .eventually()
-        .check();
+    runner.step("link 0 is removed", 1, &link("remove 0")).has(&["was removed"]).check();
     runner
         .step("  on all nodes", 3, "corosync-cfgtool -s")
         .lacks(&["LINK ID 0"])

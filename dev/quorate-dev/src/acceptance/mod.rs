@@ -44,7 +44,7 @@ mod pages;
 mod planned;
 mod pload;
 mod progress;
-pub(crate) mod remote;
+mod remote;
 mod remote_admin;
 mod report;
 mod resources;
@@ -58,7 +58,7 @@ mod text;
 mod timeline;
 mod update;
 mod versions;
-mod wait;
+pub(crate) mod wait;
 mod web;
 mod witness;
 
@@ -396,6 +396,20 @@ impl Runner {
         if self.uses_knet { n as u32 } else { self.lab.host(n).node_id() }
     }
 
+    /// Starts `quorate-member`, and waits until it receives requests.
+    pub(crate) fn start_member(&mut self, n: usize) -> io::Result<()> {
+        self.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
+        let line = r"corosync-cpgtool | sed -n '/^quorate-setup/,/^\S/p'";
+        let step = self.step("  quorate-member joins its group", n, line);
+        step.has(&[&lab::address(n).to_string()]).eventually().check();
+        Ok(())
+    }
+
+    /// Waits until a TCP port of a host is open.
+    pub(crate) fn await_port(&mut self, program: &str, n: usize, port: u16) {
+        self.step(&format!("  {program} listens"), n, &wait::listens(port)).eventually().check();
+    }
+
     /// Powers on every host that is off and starts its daemons. Then waits for three online nodes.
     pub(crate) fn start_all(&mut self) -> io::Result<()> {
         for n in 1..=3 {
@@ -425,7 +439,8 @@ impl Step<'_> {
         self
     }
 
-    /// Repeats the command until its result is the expected one.
+    /// Repeats the command until its result is the expected one. It must only read: a repeated
+    /// change would hide its first failure.
     pub(crate) fn eventually(mut self) -> Self {
         self.deadline = self.runner.deadline;
         self

@@ -163,13 +163,12 @@ fn add_alerts(runner: &mut Runner) {
          quorate alert add mail ops@example.com --via {host}:2525 --tls none --level act,watch"
     );
     runner.step("two alerts are added", 1, &line).has(&["Signing key, for the receiver: "]).check();
-    wait(
-        runner,
-        "both alerts deliver a test message",
-        1,
-        "quorate alert test",
-        &["mail: delivered"],
-    );
+    // The receivers open this port last.
+    runner.await_port("the webhook", 1, 8080);
+    runner
+        .step("both alerts deliver a test message", 1, "quorate alert test")
+        .has(&["mail: delivered"])
+        .check();
     let line = format!("quorate alert add webhook http://{host}:8080/busy");
     runner.step("a third alert gets an unused name", 1, &line).has(&["alert webhook-2"]).check();
     let line = format!(

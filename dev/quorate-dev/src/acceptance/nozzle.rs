@@ -71,7 +71,9 @@ fn transfer(runner: &mut Runner, name: &str, from: usize, to: usize) {
          timeout {DEADLINE} quorate-dev lab-ssh 192.168.50.{to} 'hostname; md5sum' < /tmp/sent > /tmp/said && \
          grep -F \"$(cat /tmp/sum)\" /tmp/said && cat /tmp/said"
     );
-    runner.step(name, from, &line).has(&[&lab::name(to)]).eventually().check();
+    let reach = format!("quorate-dev lab-ssh 192.168.50.{to} true </dev/null");
+    runner.step("  the other host answers", from, &reach).eventually().check();
+    runner.step(name, from, &line).has(&[&lab::name(to)]).check();
 }
 
 /// Reloads host 1 with `conf`, and checks that the output of `command` has the patterns `has`.
@@ -84,11 +86,8 @@ fn reload(
 ) -> io::Result<()> {
     fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
     // A link failure can make the ring re-form. Meanwhile the engine rejects a reload.
-    runner
-        .step("the configuration is reloaded", 1, "corosync-cfgtool -R")
-        .has(&["Done"])
-        .eventually()
-        .check();
+    runner.step("  the ring delivers messages", 1, "quorate cpg-load -n 1 -d 1 -r 1").check();
+    runner.step("the configuration is reloaded", 1, "corosync-cfgtool -R").has(&["Done"]).check();
     runner.step(name, 1, command).has(has).any_status().eventually().check();
     Ok(())
 }

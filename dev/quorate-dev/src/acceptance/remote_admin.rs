@@ -147,7 +147,6 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
     runner
         .step("  a client changes an option and reads the status", CLIENT, &line)
         .has(&[&format!("*value={port}"), "*Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .eventually()
         .check();
     runner
         .step("  the change reaches the other nodes", 2, "crm_attribute -n x -G")
@@ -165,7 +164,6 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         .step("  a valid document is accepted and an invalid one rejected", CLIENT, &line)
         .fails()
         .has(&["*Update does not conform to the configured schema"])
-        .eventually()
         .check();
     for (who, user, password) in [
         ("a wrong password", "hacluster", "wrong"),
@@ -203,7 +201,6 @@ fn acls(runner: &mut Runner) {
             .step(&format!("  ann may not run crm_attribute {words}"), CLIENT, &line)
             .fails()
             .has(&["*Permission denied*"])
-            .eventually()
             .check();
     }
     runner.step("  nothing changed", 1, "crm_attribute -n x -G").has(&["*value=4000"]).check();

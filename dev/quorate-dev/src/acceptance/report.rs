@@ -50,7 +50,7 @@ fn secrets(runner: &mut Runner) {
     // The agent records its parameters.
     let line = "crm configure primitive keen ocf:pacemaker:Dummy params passwd=plain-to-see \
                 envfile=/run/lab/keen meta target-role=Stopped && crm_resource --wait";
-    runner.step("a resource with a password is configured", 1, line).eventually().check();
+    runner.step("a resource with a password is configured", 1, line).check();
     let line = format!(
         "{PATH} cibsecret delete keen passwd && {PATH} cibsecret set keen passwd {IN_FILE}"
     );
@@ -76,7 +76,7 @@ fn secrets(runner: &mut Runner) {
     }
     let line = "crm_resource -r keen --meta -p target-role -v Started && \
                 crm_resource --move -r keen -N pacemaker03 --force && crm_resource --wait";
-    runner.step("the resource is started on another node", 1, line).eventually().check();
+    runner.step("the resource is started on another node", 1, line).check();
     let line = format!("grep -x OCF_RESKEY_passwd={IN_FILE} /run/lab/keen");
     runner.step("  its agent receives the exact secret", 3, &line).eventually().check();
     for (name, commands) in [
@@ -105,7 +105,7 @@ fn logs(runner: &mut Runner) {
         "crm configure primitive plain ocf:pacemaker:Dummy params passwd={OLD} && \
          crm_resource -r plain -p passwd -v {IN_CIB} && crm_resource --wait"
     );
-    runner.step("the CIB has a current and a former password", 1, &line).eventually().check();
+    runner.step("the CIB has a current and a former password", 1, &line).check();
     for n in 1..=3 {
         let line = format!(
             "now=$(date '+%b %e %T') && cd /var/log && \

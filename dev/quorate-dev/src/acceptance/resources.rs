@@ -88,10 +88,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["deprecated", "resource-stickiness=50"])
         .check();
-    runner
-        .step("node standby", 1, "crm node standby pacemaker02 && crm_resource --wait")
-        .eventually()
-        .check();
+    runner.step("node standby", 1, "crm node standby pacemaker02 && crm_resource --wait").check();
     runner
         .step("the resources leave the node in standby", 1, "crm_mon -1")
         .has(&["pacemaker02*standby", "webip*Started pacemaker0"])
@@ -101,7 +98,6 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("node online", 1, "crm node online pacemaker02 && crm_resource --wait; crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
-        .eventually()
         .check();
     runner
         .step("crm status", 1, "crm status")
@@ -125,7 +121,6 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("deleting a stopped resource also deletes its \
                  constraints", 1, "crm resource stop b && crm_resource --wait && crm configure delete b && crm configure show")
         .lacks(&["b_with_a inf", "a_before_b Mandatory"])
-        .eventually()
         .check();
     runner.step("resource stop, start, restart, status", 1, "crm resource stop a && crm_resource --wait && crm resource status a; crm resource start a && crm_resource --wait && crm resource restart a && crm resource status a")
         .has(&["resource a is NOT running", "resource a is running on: pacemaker0"])
@@ -176,21 +171,24 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let line = "crm_attribute -N pacemaker01 -n rack -v 7 && crm_attribute -N pacemaker01 -n rack \
                 -G -q && crm_attribute -N pacemaker01 -n rack -D";
     runner.step("a permanent attribute is set, read and deleted", 1, line).has(&["7"]).check();
+    runner.step("a transient attribute is set", 1, "attrd_updater -n lab-a -U 5").check();
     runner
-        .step(
-            "a transient attribute is set and read",
-            1,
-            "attrd_updater -n lab-a -U 5 && attrd_updater -n lab-a -Q -A",
-        )
+        .step("  and read", 1, "attrd_updater -n lab-a -Q -A")
         .has(&["name=\"lab-a\"*value=\"5\""])
         .eventually()
         .check();
-    let line = "export OCF_RESKEY_CRM_meta_on_node=pacemaker02; \
-                attrd_updater -n lab-b -U 6 && attrd_updater -n lab-b -Q && \
-                attrd_updater -n lab-c -N localhost -U 7 && attrd_updater -n lab-c -Q -A && \
-                export OCF_RESKEY_CRM_meta_container_attribute_target=host \
-                OCF_RESKEY_CRM_meta_physical_host=pacemaker03 && \
-                attrd_updater -n lab-d -U 8 && attrd_updater -n lab-d -Q";
+    let as_agent = |[b, c, d]: [&str; 3]| {
+        format!(
+            "export OCF_RESKEY_CRM_meta_on_node=pacemaker02; \
+             attrd_updater -n lab-b {b} && attrd_updater -n lab-c {c} && \
+             export OCF_RESKEY_CRM_meta_container_attribute_target=host \
+             OCF_RESKEY_CRM_meta_physical_host=pacemaker03 && attrd_updater -n lab-d {d}"
+        )
+    };
+    runner
+        .step("an agent sets attributes", 1, &as_agent(["-U 6", "-N localhost -U 7", "-U 8"]))
+        .check();
+    let line = &as_agent(["-Q", "-Q -A", "-Q"]);
     runner
         .step("an agent's environment selects the node of an attribute", 1, line)
         .has(&[

@@ -21,10 +21,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     members(runner, "three nodes form a clear ring", 1);
     let ring = "corosync-quorumtool -s | grep 'Ring ID'";
     let before = output(runner, 1, ring)?;
-    let start = |runner: &Runner, n| {
-        runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")
-    };
-    (1..=2).try_for_each(|n| start(runner, n))?;
+    (1..=2).try_for_each(|n| runner.start_member(n))?;
     runner
         .step("without a key, no request is sent", 1, ROTATE)
         .fails()
@@ -42,11 +39,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["quorate-member is not running on *pacemaker03"])
         .check();
-    start(runner, 3)?;
+    runner.start_member(3)?;
     runner
         .step("the ring becomes encrypted", 1, ROTATE)
         .has(&["API tokens", "will use aes256", "the ring is encrypted with it"])
-        .eventually()
         .check();
     let first = same_key(runner)?;
     output(runner, 3, &format!("cp {KEY} /run/lab/old-key"))?;

@@ -139,13 +139,11 @@ fn way_out(runner: &mut Runner) -> io::Result<()> {
         // The hosts inherit this machine's units, and the doctor expects an enabled sbd to start.
         runner.lab.sh(n, "rm -f /etc/systemd/system/*/sbd.service")?;
         runner.step("  Pacemaker exits", n, "cibadmin --query").fails().eventually().check();
+        let advice = runner.step("  the doctor names a repair", n, "quorate doctor --json");
+        advice.has(&["CIB_file="]).any_status().eventually().check();
         let line =
             "quorate doctor --json | grep -o 'CIB_file=[^`]*' | head -1 | tr -d '\\\\' | sh -x";
-        runner
-            .step("  the doctor's command runs", n, line)
-            .has(&["*cibadmin*"])
-            .eventually()
-            .check();
+        runner.step("  the doctor's command runs", n, line).has(&["*cibadmin*"]).check();
     }
     for n in 1..=3 {
         runner.lab.power_off(n)?;

@@ -140,7 +140,8 @@ fn joining(runner: &mut Runner) -> io::Result<()> {
         &["enable --now", "status 102"],
     );
     (1..=2).try_for_each(|n| start_daemon(runner, n))?;
-    eventually(runner, "two quorate-ais daemons store 3 MB", 1, "/run/lab/ckpt write", &["passed"]);
+    eventually(runner, "the stores are ready", 1, "quorate kv list --fresh", &[]);
+    expect(runner, "two quorate-ais daemons store 3 MB", 1, "/run/lab/ckpt write", &["passed"]);
     spawn(runner, 1, "members", "/run/lab/clm track")?;
     prints(runner, "  both are members", 1, "members", &["pacemaker02 192.168.100.11"]);
     start_daemon(runner, 3)?;
@@ -174,7 +175,8 @@ fn commands(runner: &mut Runner) -> io::Result<()> {
     let line = "quorate events --channel news --publish hello --retain 1h";
     expect(runner, "an event is published", 1, line, &[]);
     spawn(runner, 2, "server", "/run/lab/msg serve")?;
-    eventually(runner, "a request to another node is answered", 1, "/run/lab/msg ask", &["pong"]);
+    prints(runner, "a server opens its queue", 2, "server", &["serving"]);
+    expect(runner, "a request to another node is answered", 1, "/run/lab/msg ask", &["pong"]);
 
     // Without mutual exclusion, increments would be lost.
     let add = "quorate lock counter sh -c 'quorate kv put n $(($(quorate kv get n) + 1))'";
@@ -462,7 +464,7 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive power stonith:fence_lab_switch params \
                 pcmk_host_list='pacemaker01 pacemaker02 pacemaker03' && \
                 crm_attribute -n stonith-enabled -v true && crm_resource --wait";
-    eventually(runner, "fencing is enabled", 1, line, &[]);
+    expect(runner, "fencing is enabled", 1, line, &[]);
     hold(runner, 2, "fenced")?;
     runner.lab.power_off(2)?;
     prints(
@@ -491,7 +493,8 @@ fn power_cut(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "  the lock is released after fencing", 3, "quorate lock fenced true", &[]);
     expect(runner, "  the data remains", 1, "/run/lab/ckpt read", &["passed"]);
     spawn(runner, 1, "server", "/run/lab/msg serve")?;
-    eventually(
+    prints(runner, "  a server starts", 1, "server", &["serving"]);
+    expect(
         runner,
         "  another node takes over the lost node's message queue",
         3,

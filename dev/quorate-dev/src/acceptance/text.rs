@@ -148,7 +148,6 @@ fn agents(runner: &mut Runner) {
     .check();
     runner
         .step("the cluster keeps working", 1, &format!("crm_resource --wait --timeout={DEADLINE}"))
-        .eventually()
         .check();
     runner
         .step(

@@ -229,7 +229,7 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
     );
     runner.step("the journal's disk is full", n, &line).check();
     let stop = "crm resource stop web && crm_resource --wait";
-    runner.step("  the cluster works", other, stop).eventually().check();
+    runner.step("  the cluster works", other, stop).check();
     let log = "grep 'journal of events' /var/log/pacemaker/pacemaker.log";
     runner
         .step("  the log reports the full disk", n, log)

@@ -14,6 +14,11 @@ pub(super) fn checks_time_limits() -> bool {
     std::env::var_os("QUORATE_TIME_LIMITS").is_some_and(|value| value == "1")
 }
 
+/// A command that succeeds if a TCP port is in the state LISTEN. Not every test system has `ss`.
+pub(crate) fn listens(port: u16) -> String {
+    format!("grep -qs ':{port:04X} .* 0A ' /proc/net/tcp /proc/net/tcp6")
+}
+
 /// Polls `done` until it is true. Returns the elapsed time, or `None` at the [`DEADLINE`].
 pub(super) fn wait_for(mut done: impl FnMut() -> bool) -> Option<Duration> {
     let begun = Instant::now();

@@ -53,7 +53,7 @@ fn start_members(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=2 {
         votes(runner, "two nodes form a ring", n, &["Quorate:*Yes", "Nodes:*2"]);
         must(&runner.lab, n, "umask 277 && seq 100 >/etc/corosync/authkey")?;
-        runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")?;
+        runner.start_member(n)?;
     }
     Ok(())
 }
@@ -85,10 +85,11 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
     boot(runner, &daemon)?;
     (1..=2).try_for_each(|n| runner.lab.start_cluster(n))?;
     start_members(runner)?;
+    runner.await_port("the witness", WITNESS, 5403);
     let add = format!("quorate cluster add-witness {}", address(WITNESS));
     let printed =
         runner.step("the witness prints the next command", WITNESS, "quorate witness code");
-    let printed = printed.has(&[&add]).eventually().check();
+    let printed = printed.has(&[&add]).check();
     let line = printed.lines().find(|line| line.contains(&add)).unwrap_or_default();
     let configure = format!(
         "crm configure property stonith-enabled=false && crm configure rsc_defaults resource-stickiness=100 && \
@@ -163,12 +164,13 @@ fn mixed(runner: &mut Runner, which: &str, witness: &[&str]) -> io::Result<()> {
     boot(runner, witness)?;
     (1..=2).try_for_each(|n| runner.lab.start_engine(n))?;
     start_members(runner)?;
+    runner.await_port("the witness", WITNESS, 5403);
     let add = format!(
         "crm cluster init qdevice -y --qnetd-hostname {} --qdevice-tls off --qdevice-heuristics-mode off \
          --qdevice-tie-breaker highest",
         address(WITNESS)
     );
-    runner.step(&format!("{which} is added without TLS"), 1, &add).eventually().check();
+    runner.step(&format!("{which} is added without TLS"), 1, &add).check();
     runner
         .step("  it stays while the CIB is unknown", 1, "quorate cluster remove-witness")
         .fails()

@@ -8,8 +8,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use super::super::{Runner, mixed};
-use super::{LISTENS, debian, install_key, two_nodes};
-use crate::acceptance::wait::DEADLINE;
+use super::{debian, install_key, two_nodes};
+use crate::acceptance::wait::{DEADLINE, listens};
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
@@ -42,7 +42,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     let programs = runner.lab.shared().join("bin");
     fs_err::create_dir_all(&programs)?;
     fs_err::write(programs.join("stand-in"), include_str!("../../../agents/podman"))?;
-    fs_err::write(programs.join("podman"), PODMAN.replace("LISTENS", LISTENS))?;
+    fs_err::write(programs.join("podman"), PODMAN.replace("LISTENS", &listens(3121)))?;
     for program in ["podman", "stand-in"] {
         fs_err::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
     }

@@ -16,10 +16,6 @@ use super::{MODERN_CONF, Runner};
 /// The host outside of the cluster.
 pub(super) const REMOTE_HOST: usize = 3;
 
-/// Succeeds if the remote daemon listens: port 3121 in the state LISTEN. Not every test system has
-/// `ss`.
-pub(crate) const LISTENS: &str = "grep -qs ':0C31 .* 0A ' /proc/net/tcp /proc/net/tcp6";
-
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
@@ -56,6 +52,6 @@ fn install_key(runner: &Runner, n: usize, key: &str) -> io::Result<()> {
 /// than the connection's start may.
 pub(super) fn start_remoted(runner: &mut Runner, command: &[&str]) -> io::Result<()> {
     runner.lab.start(REMOTE_HOST, command, "/var/log/pacemaker-remoted.out")?;
-    runner.step("  the remote daemon listens", REMOTE_HOST, LISTENS).eventually().check();
+    runner.await_port("the remote daemon", REMOTE_HOST, 3121);
     Ok(())
 }

@@ -80,29 +80,20 @@ fn joins(runner: &mut Runner) {
 
 /// Tests the tools that users and agents run on a remote node.
 fn tools(runner: &mut Runner) {
+    let line = "attrd_updater -n mood -U good && crm_attribute -N far -n rack -v 7 && \
+                crm_resource -r svc -m -p priority -v 3";
+    runner.step("tools on the remote node make changes", REMOTE_HOST, line).check();
     for (name, line, has) in [
         ("crm_node prints the node's name", "crm_node -n", "far"),
         ("crm_mon shows the status", "crm_mon -1", RUNS),
         ("crm shows the status", "crm status", RUNS),
         ("crm_resource locates a resource", "crm_resource -W -r svc", "is running on: far"),
         ("cibadmin reads the configuration", "cibadmin -Q -o resources", "id=\"svc\""),
-        (
-            "a transient attribute is set",
-            "attrd_updater -n mood -U good && attrd_updater -n mood -Q",
-            "host=\"far\" value=\"good\"",
-        ),
-        (
-            "a permanent attribute is set",
-            "crm_attribute -N far -n rack -v 7 && crm_attribute -N far -n rack -G",
-            "value=7",
-        ),
+        ("a transient attribute is set", "attrd_updater -n mood -Q", "host=\"far\" value=\"good\""),
+        ("a permanent attribute is set", "crm_attribute -N far -n rack -G", "value=7"),
         ("crmadmin names the DC", "crmadmin -D", "pacemaker0"),
         ("stonith_admin reaches the fencer", "stonith_admin -L", "0 fence devices found"),
-        (
-            "crm_resource changes the configuration",
-            "crm_resource -r svc -m -p priority -v 3 && crm_resource -r svc -m -g priority",
-            "3",
-        ),
+        ("crm_resource changes the configuration", "crm_resource -r svc -m -g priority", "3"),
     ] {
         runner
             .step(&format!("on the remote node: {name}"), REMOTE_HOST, line)

@@ -209,7 +209,7 @@ impl Cluster<'_> {
     fn configure(&mut self, n: usize) -> io::Result<()> {
         fs::write(self.runner.lab.shared().join("configuration.xml"), document::CONFIGURATION)?;
         let line = "cibadmin --modify --scope configuration --xml-file /run/lab/configuration.xml";
-        self.runner.step("resources are configured", n, line).eventually().check();
+        self.runner.step("resources are configured", n, line).check();
         self.runner
             .step("  the resources run", n, "crm_mon -1")
             .has(&["power*Started", "quote*Started", "* Started: [ pacemaker01 pacemaker02*"])

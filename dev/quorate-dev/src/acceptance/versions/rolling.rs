@@ -72,12 +72,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     }
     cluster.nothing_fenced();
     let line = "cibadmin --upgrade --force && cibadmin --query | head -n 1";
-    cluster
-        .runner
-        .step("the CIB is upgraded at the end", 1, line)
-        .has(&["pacemaker-4.0"])
-        .eventually()
-        .check();
+    cluster.runner.step("the CIB is upgraded at the end", 1, line).has(&["pacemaker-4.0"]).check();
     let set = cluster.newest.map_or("", |newest| newest.feature_set.as_str());
     cluster
         .runner

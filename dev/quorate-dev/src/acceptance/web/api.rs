@@ -328,7 +328,8 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     output(runner, 1, "pacemakerd --shutdown")?;
     api.shows(runner, "the cluster is down", "/problems", &["cluster_down"]);
     api.shows(runner, "the last known state is still served", "/resources/web", &["quorate-as-of"]);
-    runner.step("the engine stops too", 1, "corosync-cfgtool -H").eventually().check();
+    runner.step("Pacemaker has exited", 1, "! pgrep ^pacemaker").eventually().check();
+    runner.step("the engine stops too", 1, "corosync-cfgtool -H").check();
     api.shows(runner, "the votes are unknown", "/status", &["\"votes\":null"]);
     runner.step("the engine has exited", 1, "! pgrep -x corosync").eventually().check();
     runner.lab.start_cluster(1)?;

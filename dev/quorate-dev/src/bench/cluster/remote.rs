@@ -7,7 +7,7 @@ use std::time::Instant;
 use xml::Element;
 
 use super::{Cluster, TIMEOUT};
-use crate::acceptance::remote::LISTENS;
+use crate::acceptance::wait::listens;
 use crate::bench::Side;
 use lab::demo::engine_conf_with_token;
 use lab::{address, name, wait_until};
@@ -27,10 +27,12 @@ impl Cluster<'_> {
             self.lab.start(n, &[&daemon], "/var/log/pacemaker-remoted.out")?;
         }
         for n in nodes + 1..=nodes + remote {
-            wait_until(TIMEOUT, || self.lab.sh(n, LISTENS).is_ok_and(|output| output.is_ok()))
-                .ok_or_else(|| {
-                    io::Error::other(format!("the remote daemon of {} does not listen", name(n)))
-                })?;
+            wait_until(TIMEOUT, || {
+                self.lab.sh(n, &listens(3121)).is_ok_and(|output| output.is_ok())
+            })
+            .ok_or_else(|| {
+                io::Error::other(format!("the remote daemon of {} does not listen", name(n)))
+            })?;
         }
         let dc = self.find_dc()?;
         let holder = (1..=nodes).rev().find(|n| *n != dc).unwrap_or(nodes);
