@@ -218,18 +218,17 @@ fn files(runner: &mut Runner) {
 
 fn signals(runner: &mut Runner) {
     let daemons = "$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort)";
-    let files = "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')";
     let before = runner.step("the daemons are listed", 1, &format!("echo {daemons}")).check();
     let before = before.trim();
     // Two pending signals of one kind would merge, so each round waits for its files.
-    for (signals, written) in [
-        ("TRAP", ["pacemakerd-*.1", "files: 7"]),
-        ("USR1 HUP PIPE USR2 TRAP", ["pacemaker-controld-*.2", "files: 14"]),
-    ] {
+    for (signals, number) in [("TRAP", 1), ("USR1 HUP PIPE USR2 TRAP", 2)] {
         let line = format!("for s in {signals}; do kill -$s {before} || exit; done");
         runner.step(&format!("they get the signals {signals}"), 1, &line).check();
-        let step = runner.step("  each writes a flight recorder file", 1, files);
-        step.has(&written).eventually().check();
+        // A daemon that logs an error writes further files.
+        let files =
+            format!("cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls *.{number} | wc -l)");
+        let step = runner.step("  each writes a flight recorder file", 1, &files);
+        step.has(&["pacemaker-controld-", "pacemakerd-", "files: 7"]).eventually().check();
     }
     runner.step("  they survive", 1, &format!("echo {daemons}")).has(&[before]).check();
 }

@@ -166,9 +166,10 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("pacemaker-remoted is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
         .check();
+    // This state lasts while the cluster tries to connect again.
     runner
-        .step("the cluster reports the remote node as offline", 1, "crm_mon -1")
-        .has(&[OFFLINE])
+        .step("the cluster reports the remote node as lost", 1, "crm_mon -1f")
+        .has(&["RemoteNode far: UNCLEAN (offline)", "far:*fail-count=1"])
         .eventually()
         .check();
     start_remoted(runner, &[DAEMON])?;
