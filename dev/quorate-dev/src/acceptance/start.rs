@@ -93,6 +93,9 @@ fn without_quorum_provider(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn without_name_server(runner: &mut Runner) -> io::Result<()> {
+    if !runner.can("start: names that do not resolve", "hosts with their own resolver") {
+        return Ok(());
+    }
     runner.lab.reset(1, &MODERN_CONF.replace("192.168.100.11", "two.test"))?;
     runner.lab.power_on(1)?;
     let line = "rm -f /etc/resolv.conf; \
