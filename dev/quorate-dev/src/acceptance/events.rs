@@ -277,7 +277,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner
         .step("  the majority takes over", other, "crm_mon -1")
-        .has(&["d*Started pacemaker0"])
+        .has(&["d*Started pacemaker0", &format!("OFFLINE: [ {} ]", name(isolated))])
         .eventually()
         .check();
     runner.lab.heal()?;
