@@ -95,9 +95,13 @@ fn one_node(runner: &mut Runner, node: &Node) -> io::Result<()> {
     runner.step("the node starts", 1, "crm_mon -1").has(&["r1*Started"]).eventually().check();
     runner.lab.start(1, &["quorate", "web"], LOG)?;
     let metrics = "curl -sf http://127.0.0.1:9664/metrics | grep '^# TYPE'";
+    // Several threads collect them, each at its own pace.
+    let offered: Vec<&str> =
+        node.offered.lines().filter_map(|line| line.strip_prefix("metric ")).collect();
     let metrics = runner
         .step("it has metrics", 1, metrics)
         .has(&["ha_cluster_pacemaker_resources"])
+        .has(&offered)
         .eventually()
         .check();
     let api = "curl -sfk https://127.0.0.1:7630/api/v1/openapi.json";
