@@ -8,6 +8,7 @@
 
 mod choice;
 pub mod client;
+pub mod conf;
 pub mod server;
 pub mod wire;
 

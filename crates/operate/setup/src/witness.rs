@@ -12,7 +12,8 @@ mod settings;
 mod stream;
 pub(crate) mod voter;
 
-pub use change::{Request, add, remove};
+pub use change::{add, remove};
 pub(crate) use change::{fences_by_watchdog, with_timeouts};
-pub(crate) use settings::is_configured;
 pub use settings::is_ours;
+pub use witness::conf::Request;
+pub(crate) use witness::conf::is_configured;

@@ -28,6 +28,7 @@ pub mod jobs;
 pub mod messages;
 pub mod model;
 mod one_line;
+pub mod partition;
 pub mod problems;
 pub mod readings;
 pub mod resources;

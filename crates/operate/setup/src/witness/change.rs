@@ -15,9 +15,10 @@ use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QDEVICE_REGISTERE
 use corosync_conf::file;
 use corosync_conf::text::{Conf, EditError};
 use corosync_conf::timeouts::Timeouts;
-use witness::wire::{Algorithm, Fault, Kind, Message, Tls};
+use witness::conf::{Device, Request, is_configured, with_witness, without_witness};
+use witness::wire::{Fault, Kind, Message, Tls};
 
-use super::settings::{Credentials, Device, is_configured, is_ours, last};
+use super::settings::{Credentials, is_ours};
 use super::stream::{self, Stream};
 use crate::code::JoinCode;
 use crate::conf_commit::CommitMessage;
@@ -26,87 +27,6 @@ use crate::tls::{self, Identity};
 use crate::{machine, nodes, remove};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The optional values are those of `corosync.conf`.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Request {
-    pub host: String,
-    /// Without it, TLS is off.
-    pub code: Option<String>,
-    pub port: Option<String>,
-    pub algorithm: Option<String>,
-    pub tie_breaker: Option<String>,
-    /// Commands that replace the built-in test.
-    pub heuristics: Vec<String>,
-    pub heuristics_mode: Option<String>,
-}
-
-impl Request {
-    /// Checks the values without a cluster.
-    pub fn check(&self) -> Result<(), String> {
-        with_witness(b"totem {\ncluster_name: any\n}\nquorum {\n}\n", self, 1000).map(drop)
-    }
-}
-
-/// Returns the new file, and its device.
-fn with_witness(old: &[u8], request: &Request, token_ms: u32) -> Result<(Vec<u8>, Device), String> {
-    let mut conf = Conf::parse(old).map_err(|error| error.to_string())?;
-    if is_configured(old) {
-        return Err("the cluster has a quorum device already; `quorate cluster remove-witness` \
-                    removes it"
-            .into());
-    }
-    for key in ["expected_votes", "last_man_standing", "auto_tie_breaker", "allow_downscale"] {
-        if last(&conf, &format!("quorum.{key}")).is_some_and(|value| value != "0") {
-            return Err(format!(
-                "quorum.{key} cannot be combined with a witness; remove it from corosync.conf on \
-                 all nodes, and restart them one at a time"
-            ));
-        }
-    }
-    if conf.get("nodelist.node.quorum_votes").is_ok_and(|all| all.iter().any(|it| it != "1")) {
-        return Err("a witness needs one vote for each node; remove quorum_votes".into());
-    }
-    edit(&mut conf, request, Timeouts::of_token(token_ms)).map_err(|error| error.to_string())?;
-    let device = Device::read(&conf, 0)?.ok_or("corosync.conf has no section `quorum`")?;
-    let count = conf.nodes().len();
-    if device.client.algorithm == Algorithm::Ffsplit && count > 1 && count % 2 == 1 {
-        return Err(format!(
-            "{count} nodes have a majority without a witness, and with one they would depend on \
-             it. To let the last node continue alone, add --algorithm lms"
-        ));
-    }
-    Ok((conf.text(), device))
-}
-
-fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), EditError> {
-    let algorithm = request.algorithm.as_deref().unwrap_or("ffsplit");
-    let has_commands = !request.heuristics.is_empty();
-    let tls = if request.code.is_some() { "required" } else { "off" };
-    let values = [
-        ("model", Some("net")),
-        // With lms, the engine derives the votes from the number of nodes.
-        ("votes", (algorithm != "lms").then_some("1")),
-        ("timeout", Some(&timeouts.witness.to_string())),
-        ("sync_timeout", Some(&timeouts.witness_sync.to_string())),
-        ("net.host", Some(&request.host)),
-        ("net.port", request.port.as_deref()),
-        ("net.tls", Some(tls)),
-        ("net.algorithm", Some(algorithm)),
-        ("net.tie_breaker", request.tie_breaker.as_deref()),
-        ("heuristics.mode", request.heuristics_mode.as_deref().or(has_commands.then_some("sync"))),
-    ];
-    conf.remove_section(&["quorum", "device"])?;
-    for (key, value) in values {
-        value.map_or(Ok(()), |value| {
-            conf.set_with_sections(&format!("quorum.device.{key}"), value)
-        })?;
-    }
-    for (command, number) in request.heuristics.iter().zip(1..) {
-        conf.set(&format!("quorum.device.heuristics.exec_{number}"), command)?;
-    }
-    conf.update_two_node()
-}
 
 /// Gives the witness the timeouts for this token timeout. `corosync-qdevice` would not reload them.
 pub(crate) fn with_timeouts(text: &[u8], token_ms: u32) -> Result<Vec<u8>, String> {
@@ -119,13 +39,6 @@ pub(crate) fn with_timeouts(text: &[u8], token_ms: u32) -> Result<Vec<u8>, Strin
         Ok(conf.text())
     };
     edit().map_err(|error: EditError| error.to_string())
-}
-
-fn without_witness(old: &[u8]) -> Result<Vec<u8>, EditError> {
-    let mut conf = Conf::parse(old)?;
-    conf.remove_section(&["quorum", "device"])?;
-    conf.update_two_node()?;
-    Ok(conf.text())
 }
 
 /// Connects to the witness and, with a code, enrols a new certificate.
@@ -264,47 +177,4 @@ pub fn remove() -> Result<String, String> {
              `systemctl disable --now corosync-qdevice` there"
         ),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn conf(nodes: usize, quorum: &str) -> Vec<u8> {
-        let nodes = "    node {\n    }\n".repeat(nodes);
-        format!(
-            "totem {{\n    cluster_name: web\n}}\nnodelist {{\n{nodes}}}\n\
-             quorum {{\n    provider: corosync_votequorum\n{quorum}}}\n"
-        )
-        .into_bytes()
-    }
-
-    #[test]
-    fn a_witness_replaces_two_node_and_back() {
-        let request = Request { host: "w".into(), code: Some(String::new()), ..Request::default() };
-        let old = conf(2, "    two_node: 1\n");
-        let (new, _) = with_witness(&old, &request, 1000).unwrap();
-        let section = "    two_node: 0
-    device {
-        model: net
-        votes: 1
-        timeout: 3000
-        sync_timeout: 6000
-        net {
-            host: w
-            tls: required
-            algorithm: ffsplit
-        }
-    }
-";
-        assert_eq!(String::from_utf8_lossy(&new), String::from_utf8_lossy(&conf(2, section)));
-        assert_eq!(without_witness(&new), Ok(old));
-        for (conf, reason) in [
-            (new, "already"),
-            (conf(3, ""), "--algorithm lms"),
-            (conf(2, "auto_tie_breaker: 1\n"), "cannot be combined"),
-        ] {
-            assert!(with_witness(&conf, &request, 1000).unwrap_err().contains(reason), "{reason}");
-        }
-    }
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use admin::source::{CibLocation, OpenMode};
 use rustix::process::{Pid, Signal, kill_process_group};
 use status::View;
+use status::partition::outweighs;
 
 use crate::machine::TOOL;
 
@@ -35,23 +36,6 @@ pub(super) fn runs_the_services(members: &[String]) -> bool {
     let source = CibLocation::from_environment().open(TOOL, OpenMode::ReadOnly);
     let cib = source.and_then(|mut source| source.document());
     cib.is_ok_and(|cib| outweighs(&View::new(cib, status::clock::now(), None), members))
-}
-
-/// Promoted instances count first, then all resources except fence devices.
-fn outweighs(view: &View, members: &[String]) -> bool {
-    let mut weights = [(0, 0); 2];
-    let sched = &view.sched;
-    for rsc in sched.rscs.iter().filter(|rsc| rsc.children.is_empty() && !rsc.fence_device) {
-        for &node in &rsc.active {
-            // A remote node goes with the node that holds its connection.
-            let host = view.host_of(node).unwrap_or(node);
-            let is_member = members.iter().any(|name| sched.nodes[host].name == **name);
-            let (promoted, all) = &mut weights[usize::from(is_member)];
-            *promoted += usize::from(rsc.orig_role == scheduler::model::Role::Promoted);
-            *all += 1;
-        }
-    }
-    weights[1] >= weights[0]
 }
 
 #[cfg(test)]

@@ -17,10 +17,11 @@ use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
 use witness::TROUBLE_KEY;
 use witness::client::{Client, Input, Output, Settings, Tests};
+use witness::conf::{Device, last};
 use witness::wire::{Heuristics, Node, Ring, Tls};
 
 use super::heuristics;
-use super::settings::{Credentials, Device, Nodes, last};
+use super::settings::{Credentials, Nodes};
 use super::stream::{self, Stream};
 use crate::tls;
 
