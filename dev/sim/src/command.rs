@@ -6,6 +6,7 @@
 use crate::run::{Outcome, RunConfig, run_ring};
 use crate::stack::{StackConfig, run_stack};
 use crate::transport::Links;
+use crate::whole::{Coverage, WholeConfig, run_whole};
 use base::Applet;
 use base::options::{self, Arg, Opt, UsageError, flag, hidden_alias, value};
 use knet::Policy;
@@ -34,10 +35,12 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
   --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
   --gray            simulate one node or link that is sick but not dead (3 to 5 nodes); the seed
                     chooses the fault. No healthy node may be excluded or blamed
-  --witness         simulate a cluster with a witness and watchdogs: splits, lost connections and
-                    restarts of the witness. No resource may run twice
+  --whole           simulate whole nodes: the engine, the witness's client and all daemons. The
+                    seed chooses the layout, the fencing and the faults. All safety rules must hold
+  --witness         like --whole, but every layout has a witness
+  --coverage        with --whole: print how many runs reached each rare state, and fail if none did
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
-                    20 ms to 12 s apart
+                    20 ms to 12 s apart; with --whole, 8 that overlap
   --verbose         print every node's log with time stamps (alias: --talk)
   --threads T       number of parallel runs (default: the number of cores)
   --help            print this help
@@ -57,6 +60,8 @@ const OPTIONS: &[Opt] = &[
     flag("stack", ' ', "", ""),
     flag("fencing", ' ', "", ""),
     flag("remotes", ' ', "", ""),
+    flag("whole", ' ', "", ""),
+    flag("coverage", ' ', "", ""),
     flag("witness", ' ', "", ""),
     flag("gray", ' ', "", ""),
     flag("knet", ' ', "", ""),
@@ -75,6 +80,8 @@ struct Args {
     knet: bool,
     gray: bool,
     witness: bool,
+    whole: bool,
+    coverage: bool,
     stack: bool,
     fencing: bool,
     remotes: bool,
@@ -142,6 +149,8 @@ impl Args {
             knet: parsed.has("knet"),
             gray: parsed.has("gray"),
             witness: parsed.has("witness"),
+            whole: parsed.has("whole") || parsed.has("witness"),
+            coverage: parsed.has("coverage"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
             remotes: parsed.has("remotes"),
@@ -182,17 +191,15 @@ impl Args {
         if settings.knet && settings.stack {
             return Err("--knet cannot be combined with --stack".into());
         }
-        let others = [
-            settings.gray,
-            settings.knet,
-            settings.stack,
-            settings.nodes.or(settings.faults).is_some(),
-        ];
-        if settings.witness && others.contains(&true) {
+        let others = [settings.gray, settings.knet, settings.stack, settings.nodes.is_some()];
+        if settings.whole && others.contains(&true) {
             return Err(
-                "--witness cannot be combined with --gray, --knet, --stack, --nodes or --faults"
+                "--whole and --witness cannot be combined with --gray, --knet, --stack or --nodes"
                     .into(),
             );
+        }
+        if settings.coverage && !settings.whole {
+            return Err("--coverage requires --whole".into());
         }
         if settings.gray && (settings.knet || settings.stack || settings.faults.is_some()) {
             return Err("--gray cannot be combined with --knet, --stack or --faults".into());
@@ -295,6 +302,7 @@ fn report_of(outcome: crate::gray::Outcome, replay: String) -> Report {
 struct Totals {
     runs: u64,
     failed: u64,
+    coverage: Coverage,
     delivered: usize,
     events: u64,
     lasted: Duration,
@@ -312,6 +320,7 @@ fn run(settings: &Args) -> Totals {
             if late || seed >= settings.seeds.end {
                 return;
             }
+            let mut coverage = Coverage::default();
             let report = if settings.stack {
                 stack(&settings.stack_config(seed))
             } else if settings.gray {
@@ -319,16 +328,19 @@ fn run(settings: &Args) -> Totals {
                     settings.nodes.map(|nodes| format!(" --nodes {nodes}")).unwrap_or_default();
                 let outcome = crate::gray::run_gray(seed, settings.nodes, settings.verbose);
                 report_of(outcome, format!("quorate sim --gray --seed {seed}{nodes}"))
-            } else if settings.witness {
-                report_of(
-                    crate::witness::run_witness(seed),
-                    format!("quorate sim --witness --seed {seed}"),
-                )
+            } else if settings.whole {
+                let Args { witness: needs_witness, verbose, .. } = *settings;
+                let faults = settings.faults.unwrap_or(8);
+                let config = WholeConfig { seed, faults, needs_witness, verbose };
+                let option = if needs_witness { "--witness" } else { "--whole" };
+                let replay = format!("quorate sim {option} --seed {seed} --faults {faults}");
+                report_of(run_whole(&config, &mut coverage), replay)
             } else {
                 ring(&settings.ring_config(seed))
             };
             let Ok(mut sum) = sum.lock() else { return };
             sum.runs += 1;
+            sum.coverage.add(&coverage);
             sum.delivered += report.delivered;
             sum.events += report.events;
             sum.lasted += report.lasted;
@@ -366,6 +378,9 @@ fn sim(args: &[String]) -> i32 {
     };
     let start = Instant::now();
     let sum = run(&settings);
+    if settings.coverage {
+        print!("{}", sum.coverage);
+    }
     println!(
         "{} storms, {} failed: {} deliveries, {} events, {} s of cluster time in {} s",
         sum.runs,
@@ -375,7 +390,7 @@ fn sim(args: &[String]) -> i32 {
         sum.lasted.as_secs(),
         start.elapsed().as_secs()
     );
-    i32::from(sum.failed > 0)
+    i32::from(sum.failed > 0 || settings.coverage && !sum.coverage.is_complete())
 }
 
 pub(crate) fn applets() -> Vec<Applet> {
@@ -525,6 +540,8 @@ mod tests {
             knet: false,
             gray: false,
             witness: false,
+            whole: false,
+            coverage: false,
             stack: false,
             fencing: false,
             remotes: false,
@@ -543,6 +560,8 @@ mod tests {
             "--nodes 0",
             "--wrong 1",
             "--fencing",
+            "--coverage",
+            "--whole --stack",
             "--stack --remotes",
         ] {
             assert!(parse(bad).is_err(), "{bad}");

@@ -1,4 +1,5 @@
-//! A run with one node or link that is sick but not dead, at the default timeouts.
+//! A run with one node or link that is sick but not dead, at the default timeouts and
+//! without Pacemaker.
 //!
 //! A healthy node sends a message twice a second. No healthy node may be excluded or blamed, the
 //! culprit must be named in time, the stalls must stay within the limits of the fault, and the sick
@@ -11,6 +12,7 @@ use rand::RngExt;
 use totem::{Config, ConfigKind};
 
 use crate::check::check;
+use crate::engine::{conf_text, map_of};
 use crate::node::{Policy, Seen};
 use crate::transport::Links;
 use crate::world::{SickLink, World};
@@ -112,6 +114,7 @@ pub fn run_gray(seed: u64, nodes: Option<usize>, verbose: bool) -> Outcome {
     let token = config.token;
     let mut world = World::new(seed, count, config);
     world.link(Links { count: links, policy: knet::Policy::Passive, encrypted: false });
+    world.conf = Some(map_of(conf_text(count, "", "").as_bytes()));
     if verbose {
         world.verbose();
     }

@@ -7,18 +7,20 @@
 //!
 //! Reading order: [`world`] (time and network), [`node`] (Totem and a minimal service),
 //! [`transport`] (plain or knet), [`run`] (the fault schedule), [`check`] (the invariants).
-//! [`gray`] has one sick node or link instead, and [`witness`] a cluster with a witness.
-//! [`stack`] simulates the Pacemaker daemons above the ring, and [`services`] `quorate-ais`.
+//! [`gray`] has one sick node or link instead. [`stack`] runs the Pacemaker daemons on an ideal ring,
+//! and [`services`] `quorate-ais`. [`whole`] runs all of them together, with the witness.
 
 pub mod check;
 mod command;
+mod engine;
 pub mod gray;
 pub mod node;
+pub mod rule;
 pub mod run;
 pub mod services;
 pub mod stack;
 pub mod transport;
-pub mod witness;
+pub mod whole;
 pub mod world;
 
 pub use check::{Violation, check};
@@ -27,6 +29,11 @@ pub use transport::Links;
 pub use world::{Network, World};
 
 use base::Applet;
+
+/// Prints a line of `--verbose`.
+fn log(now: base::Time, text: impl std::fmt::Display) {
+    println!("{:>9.3} {text}", now.as_millis() as f64 / 1000.0);
+}
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {

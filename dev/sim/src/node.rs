@@ -1,15 +1,19 @@
-//! A simulated node: the Totem state machine, persistent storage for the ring number, and a minimal
-//! service. As in corosync, the members exchange barriers after each regular configuration before
-//! application messages flow again. Barriers use the Totem group `sync`, application messages the
-//! group `a`.
+//! A simulated node: the Totem state machine, persistent storage for the ring number, and the
+//! engine's services. A run of the ring alone has a minimal service instead: as in corosync, the
+//! members exchange barriers after each regular configuration before test messages flow again.
 
+use crate::engine::Services;
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
-use health::{Local, Monitor, State, Verdict};
+use corosync_conf::cmap::Map;
+use health::{Local, Monitor, Verdict};
 use std::collections::BTreeSet;
 use totem::{
     Admission, Config, ConfigChange, ConfigKind, Delivery, Guarantee, Output, RingId, Srp,
 };
+
+/// The Totem group of test messages.
+const GROUP: &[u8] = b"t";
 
 /// Identifies a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -89,8 +93,8 @@ pub struct Node {
     pub(crate) srp: Option<Srp>,
     pub(crate) transport: Option<Transport>,
     pub(crate) policy: Policy,
-    monitor: Option<Monitor>,
-    cluster_size: usize,
+    pub(crate) monitor: Option<Monitor>,
+    pub(crate) services: Option<Services>,
     /// Every verdict that the node has reached, with its time.
     pub(crate) verdicts: Vec<(Time, Verdict)>,
     /// When it delivered its own messages.
@@ -127,7 +131,7 @@ impl Node {
             transport: None,
             policy: Policy::Report,
             monitor: None,
-            cluster_size: 0,
+            services: None,
             verdicts: Vec::new(),
             own_deliveries: Vec::new(),
             disk_hangs: false,
@@ -153,11 +157,12 @@ impl Node {
         seed: u64,
         nodes: usize,
         links: Option<Links>,
+        conf: Option<Map>,
     ) {
         self.transport =
             Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, config.token, seed));
         self.monitor = (self.policy != Policy::None).then(Monitor::default);
-        self.cluster_size = nodes;
+        self.services = conf.map(|map| Services::new(now, self.id, map));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -167,7 +172,7 @@ impl Node {
         if self.srp.take().is_none() {
             return;
         }
-        (self.transport, self.monitor) = (None, None);
+        (self.transport, self.monitor, self.services) = (None, None, None);
         self.frozen = false;
         self.inbox.clear();
         self.wakeup = None;
@@ -218,7 +223,7 @@ impl Node {
             long,
         };
         let mut body = id.encode(size);
-        if let Admission::Room(_) = srp.multicast(now, Guarantee::Agreed, b"a", &mut body) {
+        if let Admission::Room(_) = srp.multicast(now, Guarantee::Agreed, GROUP, &mut body) {
             self.incarnation.sent += 1;
         }
     }
@@ -226,7 +231,10 @@ impl Node {
     /// Performs Totem's outputs, and returns the packets to send.
     pub(crate) fn drain(&mut self, now: Time) -> Vec<Datagram> {
         let mut packets = Vec::new();
-        while let Some(output) = self.srp.as_mut().and_then(Srp::poll_output) {
+        while let Some(output) = self.next_output(now) {
+            if let Some(services) = &mut self.services {
+                services.on_ring_output(now, &output);
+            }
             if let Some(monitor) = &mut self.monitor {
                 monitor.handle_input(
                     now,
@@ -240,7 +248,7 @@ impl Node {
                 Output::Persist { ring_seq } if !self.disk_hangs => self.stored_seq = ring_seq,
                 Output::Deliver(delivery) => self.deliver(now, &delivery),
                 Output::Config(change) => {
-                    if change.kind == ConfigKind::Regular {
+                    if change.kind == ConfigKind::Regular && self.services.is_none() {
                         self.begin_sync(now, &change);
                     }
                     self.incarnation.seen.push(Seen::Config(change));
@@ -254,6 +262,19 @@ impl Node {
             }
         }
         packets
+    }
+
+    /// The services act between two outputs of the ring, and clients when it has none.
+    fn next_output(&mut self, now: Time) -> Option<Output> {
+        let srp = self.srp.as_mut()?;
+        let Some(services) = &mut self.services else { return srp.poll_output() };
+        loop {
+            services.drain(now, srp, self.verbose);
+            let output = srp.poll_output();
+            if output.is_some() || !services.serve_next(now) {
+                return output;
+            }
+        }
     }
 
     /// Passes a Totem packet to the transport. If `to` is `None`, it goes to all other nodes.
@@ -290,7 +311,8 @@ impl Node {
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let ring = self.srp.as_ref().and_then(Srp::next_deadline);
         let transport = self.transport.as_ref().and_then(Transport::next_deadline);
-        [ring, transport, self.monitor.as_ref().map(Monitor::next_deadline)]
+        let services = self.services.as_ref().and_then(|it| it.core.next_deadline());
+        [ring, transport, services, self.monitor.as_ref().map(Monitor::next_deadline)]
             .into_iter()
             .flatten()
             .min()
@@ -301,9 +323,19 @@ impl Node {
         let mut out = Vec::new();
         if let Some(transport) = &mut self.transport {
             transport.handle_timeout(now, &mut out);
+            if let (Some(srp), Some(_)) = (&mut self.srp, &self.services)
+                && transport.knet().is_some_and(|it| it.take_link_failure())
+            {
+                srp.note_link_failure();
+            }
         }
         if let Some(srp) = &mut self.srp {
             srp.handle_timeout(now);
+        }
+        if let Some(services) = &mut self.services
+            && services.core.next_deadline().is_some_and(|at| at <= now)
+        {
+            services.core.handle_timeout(now);
         }
         self.check_health(now);
         out
@@ -311,26 +343,20 @@ impl Node {
 
     fn check_health(&mut self, now: Time) {
         let (Some(monitor), Some(srp)) = (&mut self.monitor, &mut self.srp) else { return };
-        let (members, size) = (srp.members().len(), self.cluster_size);
+        let engine = self.services.as_ref().map(|it| &it.core);
         let local = Local {
             acts: self.policy == Policy::Exclude,
             disk_hangs: self.disk_hangs,
-            is_quorate: members * 2 > size,
-            // The resources take a second to stop.
-            has_resources: self
-                .verdicts
-                .iter()
-                .rev()
-                .find(|(_, it)| it.state != State::Leaving)
-                .is_none_or(|(at, _)| now.since(*at).as_secs() < 1),
-            can_spare: &|_| members.saturating_sub(1) * 2 > size,
+            is_quorate: engine.is_some_and(|it| it.is_quorate()),
+            has_resources: engine.is_some_and(|it| it.has_local_process(b"crmd")),
+            can_spare: &|node| engine.is_some_and(|it| it.keeps_quorum_without(node)),
         };
         let links = self.transport.as_mut().and_then(Transport::knet);
         monitor.handle_timeout(now, srp, links.as_deref(), &local);
         if monitor.poll_output().is_some() {
             self.verdicts.extend(monitor.verdicts().iter().map(|it| (now, it.clone())));
             if self.verbose {
-                println!("{:7} ms node {}: {:?}", now.as_millis(), self.id, monitor.verdicts());
+                crate::log(now, format_args!("n{}: health: {:?}", self.id, monitor.verdicts()));
             }
         }
     }
@@ -346,7 +372,7 @@ impl Node {
     }
 
     fn deliver(&mut self, now: Time, delivery: &Delivery) {
-        if delivery.groups.contains(b"a") {
+        if delivery.groups.contains(GROUP) {
             self.own_deliveries.extend((delivery.from == self.id).then_some(now));
             if delivery.from == self.id && self.remaining_pings > 0 {
                 self.remaining_pings -= 1;
@@ -356,7 +382,7 @@ impl Node {
             self.incarnation.seen.push(seen);
             return;
         }
-        if *delivery.payload != *self.sync_ring.to_string().as_bytes() {
+        if self.services.is_some() || *delivery.payload != *self.sync_ring.to_string().as_bytes() {
             return;
         }
         self.sync_seen.insert(delivery.from);

@@ -10,10 +10,10 @@
 
 mod check;
 mod client;
-mod daemon;
+pub(crate) mod daemon;
 #[cfg(test)]
 mod damage;
-mod random;
+pub(crate) mod random;
 mod restart;
 #[cfg(test)]
 mod tests;

@@ -1,8 +1,10 @@
 //! The event queue, virtual time and faulty network of a ring simulation.
 
+use crate::engine::Services;
 use crate::node::{Incarnation, Node};
 use crate::transport::{Datagram, Links, UDP_PAYLOAD_MAX};
 use base::Time;
+use corosync_conf::cmap::Map;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, VecDeque};
@@ -99,6 +101,8 @@ pub struct World {
     next_event: u64,
     config: Config,
     links: Option<Links>,
+    /// The keys of `corosync.conf`. Without them, the nodes run only the ring.
+    pub(crate) conf: Option<Map>,
     /// The number of events handled and their checksum. Both are equal for equal seeds.
     trace: (u64, u64),
     /// The latest packets, for tests that corrupt them.
@@ -117,6 +121,7 @@ impl World {
             next_event: 0,
             config,
             links: None,
+            conf: None,
             trace: (0, 0),
             recent: VecDeque::new(),
         }
@@ -156,7 +161,7 @@ impl World {
         if self.nodes[index].srp.is_none() {
             let seed = self.random.random();
             let (now, config, count) = (self.now, self.config.clone(), self.nodes.len());
-            self.nodes[index].start(now, config, seed, count, self.links);
+            self.nodes[index].start(now, config, seed, count, self.links, self.conf.clone());
             self.process_outputs(index);
         }
     }
@@ -247,7 +252,22 @@ impl World {
 
     /// Advances virtual time by `span` and handles the events that become due.
     pub fn run(&mut self, span: Duration) {
-        let end = self.now + span;
+        self.run_until(self.now + span);
+    }
+
+    /// Lets a client call a node's services, if they run.
+    pub(crate) fn with_services<T>(
+        &mut self,
+        index: usize,
+        call: impl FnOnce(&mut Services) -> T,
+    ) -> Option<T> {
+        let result = call(self.nodes[index].services.as_mut()?);
+        self.process_outputs(index);
+        Some(result)
+    }
+
+    /// Returns early if a client of the services has an event to receive.
+    pub(crate) fn run_until(&mut self, end: Time) {
         let events_max = EVENTS_PER_SECOND_MAX * (1 + end.as_nanos() / 1_000_000_000);
         while let Some(entry) = self.events.first_entry() {
             if entry.key().0 > end || self.trace.0 > events_max {
@@ -255,7 +275,13 @@ impl World {
             }
             let ((at, _), event) = entry.remove_entry();
             self.now = self.now.max(at);
+            let (Event::Arrival { to: node, .. }
+            | Event::Wakeup { node }
+            | Event::NextPing { node }) = event;
             self.handle(event);
+            if self.nodes[node].services.as_ref().is_some_and(|it| !it.events.is_empty()) {
+                return;
+            }
         }
         self.now = end;
     }

@@ -11,8 +11,6 @@ use std::time::{Duration, Instant};
 
 use ais::Fencing;
 use ais::protocol::events::Content;
-use base::NodeId;
-use cib::presence::MembershipAttr;
 use events::{Journal, JournalUpdate};
 use pacemaker_client::cib::Live;
 use qb::access::IpcService;
@@ -109,15 +107,7 @@ fn follow_cib(mut report: impl FnMut(Fencing)) -> Option<()> {
     cib.keep_copy().ok()?;
     loop {
         let mut document = Arc::unwrap_or_clone(cib.document().ok()?);
-        let states =
-            document.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
-        // The DC records this after a successful fencing, and after a clean shutdown.
-        let down = states.filter(|state| {
-            !MembershipAttr::Ring.is_member(state)
-                && state.get("expected") == Some("down")
-                && state.get("join").is_none_or(|join| join == "down")
-        });
-        let down = down.filter_map(|state| state.id()?.parse::<NodeId>().ok()).collect();
+        let down = cib::presence::confirmed_down(&document).collect();
         // Only the cluster options are needed from here on, and the rest is costly to unpack.
         document.child_mut("status").into_iter().for_each(|status| status.clear_children());
         let resources =

@@ -82,6 +82,16 @@ pub struct Cfg {
     connection: Connection,
 }
 
+#[doc(hidden)]
+pub fn kill_request(node: NodeId, reason: &str) -> Vec<u8> {
+    let mut request = wire::request(request::KILL_NODE, 288);
+    wire::put_u32(&mut request, 16, node.0);
+    let reason = &reason.as_bytes()[..reason.len().min(255)];
+    wire::put(&mut request, 24, &(reason.len() as u16).to_ne_bytes());
+    wire::put(&mut request, 26, reason);
+    request
+}
+
 impl Cfg {
     /// Connects to the engine of this host.
     pub fn connect() -> Result<Cfg, CsError> {
@@ -189,11 +199,7 @@ impl Cfg {
 
     /// Kills the engine of a node.
     pub fn kill_node(&mut self, node: NodeId, reason: &str) -> Result<(), CsError> {
-        let mut request = wire::request(request::KILL_NODE, 288);
-        wire::put_u32(&mut request, 16, node.0);
-        let reason = &reason.as_bytes()[..reason.len().min(255)];
-        wire::put(&mut request, 24, &(reason.len() as u16).to_ne_bytes());
-        wire::put(&mut request, 26, reason);
+        let request = kill_request(node, reason);
         self.connection.call(&[&request]).map(|_| ())
     }
 

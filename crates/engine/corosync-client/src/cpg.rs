@@ -157,6 +157,32 @@ fn members(fields: &Fields<'_>, at: usize, count: u32) -> Result<Vec<Member>, Cs
         .collect()
 }
 
+#[doc(hidden)]
+pub fn join_request(group: &[u8], pid: u32, flags: u32) -> Result<Vec<u8>, CsError> {
+    let mut request = wire::request(request::JOIN, 168);
+    put_name(&mut request, 16, group)?;
+    wire::put_u32(&mut request, 152, pid);
+    wire::put_u32(&mut request, 160, flags);
+    Ok(request)
+}
+
+#[doc(hidden)]
+pub fn leave_request(group: &[u8], pid: u32) -> Result<Vec<u8>, CsError> {
+    let mut request = wire::request(request::LEAVE, 160);
+    put_name(&mut request, 16, group)?;
+    wire::put_u32(&mut request, 152, pid);
+    Ok(request)
+}
+
+#[doc(hidden)]
+pub fn mcast_header(length: usize) -> Vec<u8> {
+    let mut header = wire::request(request::MCAST, 40);
+    wire::put_u32(&mut header, 8, 40 + length as u32);
+    wire::put_u32(&mut header, 24, AGREED);
+    wire::put_u32(&mut header, 32, length as u32);
+    header
+}
+
 impl Cpg {
     /// Connects to the engine of this host.
     pub fn connect() -> Result<Cpg, CsError> {
@@ -169,20 +195,14 @@ impl Cpg {
     /// Joins a group. An [`Event::Confchg`] confirms the join. `flags` is 0 or
     /// [`DELIVER_INITIAL_TOTEM_CONF`].
     pub fn join(&mut self, group: &[u8], flags: u32) -> Result<(), CsError> {
-        let mut request = wire::request(request::JOIN, 168);
-        put_name(&mut request, 16, group)?;
-        wire::put_u32(&mut request, 152, std::process::id());
-        wire::put_u32(&mut request, 160, flags);
-        self.connection.call(&[&request])?;
+        self.connection.call(&[&join_request(group, std::process::id(), flags)?])?;
         self.group = group.to_vec();
         Ok(())
     }
 
     /// Leaves the group. The last event is an [`Event::Confchg`] that lists this process as left.
     pub fn leave(&mut self) -> Result<(), CsError> {
-        let mut request = wire::request(request::LEAVE, 160);
-        put_name(&mut request, 16, &self.group)?;
-        wire::put_u32(&mut request, 152, std::process::id());
+        let request = leave_request(&self.group, std::process::id())?;
         self.connection.call(&[&request]).map(|_| ())
     }
 
@@ -209,10 +229,7 @@ impl Cpg {
     }
 
     fn mcast_atomic(&mut self, parts: &[&[u8]], length: usize) -> Result<(), CsError> {
-        let mut header = wire::request(request::MCAST, 40);
-        wire::put_u32(&mut header, 8, 40 + length as u32);
-        wire::put_u32(&mut header, 24, AGREED);
-        wire::put_u32(&mut header, 32, length as u32);
+        let header = mcast_header(length);
         let mut all: Vec<&[u8]> = vec![&header];
         all.extend_from_slice(parts);
         Ok(self.connection.client.send(&all)?)
@@ -322,7 +339,8 @@ impl Cpg {
 }
 
 /// Returns `Ok(None)` for a fragment that does not complete its message.
-fn parse(
+#[doc(hidden)]
+pub fn parse(
     bytes: &[u8],
     partial: &mut BTreeMap<(NodeId, u32), Vec<u8>>,
 ) -> Result<Option<Event>, CsError> {

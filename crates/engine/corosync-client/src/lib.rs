@@ -7,7 +7,8 @@
 //! `dispatch` means that the connection is lost.
 //!
 //! The message layouts are upstream's, so the clients work with Corosync as well as with Quorate's
-//! engine.
+//! engine. The hidden functions build and parse messages for the simulator, which has no sockets.
+//! They are not part of the stable interface.
 //!
 //! Source: `spec/corosync-services.md` §2, §5.1–5.2, §6.1, §7.1, §8.1, §9.1.
 

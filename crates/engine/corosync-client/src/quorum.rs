@@ -37,6 +37,13 @@ pub struct Quorum {
     has_provider: bool,
 }
 
+#[doc(hidden)]
+pub fn track_request(flags: u32) -> Vec<u8> {
+    let mut request = wire::request(request::TRACK_START, 24);
+    wire::put_u32(&mut request, 16, flags);
+    request
+}
+
 impl Quorum {
     /// Connects with libquorum's `QUORUM_MODEL_V0`, which has only [`Event::Quorum`].
     pub fn connect() -> Result<Quorum, CsError> {
@@ -71,9 +78,7 @@ impl Quorum {
 
     /// Subscribes to events. `flags` combines the crate's `TRACK_*` flags.
     pub fn track_start(&mut self, flags: u32) -> Result<(), CsError> {
-        let mut request = wire::request(request::TRACK_START, 24);
-        wire::put_u32(&mut request, 16, flags);
-        self.connection.call(&[&request]).map(|_| ())
+        self.connection.call(&[&track_request(flags)]).map(|_| ())
     }
 
     /// Unsubscribes from events.
@@ -91,7 +96,8 @@ impl Quorum {
     }
 }
 
-fn parse(bytes: &[u8]) -> Result<Event, CsError> {
+#[doc(hidden)]
+pub fn parse(bytes: &[u8]) -> Result<Event, CsError> {
     let event = Fields(bytes);
     Ok(match wire::id(bytes) {
         Some(EVENT_QUORUM) => Event::Quorum {

@@ -100,6 +100,55 @@ fn put_device(message: &mut Vec<u8>, at: usize, name: &str) -> Result<(), CsErro
     Ok(())
 }
 
+#[doc(hidden)]
+pub fn info_request(node: NodeId) -> Vec<u8> {
+    let mut request = wire::request(request::GET_INFO, 24);
+    wire::put_u32(&mut request, 16, node.0);
+    request
+}
+
+#[doc(hidden)]
+pub fn parse_info(bytes: &[u8]) -> Result<Info, CsError> {
+    let response = Fields(bytes);
+    Ok(Info {
+        node: NodeId(response.u32(24)?),
+        state: response.u32(28)?,
+        votes: response.u32(32)?,
+        expected_votes: response.u32(36)?,
+        highest_expected: response.u32(40)?,
+        total_votes: response.u32(44)?,
+        quorum: response.u32(48)?,
+        flags: response.u32(52)?,
+        qdevice_votes: response.u32(56)?,
+        qdevice_name: response.text(60, NAME_MAX)?,
+    })
+}
+
+#[doc(hidden)]
+pub fn track_request(context: u64, flags: u32) -> Vec<u8> {
+    let mut request = wire::request(request::TRACK_START, 32);
+    wire::put_u64(&mut request, 16, context);
+    wire::put_u32(&mut request, 24, flags);
+    request
+}
+
+#[doc(hidden)]
+pub fn register_request(name: &str) -> Result<Vec<u8>, CsError> {
+    let mut request = wire::request(request::QDEVICE_REGISTER, 272);
+    put_device(&mut request, 16, name)?;
+    Ok(request)
+}
+
+#[doc(hidden)]
+pub fn poll_request(name: &str, vote: bool, ring: RingId) -> Result<Vec<u8>, CsError> {
+    let mut request = wire::request(request::QDEVICE_POLL, 296);
+    put_device(&mut request, 16, name)?;
+    wire::put_u32(&mut request, 272, u32::from(vote));
+    wire::put_u32(&mut request, 280, ring.node.0);
+    wire::put_u64(&mut request, 288, ring.seq);
+    Ok(request)
+}
+
 impl Votequorum {
     /// Connects to the engine of this host.
     pub fn connect() -> Result<Votequorum, CsError> {
@@ -110,21 +159,7 @@ impl Votequorum {
 
     /// Gets a node's vote counts. Node 0 means this node.
     pub fn info(&mut self, node: NodeId) -> Result<Info, CsError> {
-        let mut request = wire::request(request::GET_INFO, 24);
-        wire::put_u32(&mut request, 16, node.0);
-        let response = Fields(self.connection.call(&[&request])?);
-        Ok(Info {
-            node: NodeId(response.u32(24)?),
-            state: response.u32(28)?,
-            votes: response.u32(32)?,
-            expected_votes: response.u32(36)?,
-            highest_expected: response.u32(40)?,
-            total_votes: response.u32(44)?,
-            quorum: response.u32(48)?,
-            flags: response.u32(52)?,
-            qdevice_votes: response.u32(56)?,
-            qdevice_name: response.text(60, NAME_MAX)?,
-        })
+        parse_info(self.connection.call(&[&info_request(node)])?)
     }
 
     /// Sets the cluster's expected votes.
@@ -145,10 +180,7 @@ impl Votequorum {
     /// Subscribes to events. `flags` combines the crate's `TRACK_*` flags; `context` is echoed in
     /// each event.
     pub fn track_start(&mut self, context: u64, flags: u32) -> Result<(), CsError> {
-        let mut request = wire::request(request::TRACK_START, 32);
-        wire::put_u64(&mut request, 16, context);
-        wire::put_u32(&mut request, 24, flags);
-        self.connection.call(&[&request]).map(|_| ())
+        self.connection.call(&[&track_request(context, flags)]).map(|_| ())
     }
 
     /// Unsubscribes from events.
@@ -159,9 +191,7 @@ impl Votequorum {
     /// Registers a quorum device for this node. Returns when the ring has delivered the
     /// registration.
     pub fn qdevice_register(&mut self, name: &str) -> Result<(), CsError> {
-        let mut request = wire::request(request::QDEVICE_REGISTER, 272);
-        put_device(&mut request, 16, name)?;
-        self.connection.call(&[&request]).map(|_| ())
+        self.connection.call(&[&register_request(name)?]).map(|_| ())
     }
 
     /// Unregisters the device.
@@ -181,12 +211,7 @@ impl Votequorum {
 
     /// Reports that the device is alive, and whether it votes for this ring.
     pub fn qdevice_poll(&mut self, name: &str, vote: bool, ring: RingId) -> Result<(), CsError> {
-        let mut request = wire::request(request::QDEVICE_POLL, 296);
-        put_device(&mut request, 16, name)?;
-        wire::put_u32(&mut request, 272, u32::from(vote));
-        wire::put_u32(&mut request, 280, ring.node.0);
-        wire::put_u64(&mut request, 288, ring.seq);
-        self.connection.call(&[&request]).map(|_| ())
+        self.connection.call(&[&poll_request(name, vote, ring)?]).map(|_| ())
     }
 
     /// Sets whether the device's vote alone makes a partition quorate.
@@ -206,7 +231,8 @@ impl Votequorum {
     }
 }
 
-fn parse(bytes: &[u8]) -> Result<Event, CsError> {
+#[doc(hidden)]
+pub fn parse(bytes: &[u8]) -> Result<Event, CsError> {
     let event = Fields(bytes);
     Ok(match wire::id(bytes) {
         Some(EVENT_QUORUM) => {

@@ -30,7 +30,7 @@ mod notifyd;
 pub mod ring;
 pub mod services;
 pub mod transport;
-mod vqsim;
+pub mod vqsim;
 pub mod wire;
 
 /// The commands this crate contributes to the `quorate` executable.

@@ -44,6 +44,17 @@ impl MembershipAttr {
     }
 }
 
+/// The cluster nodes that the DC has recorded as down, after their fencing or clean shutdown.
+pub fn confirmed_down(cib: &Element) -> impl Iterator<Item = base::NodeId> {
+    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
+    let down = states.filter(|state| {
+        !MembershipAttr::Ring.is_member(state)
+            && state.get("expected") == Some("down")
+            && state.get("join").is_none_or(|join| join == "down")
+    });
+    down.filter_map(|state| state.id()?.parse().ok())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -21,18 +21,18 @@ const SLOW_TRANSFER_MICROS: usize = 400_000;
 
 /// An event of the CPG connection.
 #[derive(Clone)]
-pub(super) enum Delivery {
+pub(crate) enum Delivery {
     Message(Process, Rc<[u8]>),
     Group(BTreeSet<Process>),
     Ring(Ring),
 }
 
-pub(super) fn node_id(at: usize) -> NodeId {
+pub(crate) fn node_id(at: usize) -> NodeId {
     NodeId(at as u32 + 1)
 }
 
 /// A FIFO queue that delays each entry at random: usually by up to 0.5 ms, sometimes up to 50 ms.
-pub(super) struct Delayed<T>(VecDeque<(Time, T)>);
+pub(crate) struct Delayed<T>(VecDeque<(Time, T)>);
 
 impl<T> Delayed<T> {
     pub fn push(&mut self, now: Time, random: &mut Random, entry: T) {
@@ -49,7 +49,7 @@ impl<T> Delayed<T> {
     }
 }
 
-pub(super) struct Daemon {
+pub(crate) struct Daemon {
     pub process: Process,
     pub core: Node,
     pub inbox: Delayed<Delivery>,

@@ -8,9 +8,12 @@ use agents::{Call, Outcome};
 
 use super::document::CLONED;
 
+/// The agents reject this parameter if it is `true`.
+pub(crate) const INVALID: &str = "invalid";
+
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum AgentFault {
+pub(crate) enum AgentFault {
     /// It fails and changes nothing.
     Fails,
     /// It succeeds after this delay.
@@ -21,7 +24,7 @@ pub(super) enum AgentFault {
 
 /// What runs on a host.
 #[derive(Debug, Default)]
-pub(super) struct Running {
+pub(crate) struct Running {
     resources: BTreeSet<String>,
     /// Whether the instance of the clone is promoted.
     is_promoted: bool,
@@ -37,37 +40,37 @@ pub(super) struct Running {
 }
 
 impl Running {
-    pub(super) fn resources(&self) -> &BTreeSet<String> {
+    pub(crate) fn resources(&self) -> &BTreeSet<String> {
         &self.resources
     }
 
-    pub(super) fn is_promoted(&self) -> bool {
+    pub(crate) fn is_promoted(&self) -> bool {
         self.is_promoted && self.resources.contains(CLONED)
     }
 
-    pub(super) fn crashed(&self) -> &BTreeSet<String> {
+    pub(crate) fn crashed(&self) -> &BTreeSet<String> {
         &self.crashed
     }
 
     /// How often a resource that ran was stopped.
     #[cfg(test)]
-    pub(super) fn stops(&self, resource: &str) -> u32 {
+    pub(crate) fn stops(&self, resource: &str) -> u32 {
         self.stops.get(resource).copied().unwrap_or(0)
     }
 
     /// Takes the actions performed since the last call.
-    pub(super) fn take_actions(&mut self) -> Vec<(String, String)> {
+    pub(crate) fn take_actions(&mut self) -> Vec<(String, String)> {
         std::mem::take(&mut self.actions)
     }
 
     /// Crashes a resource. Returns false if it was not running.
-    pub(super) fn kill(&mut self, resource: &str) -> bool {
+    pub(crate) fn kill(&mut self, resource: &str) -> bool {
         self.crashed.extend(self.resources.get(resource).cloned());
         self.resources.remove(resource)
     }
 
     /// Sets or clears the fault for an action of a resource.
-    pub(super) fn set_fault(&mut self, resource: &str, action: &str, fault: Option<AgentFault>) {
+    pub(crate) fn set_fault(&mut self, resource: &str, action: &str, fault: Option<AgentFault>) {
         let key = (resource.to_owned(), action.to_owned());
         match fault {
             Some(fault) => self.faults.insert(key, fault),
@@ -76,17 +79,17 @@ impl Running {
     }
 
     /// Whether any fault is set.
-    pub(super) fn has_faults(&self) -> bool {
+    pub(crate) fn has_faults(&self) -> bool {
         !self.faults.is_empty()
     }
 
     /// Makes all actions work again.
-    pub(super) fn clear_faults(&mut self) {
+    pub(crate) fn clear_faults(&mut self) {
         self.faults.clear();
     }
 
     /// The fault that applies to a call.
-    pub(super) fn fault(&self, call: &Call) -> Option<AgentFault> {
+    pub(crate) fn fault(&self, call: &Call) -> Option<AgentFault> {
         // An empty map is the usual case and needs no key.
         if self.faults.is_empty() {
             return None;
@@ -95,12 +98,19 @@ impl Running {
     }
 
     /// Performs an action.
-    pub(super) fn act(&mut self, call: &Call) -> Outcome {
+    pub(crate) fn act(&mut self, call: &Call) -> Outcome {
         if call.params.get("CRM_meta_interval").is_none_or(|interval| interval == "0") {
             self.crashed.remove(&call.resource);
         }
         if self.fault(call) == Some(AgentFault::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
+        }
+        // As in our own agents, an invalid parameter fails neither a stop nor a probe that finds
+        // nothing.
+        let is_checked = call.action == "start"
+            || call.action == "monitor" && self.resources.contains(&call.resource);
+        if is_checked && call.params.get(INVALID).is_some_and(|it| it == "true") {
+            return Outcome::new(ocf::NOT_CONFIGURED, ExecStatus::Done);
         }
         if !matches!(call.action.as_str(), "monitor" | "meta-data" | "notify") {
             self.actions.push((call.action.clone(), call.resource.clone()));
@@ -130,7 +140,7 @@ impl Running {
     }
 
     /// Applies the worst case for a killed agent: a start takes effect, a stop does not.
-    pub(super) fn killed(&mut self, call: &Call) {
+    pub(crate) fn killed(&mut self, call: &Call) {
         if call.action == "start" {
             self.start(&call.resource);
         }

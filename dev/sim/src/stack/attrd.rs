@@ -13,12 +13,12 @@ use pacemaker_client::cib::{Op, Request, call};
 use xml::Element;
 
 use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
-use super::host::{ATTRD, Env, Host, Port, Queued};
+use super::host::{ATTRD, Env, Host, Port, Queued, Supervision};
 
 /// The attribute manager with its connections.
-pub(super) struct AttrdSide {
-    pub(super) core: Attrd,
-    pub(super) group: Group,
+pub(crate) struct AttrdSide {
+    pub(crate) core: Attrd,
+    pub(crate) group: Group,
     pid: u32,
     cib: CibLink<Calls>,
     /// The call id of each pending CIB write, and the tag that the core gave the write.
@@ -26,7 +26,7 @@ pub(super) struct AttrdSide {
 }
 
 impl AttrdSide {
-    pub(super) fn next_deadline(&self) -> Option<Time> {
+    pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.core.next_deadline().into_iter().chain(self.group.next_deadline()).min()
     }
 }
@@ -39,26 +39,32 @@ impl Host {
         self.daemons.as_mut()?.attrd.as_mut()
     }
 
-    pub(super) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
+    pub(crate) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let mut core = Attrd::new(&self.name, id_of(self.at));
         let cib = self.connect_cib(env, ATTRD, "attrd", &KINDS);
         core.handle_input(env.clocks(), Input::Peers(group.peers()));
         core.handle_input(env.clocks(), Input::Started);
-        let is_connected = cib.is_some();
+        let is_respawn = self.supervision == Supervision::Pacemakerd { has_respawned: true };
+        let known = self.document().filter(|_| is_respawn).and_then(|cib| {
+            let mut states = cib.child("status")?.children();
+            states.find(|it| it.get("uname") == Some(&self.name))?.child("transient_attributes")
+        });
+        known.into_iter().for_each(|it| core.handle_input(env.clocks(), Input::Restore(it)));
+        let (is_connected, is_restored) = (cib.is_some(), known.is_some());
         // The random latency of the queue serves as the retry delay.
         let cib = CibLink::new(cib, Duration::ZERO);
         let mine = format!("//node_state[@uname='{}']/transient_attributes", self.name);
         if let Some(daemons) = &mut self.daemons {
             daemons.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
         }
-        if is_connected {
+        if is_connected && !is_restored {
             let erase = Request {
                 section: Some(&mine),
                 options: call::XPATH | call::QUORUM_OVERRIDE | call::DISCARD_REPLY,
                 ..Request::default()
             };
             self.attrd_send_cib(env, Op::Delete, &erase);
-        } else {
+        } else if !is_connected {
             self.put(env, Port::AttrdReconnect, Queued::Nothing);
         }
         self.cpg_requests.push((Daemon::Attrd, pid, CpgRequest::Join));
@@ -125,12 +131,12 @@ impl Host {
     }
 
     /// Sends a client's update. Returns false if the attribute manager is not running.
-    pub(super) fn update_attribute(&mut self, env: &mut Env<'_>, update: &Element) -> bool {
+    pub(crate) fn update_attribute(&mut self, env: &mut Env<'_>, update: &Element) -> bool {
         let update = update.clone().with("attr_user", "root").with("acl_target", "root");
         self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
-    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
+    pub(crate) fn attrd_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
         let events = super::apply_to_group(&mut side.group, now, engine_event);
@@ -152,7 +158,7 @@ impl Host {
         }
     }
 
-    pub(super) fn attrd_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(crate) fn attrd_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         match read_event(xml) {
             Event::Reply { call, rc, .. } => {
                 let Some(side) = self.attrd() else { return };
@@ -174,7 +180,7 @@ impl Host {
         }
     }
 
-    pub(super) fn attrd_lost_cib(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn attrd_lost_cib(&mut self, env: &mut Env<'_>) {
         let Some(side) = self.attrd() else { return };
         side.cib.disconnect(env.now);
         side.writes.clear();
@@ -182,7 +188,7 @@ impl Host {
         self.put(env, Port::AttrdReconnect, Queued::Nothing);
     }
 
-    pub(super) fn attrd_connect_cib(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn attrd_connect_cib(&mut self, env: &mut Env<'_>) {
         if self.attrd().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
@@ -194,7 +200,7 @@ impl Host {
         }
     }
 
-    pub(super) fn attrd_timeout(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn attrd_timeout(&mut self, env: &mut Env<'_>) {
         let cpu_time = self.cpu_time();
         let Some(side) = self.attrd() else { return };
         side.core.handle_input(env.clocks(), Input::CpuTime(cpu_time));

@@ -2,34 +2,55 @@
 
 use std::sync::Arc;
 
+use base::Time;
 use cib::presence::MembershipAttr;
 use pacemaker::controld::fsm::State;
 use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
-use super::Cluster;
+use super::admin::has_node_attribute;
 use super::document::{GUEST, REMOTE};
+use super::host::Host;
+use super::remotes::Remotes;
+
+pub(crate) struct Nodes<'a> {
+    pub hosts: &'a mut [Host],
+    pub remotes: &'a Remotes,
+    pub now: Time,
+    pub has_remote: bool,
+    pub has_guest: bool,
+}
+
+/// The nodes on which the clone is promoted.
+pub(crate) fn promoted<'a>(
+    hosts: &'a [Host],
+    remotes: &'a Remotes,
+) -> impl Iterator<Item = &'a str> {
+    let hosts = hosts.iter().map(|host| (&host.name, &host.running));
+    let remotes = remotes.hosts.iter().map(|(name, remote)| (name, &remote.running));
+    hosts.chain(remotes).filter(|(_, it)| it.is_promoted()).map(|(name, _)| name.as_str())
+}
 
 /// Returns the problems found.
-pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
+pub(crate) fn check(cluster: &mut Nodes<'_>) -> Vec<String> {
     let mut problems = Vec::new();
-    for host in &mut cluster.hosts {
+    for host in cluster.hosts.iter_mut() {
         problems.append(&mut host.errors);
     }
     controllers(cluster, &mut problems);
     if documents(cluster, &mut problems) {
         nodes(cluster, &mut problems);
-        let dc = cluster.dc().unwrap_or(0);
+        let dc = cluster.hosts.iter().position(Host::is_dc).unwrap_or(0);
         resources(cluster, dc, &mut problems);
     }
     problems
 }
 
 /// There is exactly one DC, and all other controllers have joined it.
-fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
+fn controllers(cluster: &mut Nodes<'_>, problems: &mut Vec<String>) {
     let mut dcs = Vec::new();
-    for host in &mut cluster.hosts {
+    for host in cluster.hosts.iter_mut() {
         let name = host.name.clone();
         let Some(side) = host.controld() else {
             problems.push(format!("{name}: the controller is not running"));
@@ -51,7 +72,7 @@ fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
 }
 
 /// All nodes have the same CIB. Returns whether that holds.
-fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
+fn documents(cluster: &Nodes<'_>, problems: &mut Vec<String>) -> bool {
     let digests: Vec<Option<String>> =
         cluster.hosts.iter().map(|host| host.document().map(cib::digest::v2)).collect();
     if digests.iter().any(|digest| digest.is_none() || *digest != digests[0]) {
@@ -83,7 +104,7 @@ fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
 }
 
 /// Describes the first difference between two elements.
-fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
+pub(crate) fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
     let path = format!("{path}/{}[{}]", a.name(), a.id().unwrap_or(""));
     let without_children = |element: &Element| {
         let mut bare = element.clone();
@@ -115,9 +136,9 @@ fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
 }
 
 /// The CIB shows every node as a full member.
-fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
+fn nodes(cluster: &Nodes<'_>, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
-    for host in &cluster.hosts {
+    for host in cluster.hosts.iter() {
         let state = cib.child("status").and_then(|status| {
             status.children_named("node_state").find(|s| s.get("uname") == Some(&host.name))
         });
@@ -136,7 +157,7 @@ fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
 }
 
 /// No actions are pending, and each resource has the right number of instances.
-fn resources(cluster: &Cluster, dc: usize, problems: &mut Vec<String>) {
+fn resources(cluster: &Nodes<'_>, dc: usize, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     let now = cluster.hosts[dc].clock.at(cluster.now).unix_seconds;
     let plan = scheduler::schedule(
@@ -147,7 +168,8 @@ fn resources(cluster: &Cluster, dc: usize, problems: &mut Vec<String>) {
             compat_2_1: true,
         },
     );
-    let in_service = cluster.hosts.iter().filter(|host| !is_standby(cib, &host.name)).count();
+    let in_service =
+        cluster.hosts.iter().filter(|host| !has_node_attribute(cib, &host.name, "standby")).count();
     for (line, change) in plan.summary.iter().zip(&plan.changes) {
         // Resources of a guest node are blocked until a member can run its virtual machine.
         let waits = in_service == 0 && matches!(change, Item::Rsc(change) if change.blocked);
@@ -168,7 +190,7 @@ fn resources(cluster: &Cluster, dc: usize, problems: &mut Vec<String>) {
         }
     }
     let is_promotable = cib.descendants().any(|pair| pair.get("name") == Some("promotable"));
-    let promoted: Vec<&str> = cluster.promoted().collect();
+    let promoted: Vec<&str> = promoted(cluster.hosts, cluster.remotes).collect();
     if is_promotable && in_service > 0 && promoted.len() != 1 {
         problems.push(format!("the clone is promoted on {promoted:?}; expected 1 node"));
     }
@@ -189,15 +211,6 @@ fn resources(cluster: &Cluster, dc: usize, problems: &mut Vec<String>) {
                 .push(format!("resource {} runs on {places:?}; expected {wanted} node(s)", id.0));
         }
     }
-}
-
-fn is_standby(cib: &Element, name: &str) -> bool {
-    cib.at(&["configuration", "nodes"])
-        .and_then(|nodes| nodes.children().find(|node| node.get("uname") == Some(name)))
-        .is_some_and(|node| {
-            node.descendants()
-                .any(|pair| pair.get("name") == Some("standby") && pair.get("value") == Some("on"))
-        })
 }
 
 /// The id and expected instance count of each primitive; `None` means one per node. Fence devices

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use base::Time;
+use cib::fencing::watchdog::Sbd;
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::FencerReply;
@@ -16,15 +17,15 @@ use pacemaker_client::fenced::options;
 use xml::Element;
 
 use super::engine::{CpgRequest, Daemon, EngineEvent};
-use super::host::{CONTROLD, Env, Host, Port, Queued};
+use super::host::{CONTROLD, Env, Host, Port, Queued, Supervision};
 use super::remotes::LinkEvent;
 
 /// The retry delay while the attribute manager is down.
 const RETRY: Duration = Duration::from_millis(100);
 
 /// The controller with its connections and unsent attribute updates.
-pub(super) struct ControldSide {
-    pub(super) core: Controller,
+pub(crate) struct ControldSide {
+    pub(crate) core: Controller,
     pid: u32,
     cib: Option<Calls>,
     /// Maps the call id of each pending CIB request to the tag that the core gave the request.
@@ -36,11 +37,11 @@ pub(super) struct ControldSide {
     /// When to try again to send `updates`.
     retry: Option<Time>,
     /// Whether it has subscribed to quorum notifications.
-    pub(super) tracks_quorum: bool,
+    pub(crate) tracks_quorum: bool,
 }
 
 impl ControldSide {
-    pub(super) fn next_deadline(&self) -> Option<Time> {
+    pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.core
             .next_deadline()
             .into_iter()
@@ -51,11 +52,19 @@ impl ControldSide {
 }
 
 impl Host {
-    pub(super) fn controld(&mut self) -> Option<&mut ControldSide> {
+    pub(crate) fn controld(&mut self) -> Option<&mut ControldSide> {
         self.daemons.as_mut()?.controld.as_mut()
     }
 
-    pub(super) fn start_controld(
+    pub(crate) fn controller(&self) -> Option<&Controller> {
+        Some(&self.daemons.as_ref()?.controld.as_ref()?.core)
+    }
+
+    pub(crate) fn is_dc(&self) -> bool {
+        self.controller().is_some_and(Controller::is_dc)
+    }
+
+    pub(crate) fn start_controld(
         &mut self,
         env: &mut Env<'_>,
         group: Group,
@@ -67,14 +76,14 @@ impl Host {
             version: "2.1.5-simulated".into(),
             cluster_name: Some("simulated".into()),
             n_configured: Some(hosts),
-            have_watchdog: false,
-            sbd: None,
+            have_watchdog: matches!(self.sbd, Some(Sbd::Runs(_))),
+            sbd: self.sbd.clone(),
             last_quorum: self.last_quorum,
             start_state: None,
             node_action_limit: None,
             n_cores: 2,
             pid,
-            respawned: false,
+            respawned: self.supervision == Supervision::Pacemakerd { has_respawned: true },
         };
         if let Some(daemons) = &mut self.daemons {
             daemons.controld = Some(ControldSide {
@@ -104,7 +113,7 @@ impl Host {
     }
 
     /// Passes one input to the controller and performs its outputs.
-    pub(super) fn controld_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
+    pub(crate) fn controld_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
         self.update_cpu_time(env);
         self.feed_controld(env, input);
         self.drain_controld(env);
@@ -114,7 +123,10 @@ impl Host {
         while let Some(output) = self.controld().and_then(|side| side.core.poll_output()) {
             self.perform(env, output);
         }
-        let now = env.now;
+        self.flush_controld(env.now);
+    }
+
+    fn flush_controld(&mut self, now: Time) {
         let mut requests = Vec::new();
         if let Some(side) = self.controld() {
             let pid = side.pid;
@@ -129,8 +141,7 @@ impl Host {
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
         self.update_cpu_time(env);
         match output {
-            // No simulated daemon hangs while its node is a member.
-            Output::SilentDc(_) | Output::FenceDc(_) => {}
+            Output::SilentDc(_) | Output::FenceDc(_) => self.engine_requests.push(output),
             Output::ReadLoad => {
                 self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
             }
@@ -208,12 +219,14 @@ impl Host {
             Output::Exit(code) => {
                 self.log(env, format!("the controller exits with status {code}"));
                 // 100 is `CrmExit::Fatal`, after which the real pacemakerd does not respawn it.
-                if code == 100 {
+                if code == 100 && self.supervision == Supervision::Fixed {
                     self.errors.push(format!(
                         "{}: the controller exited with the fatal status 100",
                         self.name
                     ));
                 }
+                self.flush_controld(env.now);
+                self.exit_code = Some(code);
                 self.die(env, Daemon::Controld);
             }
             Output::Disconnect(Service::Fencer) => {
@@ -255,7 +268,7 @@ impl Host {
         }
     }
 
-    pub(super) fn controld_lost_cib(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn controld_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.controld() {
             side.cib = None;
             side.cib_calls.clear();
@@ -295,7 +308,7 @@ impl Host {
         self.put(env, Port::ToFencer(CONTROLD), Queued::Xml(command));
     }
 
-    pub(super) fn on_controld_fencer_event(&mut self, env: &mut Env<'_>, event: &Element) {
+    pub(crate) fn on_controld_fencer_event(&mut self, env: &mut Env<'_>, event: &Element) {
         if event.get("t") == Some("st_notify") {
             return self.controld_input(env, Input::FencerNotification(event));
         }
@@ -313,7 +326,7 @@ impl Host {
     }
 
     /// Handles an event from the link to a remote node.
-    pub(super) fn on_remote_link_event(
+    pub(crate) fn on_remote_link_event(
         &mut self,
         env: &mut Env<'_>,
         node: &str,
@@ -347,7 +360,7 @@ impl Host {
     }
 
     /// Handles a CPG event. As in the real daemon, pending quorum events are processed first.
-    pub(super) fn on_controld_group_event(&mut self, env: &mut Env<'_>, event: EngineEvent) {
+    pub(crate) fn on_controld_group_event(&mut self, env: &mut Env<'_>, event: EngineEvent) {
         while let Some(entry) = self.take(Port::Quorum) {
             if let Queued::Engine(event) = entry {
                 self.on_controld_quorum(env, event);
@@ -368,13 +381,13 @@ impl Host {
         }
     }
 
-    pub(super) fn on_controld_quorum(&mut self, env: &mut Env<'_>, event: EngineEvent) {
+    pub(crate) fn on_controld_quorum(&mut self, env: &mut Env<'_>, event: EngineEvent) {
         if let EngineEvent::Quorum { quorate, ring, members } = event {
             self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }
 
-    pub(super) fn on_controld_cib_event(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(crate) fn on_controld_cib_event(&mut self, env: &mut Env<'_>, xml: Element) {
         match read_event(xml) {
             Event::Reply { call, rc, output } => {
                 let tag = self.controld().and_then(|side| side.cib_calls.remove(&call));
@@ -395,7 +408,7 @@ impl Host {
         }
     }
 
-    pub(super) fn on_controld_timeout(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn on_controld_timeout(&mut self, env: &mut Env<'_>) {
         self.update_cpu_time(env);
         if let Some(side) = self.controld() {
             side.core.handle_timeout(env.clocks());

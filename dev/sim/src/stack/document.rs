@@ -8,7 +8,7 @@ use xml::Element;
 const DUMMY: &str = "ocf:heartbeat:Dummy";
 
 /// The clone's primitive: it runs everywhere.
-pub(super) const CLONED: &str = "e";
+pub(crate) const CLONED: &str = "e";
 
 /// Characters that a serializer might escape differently or drop.
 const SPECIAL_CHARS: [char; 32] = [
@@ -19,7 +19,7 @@ const SPECIAL_CHARS: [char; 32] = [
 
 /// Gives each Dummy resource a parameter with special characters. Inconsistent serialization would
 /// look like a configuration change and restart the resource.
-pub(super) fn add_texts(document: &mut Element, seed: u64) {
+pub(crate) fn add_texts(document: &mut Element, seed: u64) {
     // The arbitrary constant separates these random numbers from the run's.
     let mut random = StdRng::seed_from_u64(seed ^ 0x0074_6578_7473);
     let Some(resources) = document.at_mut(&["configuration", "resources"]) else { return };
@@ -83,18 +83,18 @@ pub struct Fencing {
 }
 
 /// The remote node. Fence devices treat it as the ninth host.
-pub(super) const REMOTE: &str = "n9";
+pub(crate) const REMOTE: &str = "n9";
 /// The resource located on the remote node.
-pub(super) const FAR: &str = "far";
+pub(crate) const FAR: &str = "far";
 
 /// The virtual machine, its guest node, and the resource located on that node.
-pub(super) const VM: &str = "vm";
-pub(super) const GUEST: &str = "inside";
-pub(super) const WITHIN: &str = "within";
+pub(crate) const VM: &str = "vm";
+pub(crate) const GUEST: &str = "inside";
+pub(crate) const WITHIN: &str = "within";
 
 impl Fencing {
     /// Chooses a random fencing configuration.
-    pub(super) fn random(random: &mut StdRng, hosts: usize) -> Fencing {
+    pub(crate) fn random(random: &mut StdRng, hosts: usize) -> Fencing {
         let mut fencing = Fencing::default();
         let main = Device::new("f").with("takes", random.random_range(100..2500));
         match random.random_range(0..12) {
@@ -165,7 +165,7 @@ impl Fencing {
         fencing
     }
 
-    fn resources(&self, hosts: usize) -> Vec<Element> {
+    pub(crate) fn resources(&self, hosts: usize) -> Vec<Element> {
         let mut all = Vec::new();
         for device in &self.devices {
             let every: Vec<usize> = (0..hosts).collect();
@@ -193,7 +193,7 @@ impl Fencing {
         all
     }
 
-    fn locations(&self) -> impl Iterator<Item = Element> {
+    pub(crate) fn locations(&self) -> impl Iterator<Item = Element> {
         let all = [(self.has_remote, FAR, REMOTE), (self.has_guest, WITHIN, GUEST)];
         all.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, id, node)| {
             element("rsc_location", &[("rsc", id), ("node", node), ("score", "100")])
@@ -216,26 +216,16 @@ impl Fencing {
     }
 }
 
-fn dummy(id: &str, operations: &[&str]) -> Element {
+pub(crate) fn dummy(id: &str, operations: &[&str]) -> Element {
     primitive(id, DUMMY, &[], &[], operations)
 }
 
 /// The initial CIB of all hosts: two plain resources, a group and a clone.
-pub(super) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: bool) -> Element {
+pub(crate) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: bool) -> Element {
     let group = list("group", [dummy("c", &[]), dummy("d", &["monitor 5s 20s"])]).with("id", "g");
     let mut resources = vec![dummy("a", &["monitor 10s 20s"]), dummy("b", &[]), group];
     let (mut options, mut constraints, mut sections) = (Vec::new(), Vec::new(), Vec::new());
-    if is_promotable {
-        // With a monitor for each role, transitions cancel monitors, also together with a stop.
-        let inner = dummy(CLONED, &["monitor 7s 20s Unpromoted", "monitor 6s 20s Promoted"]);
-        resources.push(parts::clone_of("k", &[("promotable", "true")], inner));
-        // Replaces the promotion scores, which simulated agents do not set.
-        let rule = [("role", "Promoted"), ("score", "10")];
-        let always = [("attribute", "#uname"), ("operation", "defined")];
-        constraints.push(parts::ruled_location("l-k", "k", &rule, &always));
-    } else {
-        resources.push(parts::clone_of("k", &[], dummy(CLONED, &["monitor 7s 20s"])));
-    }
+    add_clone(&mut resources, &mut constraints, is_promotable);
     match fencing {
         None => options.push(("stonith-enabled", "false")),
         Some(fencing) => {
@@ -251,4 +241,22 @@ pub(super) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: b
     sections.extend([list("resources", resources), list("constraints", constraints)]);
     let cib = parts::document(&options, sections);
     cib.with("crm_feature_set", "3.16.1").with("validate-with", "pacemaker-3.9")
+}
+
+pub(crate) fn add_clone(
+    resources: &mut Vec<Element>,
+    constraints: &mut Vec<Element>,
+    is_promotable: bool,
+) {
+    if is_promotable {
+        // With a monitor for each role, transitions cancel monitors, also together with a stop.
+        let inner = dummy(CLONED, &["monitor 7s 20s Unpromoted", "monitor 6s 20s Promoted"]);
+        resources.push(parts::clone_of("k", &[("promotable", "true")], inner));
+        // Replaces the promotion scores, which simulated agents do not set.
+        let rule = [("role", "Promoted"), ("score", "10")];
+        let always = [("attribute", "#uname"), ("operation", "defined")];
+        constraints.push(parts::ruled_location("l-k", "k", &rule, &always));
+    } else {
+        resources.push(parts::clone_of("k", &[], dummy(CLONED, &["monitor 7s 20s"])));
+    }
 }

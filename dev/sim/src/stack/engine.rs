@@ -1,4 +1,5 @@
-//! A model of corosync as the daemons see it: groups, agreed order, membership and quorum.
+//! A model of corosync as the daemons see it: groups, agreed order and membership. The real
+//! votequorum decides the quorum.
 //!
 //! [`crate::world`] tests the real ring. This one is ideal, so any failure is a bug in the daemons.
 //! It gives corosync's guarantees: messages and membership changes are totally ordered, and quorum
@@ -8,13 +9,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use base::NodeId;
+use corosync::vqsim::world::World as Votes;
 use pacemaker::cluster::group::Address;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
+use crate::engine::{conf_text, map_of};
+
 /// A daemon that has a CPG group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Daemon {
+pub(crate) enum Daemon {
     Based,
     Attrd,
     Controld,
@@ -22,13 +26,13 @@ pub(super) enum Daemon {
 }
 
 impl Daemon {
-    pub(super) const ALL: [Daemon; 4] =
+    pub(crate) const ALL: [Daemon; 4] =
         [Daemon::Based, Daemon::Attrd, Daemon::Controld, Daemon::Fenced];
 }
 
 /// A daemon's request to CPG.
 #[derive(Debug)]
-pub(super) enum CpgRequest {
+pub(crate) enum CpgRequest {
     Join,
     Leave,
     Message(Vec<u8>),
@@ -36,7 +40,7 @@ pub(super) enum CpgRequest {
 
 /// An event from corosync.
 #[derive(Clone, Debug)]
-pub(super) enum EngineEvent {
+pub(crate) enum EngineEvent {
     Message {
         from: NodeId,
         bytes: Rc<[u8]>,
@@ -73,20 +77,17 @@ pub(super) struct Engine {
     seen: BTreeMap<Listener, Vec<Address>>,
     /// Each daemon's unprocessed requests, with the PID that sent them.
     requests: BTreeMap<Listener, VecDeque<(u32, CpgRequest)>>,
-    /// Corosync's `two_node`, which implies `wait_for_all`: either node has quorum alone, once it
-    /// has seen the other.
-    two_node: bool,
-    /// Whether a host has seen all others since it came up.
-    has_seen_all: Vec<bool>,
+    votes: Votes,
 }
 
 /// A host's node id.
-pub(super) fn id_of(host: usize) -> NodeId {
+pub(crate) fn id_of(host: usize) -> NodeId {
     NodeId(host as u32 + 1)
 }
 
 impl Engine {
     pub(super) fn new(hosts: usize, two_node: bool) -> Engine {
+        let conf = conf_text(hosts, "", if two_node { "two_node: 1" } else { "" });
         Engine {
             partition: vec![None; hosts],
             ring: vec![0; hosts],
@@ -94,8 +95,7 @@ impl Engine {
             joined: BTreeMap::new(),
             seen: BTreeMap::new(),
             requests: BTreeMap::new(),
-            two_node,
-            has_seen_all: vec![false; hosts],
+            votes: Votes::new(map_of(conf.as_bytes())),
         }
     }
 
@@ -126,14 +126,20 @@ impl Engine {
 
     /// Whether the host's partition has quorum.
     pub(super) fn is_quorate(&self, host: usize) -> bool {
-        if self.two_node {
-            self.has_seen_all[host]
-        } else {
-            let partition = self.partition[host];
-            let members =
-                self.partition.iter().filter(|other| partition.is_some() && **other == partition);
-            members.count() * 2 > self.partition.len()
+        self.votes.is_quorate(id_of(host).0)
+    }
+
+    fn count_votes(&mut self) {
+        for (id, partition) in (1..).zip(&self.partition) {
+            match partition.map(|it| it as u32) {
+                None => self.votes.stop(id),
+                Some(partition) if self.votes.is_up(id) => self.votes.move_node(id, partition),
+                Some(partition) => {
+                    self.votes.start(id, partition).expect("the generated quorum section is valid")
+                }
+            }
         }
+        self.votes.form();
     }
 
     pub(super) fn post(&mut self, who: Listener, pid: u32, post: CpgRequest) {
@@ -225,9 +231,8 @@ impl Engine {
         let before: Vec<Vec<usize>> = (0..partition.len()).map(|host| self.members(host)).collect();
         let was_on: Vec<bool> = (0..partition.len()).map(|host| self.is_on(host)).collect();
         self.partition = partition;
+        self.count_votes();
         for host in 0..self.partition.len() {
-            let sees_all = self.members(host).len() == self.partition.len();
-            self.has_seen_all[host] = self.is_on(host) && (self.has_seen_all[host] || sees_all);
             if !self.is_on(host) {
                 for daemon in Daemon::ALL {
                     self.requests.remove(&(host, daemon));

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
+use pacemaker::controld::core::Input as ControldInput;
+use pacemaker::controld::output::Service;
 use pacemaker::execd::command::JobId;
-use pacemaker::execd::core::{Input, Output};
+use pacemaker::execd::core::{Core, Input, Output};
 use pacemaker::execd::fencer::{Next, Requests, not_connected};
 use rand::RngExt;
 use xml::Element;
@@ -17,13 +19,13 @@ use super::host::{EXECD, Env, Host, Port, Queued};
 
 impl Host {
     /// Handles a command from the controller and returns the reply.
-    pub(super) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
+    pub(crate) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
         let daemons = self.daemons.as_mut()?;
         daemons.executor.handle_input(env.clocks(), Input::Request { client: 1, request });
         self.drain_executor(env)
     }
 
-    pub(super) fn connect_executor(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn connect_executor(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
             let connected = Input::Connected {
                 client: 1,
@@ -40,13 +42,24 @@ impl Host {
         self.ask_executor(env, &hello);
     }
 
-    pub(super) fn executor_loses_client(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn executor_loses_client(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
             daemons.executor.handle_input(env.clocks(), Input::Disconnected { client: 1 });
         }
     }
 
-    pub(super) fn executor_timeout(&mut self, env: &mut Env<'_>) {
+    /// Kills the executor with its agents, and starts another.
+    pub(crate) fn restart_executor(&mut self, env: &mut Env<'_>) {
+        let Some(daemons) = &mut self.daemons else { return };
+        (daemons.executor, daemons.fencer_requests) = (Core::new(), None);
+        daemons.faulty_jobs.clear();
+        self.clear_jobs();
+        self.clear_queues(&[Port::FromExecutor, Port::ToFencer(EXECD), Port::FromFencer(EXECD)]);
+        self.fencer_client_gone(env, EXECD);
+        self.controld_input(env, ControldInput::Disconnected(Service::Executor));
+    }
+
+    pub(crate) fn executor_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
             daemons.executor.handle_timeout(env.clocks());
         }
@@ -54,7 +67,7 @@ impl Host {
     }
 
     /// Performs the executor's outputs, and returns its reply to the controller, if any.
-    pub(super) fn drain_executor(&mut self, env: &mut Env<'_>) -> Option<Element> {
+    pub(crate) fn drain_executor(&mut self, env: &mut Env<'_>) -> Option<Element> {
         let mut answer = None;
         while let Some(output) =
             self.daemons.as_mut().and_then(|daemons| daemons.executor.poll_output())
@@ -110,7 +123,7 @@ impl Host {
         self.put(env, Port::Killed(job.0), Queued::Ended(Box::new(call)));
     }
 
-    pub(super) fn job_ended(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
+    pub(crate) fn job_ended(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         let outcome = self.running.act(call);
         if call.action != "monitor" {
             self.log(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
@@ -122,7 +135,7 @@ impl Host {
         self.finish_job(env, job, outcome);
     }
 
-    pub(super) fn job_killed(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
+    pub(crate) fn job_killed(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         self.log(env, format!("{} {}: killed", call.action, call.resource));
         self.failed_stops += u64::from(call.action == "stop");
         self.finish_job(env, job, Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout));
@@ -154,7 +167,7 @@ impl Host {
         }
     }
 
-    pub(super) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
+    pub(crate) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
         let requests = self.daemons.as_mut().and_then(|daemons| daemons.fencer_requests.as_mut());
         match requests.and_then(|requests| requests.handle_reply(reply)) {
             Some(Next::Ended(job, outcome)) => self.finish_job(env, job, outcome),
@@ -163,7 +176,7 @@ impl Host {
         }
     }
 
-    pub(super) fn executor_lost_fencer(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn executor_lost_fencer(&mut self, env: &mut Env<'_>) {
         let Some(daemons) = &mut self.daemons else { return };
         let Some(requests) = daemons.fencer_requests.take() else { return };
         daemons.executor.handle_input(env.clocks(), Input::FencerLost);

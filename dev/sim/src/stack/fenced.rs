@@ -6,12 +6,16 @@ use std::time::Duration;
 
 use agents::exit_status::Ended;
 use base::Time;
+use cib::fencing::sbd_flaw::Flaw;
+use cib::fencing::watchdog::Sbd;
 use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
 use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
+use pacemaker::fenced::sbd_check::has_active_resources;
+use pacemaker::fenced::watchdog::{Settings, Watchdog};
 use pacemaker_client::cib::calls::{Calls, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;
@@ -25,7 +29,7 @@ use super::power::{self, PowerAction};
 const CIB_RETRY: Duration = Duration::from_millis(200);
 
 /// The fencer with its connections.
-pub(super) struct FencedSide {
+pub(crate) struct FencedSide {
     core: Core,
     group: Group,
     pid: u32,
@@ -34,7 +38,7 @@ pub(super) struct FencedSide {
 }
 
 /// A fence agent's result, queued for the fencer that started it.
-pub(super) struct AgentEnd {
+pub(crate) struct AgentEnd {
     pid: u32,
     job: u64,
     ended: Ended,
@@ -45,12 +49,12 @@ pub(super) struct AgentEnd {
 
 /// The result of an attempt to fence a host, for the invariant checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Report {
-    pub(super) target: usize,
+pub(crate) struct Report {
+    pub(crate) target: usize,
     /// The agent succeeded, and the fencer received its result.
-    pub(super) is_good: bool,
+    pub(crate) is_good: bool,
     /// When the agent started.
-    pub(super) begun: Time,
+    pub(crate) begun: Time,
 }
 
 /// The target of a notification that reports a successful fencing.
@@ -61,7 +65,7 @@ fn fenced_host(message: &Element) -> Option<usize> {
 }
 
 impl FencedSide {
-    pub(super) fn next_deadline(&self) -> Option<Time> {
+    pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.core.next_deadline().into_iter().chain(self.group.next_deadline()).min()
     }
 }
@@ -72,13 +76,14 @@ impl Host {
     }
 
     /// Whether the fencer has a pending operation or agent job.
-    pub(super) fn is_fencing(&self) -> bool {
+    pub(crate) fn is_fencing(&self) -> bool {
         let side = self.daemons.as_ref().and_then(|daemons| daemons.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
     }
 
-    pub(super) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
+    pub(crate) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
+        let core = self.sbd.clone().into_iter().fold(core, Core::with_sbd);
         let side =
             FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
         if let Some(daemons) = &mut self.daemons {
@@ -86,6 +91,8 @@ impl Host {
         }
         self.cpg_requests.push((Daemon::Fenced, pid, CpgRequest::Join));
         self.fenced_connect_cib(env);
+        let names = (1..=self.hosts as u32).map(|id| (id, format!("n{id}"))).collect();
+        self.fenced_input(env, Input::Names(names));
         self.fenced_update_peers(env);
     }
 
@@ -137,7 +144,7 @@ impl Host {
         self.cpg_requests.extend(requests);
     }
 
-    pub(super) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
         let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_timeout(now);
@@ -145,11 +152,19 @@ impl Host {
         self.drain_fenced(env);
     }
 
+    /// What the fencer does before it shuts down.
+    pub(crate) fn announce_active_resources(&mut self, env: &mut Env<'_>) {
+        let is_active = |cib: &Element| has_active_resources(&Arc::new(cib.clone()), &self.name);
+        if matches!(self.sbd, Some(Sbd::Runs(_))) && self.document().is_none_or(is_active) {
+            self.fenced_input(env, Input::SbdChecked(Some(Flaw::LeftActive)));
+        }
+    }
+
     // --- clients --------------------------------------------------------------------------------
 
     /// Connects a client and subscribes it to the notifications `kinds`. Returns false if the
     /// fencer is not running.
-    pub(super) fn connect_fencer(
+    pub(crate) fn connect_fencer(
         &mut self,
         env: &mut Env<'_>,
         client: u64,
@@ -176,11 +191,11 @@ impl Host {
         true
     }
 
-    pub(super) fn fencer_client_gone(&mut self, env: &mut Env<'_>, client: u64) {
+    pub(crate) fn fencer_client_gone(&mut self, env: &mut Env<'_>, client: u64) {
         self.fenced_input(env, Input::Disconnected { client });
     }
 
-    pub(super) fn fenced_on_request(&mut self, env: &mut Env<'_>, client: u64, request: &Element) {
+    pub(crate) fn fenced_on_request(&mut self, env: &mut Env<'_>, client: u64, request: &Element) {
         let fresh_id = self.fresh_id();
         let Some(side) = self.fenced() else { return };
         side.last_request += 1;
@@ -198,7 +213,7 @@ impl Host {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
+    pub(crate) fn fenced_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
         let mut has_changed = false;
@@ -245,7 +260,7 @@ impl Host {
 
     // --- the CIB --------------------------------------------------------------------------------
 
-    pub(super) fn fenced_connect_cib(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn fenced_connect_cib(&mut self, env: &mut Env<'_>) {
         if self.fenced().is_none_or(|side| !side.cib.is_retry_due(env.now)) {
             return;
         }
@@ -256,14 +271,14 @@ impl Host {
         self.fenced_reads_config(env);
     }
 
-    pub(super) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.fenced() {
             side.cib.disconnect(env.now);
             self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Queued::Nothing);
         }
     }
 
-    pub(super) fn fenced_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(crate) fn fenced_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
         if config::is_affected_by(&read_event(xml)) {
             self.fenced_reads_config(env);
         }
@@ -277,7 +292,13 @@ impl Host {
         }
         let clock =
             scheduler::Input { now: env.clocks().unix_seconds, ..scheduler::Input::default() };
-        let config = config::read(&Arc::new(cib), &self.name, clock);
+        let cib = Arc::new(cib);
+        if let Some(Sbd::Runs(sbd)) = &self.sbd {
+            let settings = Settings::read(&cib, &scheduler::rules::options(&cib, clock));
+            let wait = Duration::from_millis(sbd.wait_ms(settings.timeout_ms).unsigned_abs());
+            self.fenced_input(env, Input::Watchdog(Watchdog::new(wait, settings.nodes)));
+        }
+        let config = config::read(&cib, &self.name, clock);
         self.fenced_input(env, Input::Configured(config));
     }
 
@@ -299,7 +320,7 @@ impl Host {
     }
 
     /// Queues a power action for the cluster to apply. `begun` is when its agent started.
-    pub(super) fn queue_power_action(
+    pub(crate) fn queue_power_action(
         &mut self,
         env: &mut Env<'_>,
         begun: Time,
@@ -316,7 +337,7 @@ impl Host {
         self.power_actions.push((begun, power_action));
     }
 
-    pub(super) fn fence_agent_ended(&mut self, env: &mut Env<'_>, end: AgentEnd) {
+    pub(crate) fn fence_agent_ended(&mut self, env: &mut Env<'_>, end: AgentEnd) {
         // The result is lost if the fencer has died since it started the agent.
         let is_delivered = self.fenced().is_some_and(|side| side.pid == end.pid);
         if let Some(target) = end.target {
@@ -329,7 +350,7 @@ impl Host {
         }
     }
 
-    pub(super) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
+    pub(crate) fn fenced_on_metadata(&mut self, env: &mut Env<'_>, agent: String) {
         let capabilities = Ok(power::ABILITIES);
         self.fenced_input(env, Input::MetadataRead { agent, capabilities });
     }

@@ -12,10 +12,11 @@ use std::time::Duration;
 
 use agents::Call;
 use base::{Now, Time};
+use cib::fencing::watchdog::Sbd;
 use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
 use pacemaker::controld::core::Input as ControldInput;
-use pacemaker::controld::output::{RemoteAction, Service};
+use pacemaker::controld::output::{Output as ControldOutput, RemoteAction, Service};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::Core as Executor;
 use pacemaker::execd::fencer::Requests;
@@ -32,23 +33,24 @@ use super::controld::ControldSide;
 use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
 use super::power::PowerAction;
+use super::remotes::LinkEvent;
 
 /// How long pacemakerd takes to see that a daemon died and to start it again.
 const RESPAWN: Duration = Duration::from_millis(1000);
 
 /// Client numbers, used for connections to the CIB manager and to the fencer.
-pub(super) const CONTROLD: u64 = 1;
-pub(super) const ATTRD: u64 = 2;
-pub(super) const ADMIN: u64 = 3;
-pub(super) const FENCER: u64 = 4;
+pub(crate) const CONTROLD: u64 = 1;
+pub(crate) const ATTRD: u64 = 2;
+pub(crate) const ADMIN: u64 = 3;
+pub(crate) const FENCER: u64 = 4;
 /// The executor, which is a client of the fencer only.
-pub(super) const EXECD: u64 = 5;
+pub(crate) const EXECD: u64 = 5;
 /// The first client number for administrators who wait for a reply.
-pub(super) const WAITING: u64 = 100;
+pub(crate) const WAITING: u64 = 100;
 
 /// Identifies a queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Port {
+pub(crate) enum Port {
     /// A group's messages to its member.
     Group(Daemon),
     /// The quorum service to the controller.
@@ -81,14 +83,16 @@ pub(super) enum Port {
     FenceMetadata,
     /// The fencer's next attempt to connect to the CIB manager.
     FencerReconnect,
-    /// pacemakerd restarts a daemon.
+    /// Remote nodes to the controller.
+    FromRemote,
+    /// pacemakerd starts a daemon.
     Respawn(Daemon),
     /// The attribute manager's next attempt to connect to the CIB manager.
     AttrdReconnect,
 }
 
 /// An entry in a queue.
-pub(super) enum Queued {
+pub(crate) enum Queued {
     Engine(EngineEvent),
     Xml(Element),
     Document(Arc<Element>),
@@ -99,103 +103,132 @@ pub(super) enum Queued {
     /// A power action, with the start time of its fence agent.
     PowerAction(Time, PowerAction),
     AgentEnd(Box<AgentEnd>),
+    /// The remote node, the number of its link, and the event.
+    Link(String, u64, LinkEvent),
     Nothing,
 }
 
 /// The simulation state that a host needs to handle an event.
-pub(super) struct Env<'a> {
-    pub(super) now: Time,
-    pub(super) clock: Clock,
-    pub(super) random: &'a mut StdRng,
-    pub(super) verbose: bool,
+pub(crate) struct Env<'a> {
+    pub(crate) now: Time,
+    pub(crate) clock: Clock,
+    pub(crate) random: &'a mut StdRng,
+    pub(crate) verbose: bool,
 }
 
 impl Env<'_> {
-    pub(super) fn clocks(&self) -> Now {
+    pub(crate) fn clocks(&self) -> Now {
         self.clock.at(self.now)
     }
 }
 
 /// The CIB manager with its group.
-pub(super) struct BasedSide {
-    pub(super) core: Based,
-    pub(super) group: Group,
+pub(crate) struct BasedSide {
+    pub(crate) core: Based,
+    pub(crate) group: Group,
     pid: u32,
 }
 
 /// The daemons of a running host.
-pub(super) struct Daemons {
-    pub(super) based: Option<BasedSide>,
-    pub(super) attrd: Option<AttrdSide>,
-    pub(super) controld: Option<ControldSide>,
-    pub(super) fenced: Option<FencedSide>,
-    pub(super) executor: Executor,
+pub(crate) struct Daemons {
+    pub(crate) based: Option<BasedSide>,
+    pub(crate) attrd: Option<AttrdSide>,
+    pub(crate) controld: Option<ControldSide>,
+    pub(crate) fenced: Option<FencedSide>,
+    pub(crate) executor: Executor,
     /// The executor's pending requests to the fencer; `None` while disconnected.
-    pub(super) fencer_requests: Option<Requests>,
+    pub(crate) fencer_requests: Option<Requests>,
     /// Running agents with an injected fault.
-    pub(super) faulty_jobs: BTreeMap<u64, Call>,
+    pub(crate) faulty_jobs: BTreeMap<u64, Call>,
     scheduler: Scheduler,
     /// The number of events handled, which serves as CPU time in elections.
     work: u64,
 }
 
-pub(super) struct Host {
+/// What restarts a daemon.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Supervision {
+    /// The host does, after [`RESPAWN`].
+    Fixed,
+    Pacemakerd {
+        has_respawned: bool,
+    },
+}
+
+pub(crate) struct Host {
     /// This host's index, from 0.
-    pub(super) at: usize,
+    pub(crate) at: usize,
     /// The number of hosts in the cluster.
-    pub(super) hosts: usize,
-    pub(super) has_fencer: bool,
-    pub(super) name: String,
-    pub(super) clock: Clock,
+    pub(crate) hosts: usize,
+    pub(crate) has_fencer: bool,
+    pub(crate) name: String,
+    pub(crate) clock: Clock,
     /// The CIB on disk.
-    disk: Element,
+    pub(crate) disk: Arc<Element>,
+    /// The disk completes no write before this time.
+    pub(crate) disk_busy_until: Time,
     /// The controller's file `last-quorum`.
-    pub(super) last_quorum: Option<u64>,
-    /// `None` while the host is powered off.
-    pub(super) daemons: Option<Daemons>,
-    pub(super) running: Running,
+    pub(crate) last_quorum: Option<u64>,
+    /// That file is not synced, so a power cut may leave this value.
+    pub(crate) synced_last_quorum: Option<u64>,
+    /// `None` if the run does not model sbd.
+    pub(crate) sbd: Option<Sbd>,
+    pub(crate) supervision: Supervision,
+    /// `None` while Pacemaker is not running.
+    pub(crate) daemons: Option<Daemons>,
+    pub(crate) running: Running,
     /// It does nothing before this time.
-    pub(super) frozen_until: Time,
+    pub(crate) frozen_until: Time,
     /// The earliest timer of all daemons. Cached, because every event asks every host for it.
     deadline: Option<Time>,
     queues: BTreeMap<Port, VecDeque<(Time, Queued)>>,
     /// Requests that the engine has yet to receive, each with its daemon and that daemon's PID.
-    pub(super) cpg_requests: Vec<(Daemon, u32, CpgRequest)>,
+    pub(crate) cpg_requests: Vec<(Daemon, u32, CpgRequest)>,
     /// Daemons whose death has yet to be reported to the engine.
-    pub(super) deaths: Vec<Daemon>,
+    pub(crate) deaths: Vec<Daemon>,
     /// A daemon has requested a panic, so the cluster must crash this host.
-    pub(super) panicked: bool,
+    pub(crate) panicked: bool,
     /// The number of scheduler runs on this host.
-    pub(super) plans: u32,
+    pub(crate) plans: u32,
     /// Daemon misbehavior, which fails the run.
-    pub(super) errors: Vec<String>,
-    pub(super) next_pid: u32,
-    pub(super) next_id: u64,
+    pub(crate) errors: Vec<String>,
+    pub(crate) next_pid: u32,
+    pub(crate) next_id: u64,
     /// Fence devices that this host cannot reach.
-    pub(super) unreachable_devices: BTreeSet<String>,
+    pub(crate) unreachable_devices: BTreeSet<String>,
     /// This field and the following ones hold effects that the cluster collects after each event.
-    pub(super) power_actions: Vec<(Time, PowerAction)>,
-    pub(super) reports: Vec<Report>,
+    pub(crate) power_actions: Vec<(Time, PowerAction)>,
+    pub(crate) reports: Vec<Report>,
     /// The hosts whose fencing the fencer has reported to its clients as successful.
-    pub(super) fenced_hosts: Vec<usize>,
+    pub(crate) fenced_hosts: Vec<usize>,
     /// The resources whose start has begun.
-    pub(super) started: Vec<String>,
-    pub(super) failed_stops: u64,
+    pub(crate) started: Vec<String>,
+    pub(crate) failed_stops: u64,
     /// The client numbers of administrators whose CIB change succeeded.
-    pub(super) acknowledged: Vec<u64>,
+    pub(crate) acknowledged: Vec<u64>,
+    /// The exit status of the controller.
+    pub(crate) exit_code: Option<i32>,
+    /// The controller's outputs that need the real engine.
+    pub(crate) engine_requests: Vec<ControldOutput>,
     /// The controller's requests for remote node connections.
-    pub(super) remote_requests: Vec<(String, RemoteAction)>,
+    pub(crate) remote_requests: Vec<(String, RemoteAction)>,
 }
 
 impl Host {
-    pub(super) fn new(at: usize, hosts: usize, document: Element, has_fencer: bool) -> Host {
+    pub(crate) fn new(at: usize, hosts: usize, document: Element, has_fencer: bool) -> Host {
         Host {
             at,
             hosts,
             has_fencer,
             name: format!("n{}", at + 1),
             clock: Clock::default(),
-            disk: document,
+            disk: Arc::new(document),
+            disk_busy_until: Time::ZERO,
+            synced_last_quorum: None,
+            sbd: None,
+            supervision: Supervision::Fixed,
+            exit_code: None,
+            engine_requests: Vec::new(),
             last_quorum: None,
             daemons: None,
             running: Running::default(),
@@ -220,16 +253,16 @@ impl Host {
         }
     }
 
-    pub(super) fn log(&self, env: &Env<'_>, text: impl std::fmt::Display) {
+    pub(crate) fn log(&self, env: &Env<'_>, text: impl std::fmt::Display) {
         if env.verbose {
-            println!("{:>9.3} {}: {text}", env.now.as_millis() as f64 / 1000.0, self.name);
+            crate::log(env.now, format_args!("{}: {text}", self.name));
         }
     }
 
     // --- queues -------------------------------------------------------------------------------
 
     /// Queues an entry with a random latency.
-    pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, entry: Queued) {
+    pub(crate) fn put(&mut self, env: &mut Env<'_>, port: Port, entry: Queued) {
         let micros = match env.random.random_range(0..50) {
             0 => env.random.random_range(0..200_000),
             1..10 => env.random.random_range(0..10_000),
@@ -238,21 +271,26 @@ impl Host {
         self.put_after(env.now + Duration::from_micros(micros), port, entry);
     }
 
-    pub(super) fn put_after(&mut self, ready: Time, port: Port, entry: Queued) {
+    pub(crate) fn put_after(&mut self, ready: Time, port: Port, entry: Queued) {
         let queue = self.queues.entry(port).or_default();
         let ready = queue.back().map_or(ready, |(last, _)| ready.max(*last));
         queue.push_back((ready, entry));
     }
 
     /// Discards the contents of these queues.
-    pub(super) fn clear_queues(&mut self, ports: &[Port]) {
+    pub(crate) fn clear_queues(&mut self, ports: &[Port]) {
         for port in ports {
             self.queues.remove(port);
         }
     }
 
+    /// Discards the results of all resource agents.
+    pub(crate) fn clear_jobs(&mut self) {
+        self.queues.retain(|port, _| !matches!(port, Port::Job(_) | Port::Killed(_)));
+    }
+
     /// The hosts that running fence agents have yet to power off.
-    pub(super) fn targets(&self) -> BTreeSet<usize> {
+    pub(crate) fn targets(&self) -> BTreeSet<usize> {
         let entries = self.queues.values().flatten().map(|(_, entry)| entry);
         let power_actions = entries.filter_map(|entry| {
             if let Queued::PowerAction(_, power_action) = entry { Some(power_action) } else { None }
@@ -263,7 +301,7 @@ impl Host {
             .collect()
     }
 
-    pub(super) fn take(&mut self, port: Port) -> Option<Queued> {
+    pub(crate) fn take(&mut self, port: Port) -> Option<Queued> {
         let entry = self.queues.get_mut(&port)?.pop_front();
         if self.queues.get(&port).is_some_and(VecDeque::is_empty) {
             self.queues.remove(&port);
@@ -272,7 +310,7 @@ impl Host {
     }
 
     /// The queues whose first entry is due.
-    pub(super) fn ready(&self, now: Time) -> Vec<Port> {
+    pub(crate) fn ready(&self, now: Time) -> Vec<Port> {
         if self.frozen_until > now {
             return Vec::new();
         }
@@ -284,7 +322,7 @@ impl Host {
     }
 
     /// The time of the next queue entry or timer.
-    pub(super) fn next_event(&self) -> Option<Time> {
+    pub(crate) fn next_event(&self) -> Option<Time> {
         let queued =
             self.queues.values().filter_map(|queue| queue.front()).map(|(ready, _)| *ready);
         let next = queued.chain(self.deadline).min()?;
@@ -293,8 +331,8 @@ impl Host {
 
     // --- starting and stopping -----------------------------------------------------------------
 
-    /// Starts the daemons. Corosync is already running.
-    pub(super) fn boot(&mut self, env: &mut Env<'_>) {
+    /// Starts the daemons, unless pacemakerd does. Corosync is already running.
+    pub(crate) fn boot(&mut self, env: &mut Env<'_>) {
         self.daemons = Some(Daemons {
             based: None,
             attrd: None,
@@ -308,16 +346,23 @@ impl Host {
         });
         self.frozen_until = Time::ZERO;
         for daemon in Daemon::ALL {
-            if daemon != Daemon::Fenced || self.has_fencer {
+            if self.supervision == Supervision::Fixed
+                && (daemon != Daemon::Fenced || self.has_fencer)
+            {
                 self.start(env, daemon);
             }
         }
     }
 
     /// Cuts the power. Pending disk writes are lost.
-    pub(super) fn crash(&mut self) {
-        self.daemons = None;
+    pub(crate) fn crash(&mut self) {
         self.running = Running::default();
+        self.end_daemons();
+    }
+
+    /// The resources keep running.
+    pub(crate) fn end_daemons(&mut self) {
+        (self.daemons, self.deadline) = (None, None);
         self.queues.clear();
         self.cpg_requests.clear();
         self.deaths.clear();
@@ -338,7 +383,7 @@ impl Host {
         match daemon {
             Daemon::Based => {
                 // The status section is not restored from disk.
-                let mut document = self.disk.clone();
+                let mut document = (*self.disk).clone();
                 cib::store::normalize_loaded(&mut document);
                 let core =
                     Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
@@ -354,8 +399,23 @@ impl Host {
         }
     }
 
-    /// Handles a daemon's exit or kill. pacemakerd restarts it after [`RESPAWN`].
-    pub(super) fn die(&mut self, env: &mut Env<'_>, daemon: Daemon) {
+    /// Sends SIGTERM to a daemon.
+    pub(crate) fn terminate(&mut self, env: &mut Env<'_>, daemon: Daemon) {
+        match daemon {
+            Daemon::Controld if self.controld().is_some() => {
+                return self.controld_input(env, ControldInput::Shutdown);
+            }
+            Daemon::Based if self.based().is_some() => {
+                return drop(self.based_input(env, BasedInput::Shutdown));
+            }
+            Daemon::Fenced => self.announce_active_resources(env),
+            _ => {}
+        }
+        self.die(env, daemon);
+    }
+
+    /// Handles a daemon's exit or kill.
+    pub(crate) fn die(&mut self, env: &mut Env<'_>, daemon: Daemon) {
         let Some(daemons) = &mut self.daemons else { return };
         match daemon {
             Daemon::Based => {
@@ -384,6 +444,7 @@ impl Host {
                 self.clear_queues(&[Port::FromExecutor, Port::ToScheduler, Port::FromScheduler]);
                 self.clear_queues(&[
                     Port::Metadata,
+                    Port::FromRemote,
                     Port::ToFencer(CONTROLD),
                     Port::FromFencer(CONTROLD),
                 ]);
@@ -404,10 +465,12 @@ impl Host {
                 self.client_gone(env, FENCER);
             }
         }
-        self.clear_queues(&[Port::Group(daemon)]);
-        self.cpg_requests.retain(|(whose, ..)| *whose != daemon);
+        self.clear_queues(&[Port::Group(daemon), Port::Respawn(daemon)]);
         self.deaths.push(daemon);
-        self.put_after(env.now + RESPAWN, Port::Respawn(daemon), Queued::Nothing);
+        if self.supervision == Supervision::Fixed {
+            self.cpg_requests.retain(|(whose, ..)| *whose != daemon);
+            self.put_after(env.now + RESPAWN, Port::Respawn(daemon), Queued::Nothing);
+        }
         if daemon == Daemon::Based {
             self.controld_lost_cib(env);
             self.attrd_lost_cib(env);
@@ -422,7 +485,7 @@ impl Host {
     // --- events --------------------------------------------------------------------------------
 
     /// Handles the first entry of a queue.
-    pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
+    pub(crate) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
         let Some(entry) = self.take(port) else { return };
         if let Some(daemons) = &mut self.daemons {
             daemons.work += 1;
@@ -471,7 +534,9 @@ impl Host {
                     ControldInput::Metadata { key: &key, text: Some(METADATA) },
                 );
             }
-            (Port::Disk, Queued::Document(document)) => self.disk = (*document).clone(),
+            (Port::Disk, Queued::Document(document)) => {
+                (self.disk, self.synced_last_quorum) = (document, self.last_quorum);
+            }
             (Port::Job(job), Queued::Ended(call)) => self.job_ended(env, JobId(job), &call),
             (Port::Killed(job), Queued::Ended(call)) => self.job_killed(env, JobId(job), &call),
             (Port::FenceAgent(_), Queued::PowerAction(begun, power_action)) => {
@@ -479,9 +544,12 @@ impl Host {
             }
             (Port::FenceAgent(_), Queued::AgentEnd(end)) => self.fence_agent_ended(env, *end),
             (Port::FenceMetadata, Queued::Key(agent)) => self.fenced_on_metadata(env, agent),
+            (Port::FromRemote, Queued::Link(node, link, event)) => {
+                self.on_remote_link_event(env, &node, link, &event)
+            }
             (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
             (Port::Respawn(daemon), _) => {
-                self.log(env, format!("pacemakerd restarts {daemon:?}").to_lowercase());
+                self.log(env, format!("pacemakerd starts {daemon:?}").to_lowercase());
                 self.start(env, daemon);
             }
             (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
@@ -502,18 +570,17 @@ impl Host {
     }
 
     /// Whether a deadline has passed.
-    pub(super) fn is_due(&self, now: Time) -> bool {
-        debug_assert_eq!(self.deadline, self.next_deadline());
+    pub(crate) fn is_due(&self, now: Time) -> bool {
         self.frozen_until <= now && self.deadline.is_some_and(|at| at <= now)
     }
 
     /// Call after any daemon has run.
-    pub(super) fn update_deadline(&mut self) {
+    pub(crate) fn update_deadline(&mut self) {
         self.deadline = self.next_deadline();
     }
 
     /// Runs the timers of all daemons.
-    pub(super) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.based() {
             side.core.handle_timeout(env.clocks());
         }
@@ -525,7 +592,7 @@ impl Host {
     }
 
     /// The simulated CPU time for elections, as seconds and microseconds: 100 µs per event.
-    pub(super) fn cpu_time(&self) -> (u64, u64) {
+    pub(crate) fn cpu_time(&self) -> (u64, u64) {
         let work = self.daemons.as_ref().map_or(0, |daemons| daemons.work);
         (work / 10_000, work % 10_000 * 100)
     }
@@ -534,7 +601,7 @@ impl Host {
 
     /// Connects a client and subscribes it to the notifications `kinds`. Returns `None` if the CIB
     /// manager is not running.
-    pub(super) fn connect_cib(
+    pub(crate) fn connect_cib(
         &mut self,
         env: &mut Env<'_>,
         client: u64,
@@ -571,7 +638,7 @@ impl Host {
         answers.iter().find_map(Calls::registered)
     }
 
-    pub(super) fn client_gone(&mut self, env: &mut Env<'_>, client: u64) {
+    pub(crate) fn client_gone(&mut self, env: &mut Env<'_>, client: u64) {
         self.based_input(env, BasedInput::Disconnected(client));
     }
 
@@ -623,10 +690,16 @@ impl Host {
                         self.put(env, Port::FromCib(client), Queued::Xml(xml.clone()));
                     }
                 }
+                BasedOutput::Persist(document) if env.now < self.disk_busy_until => {
+                    self.put_after(self.disk_busy_until, Port::Disk, Queued::Document(document));
+                }
                 BasedOutput::Persist(document) => {
                     self.put(env, Port::Disk, Queued::Document(document));
                 }
                 BasedOutput::Exit(code) => {
+                    while self.queues.contains_key(&Port::Disk) {
+                        self.handle(env, Port::Disk);
+                    }
                     self.log(env, format!("the CIB manager exits with status {code}"));
                     self.die(env, Daemon::Based);
                 }
@@ -634,8 +707,8 @@ impl Host {
                 // Simulated hosts have no log files, and no client requests them.
                 BasedOutput::ReadHistory { .. }
                 | BasedOutput::Send { .. }
-                | BasedOutput::Limit { .. }
-                | BasedOutput::Disconnect(_) => {}
+                | BasedOutput::Limit { .. } => {}
+                BasedOutput::Disconnect(client) => self.client_gone(env, client),
             }
         }
         answers
@@ -697,7 +770,7 @@ impl Host {
     }
 
     /// This host's copy of the CIB.
-    pub(super) fn document(&self) -> Option<&Element> {
+    pub(crate) fn document(&self) -> Option<&Element> {
         Some(self.daemons.as_ref()?.based.as_ref()?.core.document())
     }
 }

@@ -15,52 +15,16 @@
 //! Unlike the daemons, the checker has the true power state and resource locations.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use base::Time;
-use xml::Element;
 
 use super::Cluster;
+use super::admin::has_change;
+use super::check::promoted;
 use super::document::{CLONED, FAR, WITHIN};
 use super::fenced::Report;
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Rule {
-    /// A primitive is active on two nodes.
-    ActiveTwice,
-    /// A lost node's resource is started before the node is known to be off.
-    StartedUnfenced,
-    /// A node is fenced again without a new fault.
-    FencedTwice,
-    /// A node without quorum keeps running resources.
-    RunsWithoutQuorum,
-    /// An acknowledged change of the configuration is gone.
-    ChangeLost,
-    /// An action runs on a resource that no change affected.
-    RestartedForNothing,
-    /// The scheduler runs repeatedly without an external cause.
-    TransitionStorm,
-    /// A transition waits for a result that is not coming.
-    TransitionStuck,
-    /// The cluster does not react to the crash of a monitored resource.
-    NotRecovered,
-}
-
-/// A violated invariant.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Violation {
-    pub rule: Rule,
-    /// In virtual time.
-    pub at: Time,
-    pub what: String,
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:.3} s: {:?}: {}", self.at.as_millis() as f64 / 1000.0, self.rule, self.what)
-    }
-}
+use crate::rule::{Rule, Violation};
 
 /// How long after the last fault a node without quorum may run resources. It covers an action in
 /// flight (its timeout plus 60 s of `cluster-delay`), an election, a join, scheduling and slow
@@ -399,12 +363,6 @@ impl Invariants {
     }
 }
 
-/// Whether the CIB has the constraint `id`. Each tracked change adds one constraint.
-fn has_change(cib: &Element, id: &str) -> bool {
-    cib.at(&["configuration", "constraints"])
-        .is_some_and(|constraints| constraints.children().any(|element| element.id() == Some(id)))
-}
-
 impl Cluster {
     /// Checks the invariants that depend on the current state.
     pub(super) fn check_invariants(&mut self) {
@@ -437,13 +395,6 @@ impl Cluster {
         }
     }
 
-    /// The nodes on which the clone is promoted.
-    pub(super) fn promoted(&self) -> impl Iterator<Item = &str> {
-        let hosts = self.hosts.iter().map(|host| (&host.name, &host.running));
-        let remotes = self.remotes.hosts.iter().map(|(name, remote)| (name, &remote.running));
-        hosts.chain(remotes).filter(|(_, it)| it.is_promoted()).map(|(name, _)| name.as_str())
-    }
-
     fn check_active_twice(&mut self) {
         if !self.invariants.fencing {
             return;
@@ -462,8 +413,8 @@ impl Cluster {
                 }
             }
         }
-        if self.promoted().nth(1).is_some() {
-            let places: Vec<&str> = self.promoted().collect();
+        if promoted(&self.hosts, &self.remotes).nth(1).is_some() {
+            let places: Vec<&str> = promoted(&self.hosts, &self.remotes).collect();
             let what = format!("{CLONED} is promoted on {}", places.join(" and on "));
             self.invariants.report_violation(Rule::ActiveTwice, self.now, CLONED, what);
         }

@@ -11,29 +11,30 @@
 //! A run is determined by its seed. Scripted tests use [`Scenario`]. A host is identified by its
 //! index, usually called `at`; host 0 is named `n1`.
 
-mod agents;
+pub(crate) mod admin;
+pub(crate) mod agents;
 mod attrd;
-mod check;
+pub(crate) mod check;
 mod clock;
 #[cfg(test)]
 mod connections;
 mod controld;
-mod document;
-mod engine;
+pub(crate) mod document;
+pub(crate) mod engine;
 mod execd;
 mod fenced;
-mod host;
+pub(crate) mod host;
 mod invariants;
-mod power;
+pub(crate) mod power;
 mod progress;
-mod remotes;
+pub(crate) mod remotes;
 mod run;
 mod scenario;
 mod services;
 
+pub use crate::rule::{Rule, Violation};
 pub use document::{Device, Fencing};
 use document::{GUEST, REMOTE, VM};
-pub use invariants::{Rule, Violation};
 pub use run::{StackConfig, StackOutcome, run_stack};
 pub use scenario::Scenario;
 
@@ -189,7 +190,7 @@ impl Cluster {
 
     fn log(&self, text: impl std::fmt::Display) {
         if self.verbose {
-            println!("{:>9.3} -- {text}", self.now.as_millis() as f64 / 1000.0);
+            crate::log(self.now, format_args!("-- {text}"));
         }
     }
 

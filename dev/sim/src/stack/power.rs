@@ -20,25 +20,25 @@ use rand::rngs::StdRng;
 
 /// A fence device switches a host's power on or off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct PowerAction {
-    pub(super) target: usize,
+pub(crate) struct PowerAction {
+    pub(crate) target: usize,
     /// The index of the power supply; `None` means both.
-    pub(super) supply: Option<usize>,
-    pub(super) on: bool,
+    pub(crate) supply: Option<usize>,
+    pub(crate) on: bool,
 }
 
 /// The actions and result of an agent run. Times are relative to its start.
 #[derive(Debug)]
-pub(super) struct AgentRun {
-    pub(super) power_actions: Vec<(Duration, PowerAction)>,
-    pub(super) end: (Duration, Ended),
-    pub(super) stdout: String,
+pub(crate) struct AgentRun {
+    pub(crate) power_actions: Vec<(Duration, PowerAction)>,
+    pub(crate) end: (Duration, Ended),
+    pub(crate) stdout: String,
     /// The host that it was asked to fence.
-    pub(super) target: Option<usize>,
+    pub(crate) target: Option<usize>,
 }
 
 /// What all agents can do.
-pub(super) const ABILITIES: Capabilities = Capabilities {
+pub(crate) const ABILITIES: Capabilities = Capabilities {
     list: true,
     status: true,
     reboot: true,
@@ -51,13 +51,13 @@ pub(super) const ABILITIES: Capabilities = Capabilities {
 };
 
 /// Converts a host name to its index.
-pub(super) fn host_of(name: &str) -> Option<usize> {
+pub(crate) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
 /// Simulates an agent on a host that cannot reach the switches in `unreachable_devices`. `input` is
 /// the agent's standard input, with `name=value` lines.
-pub(super) fn agent_run(
+pub(crate) fn agent_run(
     input: &str,
     timeout: Duration,
     unreachable_devices: &BTreeSet<String>,

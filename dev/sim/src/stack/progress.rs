@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
-use pacemaker::controld::core::Controller;
 use pacemaker::controld::fsm::State;
 
 use super::document::{GUEST, REMOTE};
@@ -32,10 +31,6 @@ pub(super) struct Progress {
     next_check: Time,
     /// When each current wait began, by its description.
     since: BTreeMap<String, Time>,
-}
-
-fn controller(host: &Host) -> Option<&Controller> {
-    Some(&host.daemons.as_ref()?.controld.as_ref()?.core)
 }
 
 impl Cluster {
@@ -67,14 +62,15 @@ impl Cluster {
 
     /// What is outstanding in the partition of host `at`, if it is the DC.
     fn waits_of(&self, at: usize) -> Vec<Wait> {
-        let Some(dc) = controller(&self.hosts[at]) else { return Vec::new() };
+        let Some(dc) = self.hosts[at].controller() else { return Vec::new() };
         let name = &self.hosts[at].name;
         let mut waits = Vec::new();
         if dc.state() == State::Idle {
             let partition = self.engine.partition_of(at);
             for host in self.hosts.iter().filter(|it| self.engine.partition_of(it.at) == partition)
             {
-                let has_joined = controller(host)
+                let has_joined = host
+                    .controller()
                     .is_some_and(|it| matches!(it.state(), State::Idle | State::NotDc));
                 for resource in host.running.crashed().iter().filter(|_| has_joined) {
                     let what =

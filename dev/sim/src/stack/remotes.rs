@@ -19,7 +19,7 @@ use super::agents::Running;
 use super::clock::Clock;
 
 /// An event on a controller's link.
-pub(super) enum LinkEvent {
+pub(crate) enum LinkEvent {
     /// The attempt to connect has ended.
     Opened(Result<Report, Failure>),
     /// The reply to a command, with the command's tag.
@@ -44,10 +44,10 @@ enum Queued {
 }
 
 #[derive(Default)]
-pub(super) struct Remote {
+pub(crate) struct Remote {
     executor: Option<Executor>,
     clock: Clock,
-    pub(super) running: Running,
+    pub(crate) running: Running,
     /// The open links, by the executor's client number.
     links: BTreeMap<u64, Link>,
     /// How many links were ever opened, which is also the last client number.
@@ -58,8 +58,8 @@ pub(super) struct Remote {
 
 /// All remote hosts by name. They are created on demand.
 #[derive(Default)]
-pub(super) struct Remotes {
-    pub(super) hosts: BTreeMap<String, Remote>,
+pub(crate) struct Remotes {
+    pub(crate) hosts: BTreeMap<String, Remote>,
     /// The hosts that are powered off.
     off: Vec<String>,
 }
@@ -145,7 +145,7 @@ impl Remote {
 
 impl Remotes {
     /// Performs a request from a host's controller.
-    pub(super) fn handle_request(
+    pub(crate) fn handle_request(
         &mut self,
         now: Time,
         host: usize,
@@ -178,7 +178,7 @@ impl Remotes {
     }
 
     /// Closes the links of a cluster node whose host or controller went down.
-    pub(super) fn lose_host(&mut self, now: Time, host: usize) {
+    pub(crate) fn lose_host(&mut self, now: Time, host: usize) {
         for remote in self.hosts.values_mut() {
             remote.close(now, host);
         }
@@ -186,33 +186,33 @@ impl Remotes {
 
     /// Whether a host has a link to a node.
     #[cfg(test)]
-    pub(super) fn is_held(&self, node: &str, host: usize) -> bool {
+    pub(crate) fn is_held(&self, node: &str, host: usize) -> bool {
         let remote = self.hosts.get(node);
         remote.is_some_and(|remote| remote.links.values().any(|link| link.host == host))
     }
 
     /// The number of links to a node.
-    pub(super) fn n_links(&self, node: &str) -> usize {
+    pub(crate) fn n_links(&self, node: &str) -> usize {
         self.hosts.get(node).map_or(0, |remote| remote.links.len())
     }
 
     /// The remote hosts on which a resource runs.
-    pub(super) fn runs(&self, resource: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn runs(&self, resource: &str) -> impl Iterator<Item = &str> {
         let runs = self.hosts.iter().filter(move |(_, r)| r.running.resources().contains(resource));
         runs.map(|(name, _)| name.as_str())
     }
 
     /// Crashes a resource. Returns false if it was not running there.
-    pub(super) fn kill(&mut self, node: &str, resource: &str) -> bool {
+    pub(crate) fn kill(&mut self, node: &str, resource: &str) -> bool {
         self.hosts.get_mut(node).is_some_and(|remote| remote.running.kill(resource))
     }
 
-    pub(super) fn step_clock(&mut self, node: &str, seconds: i64) {
+    pub(crate) fn step_clock(&mut self, node: &str, seconds: i64) {
         self.hosts.entry(node.to_owned()).or_default().clock.step(seconds);
     }
 
     /// Drops all links to a node, which stays reachable.
-    pub(super) fn break_links(&mut self, now: Time, node: &str) {
+    pub(crate) fn break_links(&mut self, now: Time, node: &str) {
         let Some(remote) = self.hosts.get_mut(node) else { return };
         for (client, link) in std::mem::take(&mut remote.links) {
             remote.on_disconnected(now, client);
@@ -221,7 +221,7 @@ impl Remotes {
     }
 
     /// Powers a remote node off.
-    pub(super) fn power_off(&mut self, now: Time, node: &str) {
+    pub(crate) fn power_off(&mut self, now: Time, node: &str) {
         if self.is_on(node) {
             self.off.push(node.to_owned());
         }
@@ -234,16 +234,16 @@ impl Remotes {
     }
 
     /// Whether it has power.
-    pub(super) fn is_on(&self, node: &str) -> bool {
+    pub(crate) fn is_on(&self, node: &str) -> bool {
         !self.off.iter().any(|off| off == node)
     }
 
     /// Powers a remote node on.
-    pub(super) fn power_on(&mut self, node: &str) {
+    pub(crate) fn power_on(&mut self, node: &str) {
         self.off.retain(|off| off != node);
     }
 
-    pub(super) fn next_event(&self) -> Option<Time> {
+    pub(crate) fn next_event(&self) -> Option<Time> {
         let queued = self.hosts.values().filter_map(|remote| remote.queue.first());
         let due = self.hosts.values().filter_map(|r| r.executor.as_ref()?.next_deadline());
         queued.map(|(at, _)| *at).chain(due).min()
@@ -251,7 +251,7 @@ impl Remotes {
 
     /// Handles a due event. If a controller must receive it, returns the controller's host, the
     /// remote node, the link number and the event.
-    pub(super) fn step(
+    pub(crate) fn step(
         &mut self,
         now: Time,
         random: &mut StdRng,

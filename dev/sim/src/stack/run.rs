@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use pacemaker::controld::core::Input;
-use pacemaker_client::cib::{Op, Request, call};
-use pacemaker_client::fenced::options;
+use pacemaker_client::cib::Op;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::agents::AgentFault;
-use super::check::check;
+use super::check::{Nodes, check};
 use super::document::{FAR, Fencing, GUEST, REMOTE, VM, WITHIN};
 use super::engine::Daemon;
-use super::host::{ADMIN, Port, Queued, WAITING};
-use super::{BootMode, Cluster};
+use super::host::ADMIN;
+use super::{BootMode, Cluster, admin};
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
@@ -60,34 +58,14 @@ const MONITORED: [&str; 3] = ["a", "d", "e"];
 impl Cluster {
     /// Sends an administrator's request to a host's CIB manager.
     pub(super) fn administrate(&mut self, at: usize, op: Op, section: &str, data: Element) {
-        self.administrate_as(ADMIN, at, op, section, data);
-    }
-
-    fn administrate_as(&mut self, who: u64, at: usize, op: Op, section: &str, data: Element) {
-        self.with_host(at, |host, env| {
-            let Some(mut calls) = host.connect_cib(env, who, "cibadmin", &[]) else { return };
-            let request = Request {
-                section: Some(section),
-                data: Some(data),
-                options: call::CAN_CREATE,
-                ..Request::default()
-            };
-            let (_, command) = calls.command(op, &request, request.options);
-            host.put(env, Port::ToCib(who), Queued::Xml(command));
-        });
+        self.with_host(at, |host, env| admin::configure(host, env, ADMIN, op, section, data));
     }
 
     /// Adds a constraint with score 0, which affects no resource. Once the CIB manager acknowledges
     /// it, the invariant checker tracks it.
     fn change(&mut self, at: usize, number: u64) {
         self.log(format!("n{}: change {number}", at + 1));
-        let data = Element::new("rsc_location")
-            .with("id", format!("change-{}", WAITING + number))
-            .with("rsc", "b")
-            .with("node", "n1")
-            .with("score", "0");
-        let data = Element::new("constraints").with_child(data);
-        self.administrate_as(WAITING + number, at, Op::Modify, "constraints", data);
+        self.with_host(at, |host, env| admin::change(host, env, number));
     }
 
     /// Runs `stonith_admin --reboot`, `--fence` or, with `is_confirmed`, `--confirm` on host `at`.
@@ -101,32 +79,8 @@ impl Cluster {
         let what = if is_confirmed { "--confirm" } else { action };
         self.log(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
         self.invariants.on_external_event();
-        let bits = if is_confirmed { options::MANUAL_ACK } else { options::ALLOW_SELF };
-        let fence = Element::new("st_fence")
-            .with("st_target", format!("n{}", target + 1))
-            .with("st_device_action", action)
-            .with("st_timeout", "120")
-            .with("st_tolerance", "0")
-            .with("st_delay", "0");
-        let is_asked = self.with_host(at, |host, env| {
-            host.next_pid += 1;
-            let pid = host.next_pid;
-            if !host.connect_fencer(env, ADMIN, "stonith_admin", pid, &[]) {
-                return false;
-            }
-            let command = Element::new("stonith_command")
-                .with("__name__", "stonith_command")
-                .with("t", "stonith-ng")
-                .with("st_async_id", format!("admin-{pid}"))
-                .with("st_op", "st_fence")
-                .with("st_callid", "2")
-                .with("st_callopt", (bits | options::SYNC).to_string())
-                .with("st_timeout", "120")
-                .with("st_delay", "0")
-                .with_child(Element::new("st_calldata").with_child(fence));
-            host.put(env, Port::ToFencer(ADMIN), Queued::Xml(command));
-            true
-        });
+        let is_asked =
+            self.with_host(at, |host, env| admin::fence(host, env, target, action, is_confirmed));
         if is_asked && is_confirmed {
             let partitions = self.partitions();
             self.invariants.confirmed(&partitions, at, target);
@@ -153,40 +107,12 @@ impl Cluster {
         let node = format!("n{}", at + 1);
         self.log(format!("{node}: refresh of {resource}"));
         self.invariants.on_external_event();
-        let primitive = Element::new("primitive")
-            .with("id", resource)
-            .with("class", "ocf")
-            .with("provider", "heartbeat")
-            .with("type", "Dummy");
-        let data = Element::new("rsc_op")
-            .with("transition-key", "0:1:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
-            .with("on_node", node.as_str())
-            .with_child(primitive);
-        let message = Element::new("create_request_adv")
-            .with("t", "crmd")
-            .with("subt", "request")
-            .with("reference", "refresh")
-            .with("crm_task", "lrm_delete")
-            .with("crm_sys_to", "lrmd")
-            .with("crm_host_to", node)
-            .with_child(Element::new("crm_xml").with_child(data));
-        let input =
-            Input::ClientMessage { client: "crm_resource", user: "root", message: &message };
-        self.with_host(at, |host, env| host.controld_input(env, input));
+        self.with_host(at, |host, env| admin::refresh(host, env, resource, &node, true));
     }
 
     /// Sets the standby attribute of `node` through the CIB manager of host `at`.
     pub(super) fn standby(&mut self, at: usize, node: usize, on: bool) {
-        let (id, name) = (node + 1, format!("n{}", node + 1));
-        let value = if on { "on" } else { "off" };
-        let text = format!(
-            "<node id='{id}' uname='{name}'><instance_attributes id='nodes-{id}'>\
-             <nvpair id='nodes-{id}-standby' name='standby' value='{value}'/>\
-             </instance_attributes></node>"
-        );
-        if let Ok(data) = xml::parse(&text) {
-            self.administrate(at, Op::Modify, "nodes", data);
-        }
+        self.with_host(at, |host, env| admin::set_node_attribute(host, env, node, "standby", on));
     }
 
     /// Returns and clears the recorded resource agent actions, as (host, action, resource).
@@ -492,11 +418,22 @@ impl Cluster {
         }
     }
 
+    pub(super) fn check(&mut self) -> Vec<String> {
+        let Cluster { now, has_remote, has_guest, .. } = *self;
+        check(&mut Nodes {
+            hosts: &mut self.hosts,
+            remotes: &self.remotes,
+            now,
+            has_remote,
+            has_guest,
+        })
+    }
+
     /// Runs until the cluster is healthy or the time is up. Returns the remaining problems.
     pub(super) fn settle(&mut self) -> Vec<String> {
         if !self.has_fencing {
             self.run_for(RECOVERY_TIME);
-            return check(self);
+            return self.check();
         }
         let end = self.now + RECOVERY_TIME_FENCING;
         let mut all_problems = Vec::new();
@@ -510,7 +447,7 @@ impl Cluster {
             for host in &mut self.hosts {
                 all_problems.append(&mut host.errors);
             }
-            let mut problems = check(self);
+            let mut problems = self.check();
             problems.extend(
                 self.hosts
                     .iter()

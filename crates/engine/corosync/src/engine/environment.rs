@@ -40,3 +40,25 @@ pub trait Environment {
     /// Name and status of each local link.
     fn links(&self) -> Vec<(String, String)>;
 }
+
+/// For simulations, which have neither statistics nor addresses.
+pub struct NoEnvironment;
+
+impl Environment for NoEnvironment {
+    fn is_root(&self, _: ConnId) -> bool {
+        true
+    }
+    fn stats(&self) -> Vec<(String, Value)> {
+        Vec::new()
+    }
+    fn clear_stats(&self, _: &str) {}
+    fn node_status(&self, _: NodeId) -> Option<NodeStatus> {
+        None
+    }
+    fn addresses(&self, _: NodeId) -> Vec<IpAddr> {
+        Vec::new()
+    }
+    fn links(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+}

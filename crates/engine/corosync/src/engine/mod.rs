@@ -26,7 +26,7 @@ pub use crate::services::mon::Sample;
 pub use context::{
     Counters, CryptoPhase, Ctx, GROUP_SERVICES, GROUP_SYNC, GROUP_YKD, Output, Watchdog, exec_id,
 };
-pub use environment::{Environment, LinkStatus, NodeStatus};
+pub use environment::{Environment, LinkStatus, NoEnvironment, NodeStatus};
 pub use input::Input;
 pub use requests::Admission;
 use table::services_prefix;
@@ -230,6 +230,16 @@ impl Engine {
     /// Whether a process of this node is in a CPG group.
     pub fn has_local_process(&self, group: &[u8]) -> bool {
         self.cpg.has_process(self.me, group)
+    }
+
+    /// Names an invariant that does not hold. Only tests call this: a faulty peer can break one,
+    /// and that must not end the daemon.
+    pub fn broken_invariant(&self) -> Option<&'static str> {
+        if self.is_syncing {
+            return None;
+        }
+        let votes = || self.votequorum.as_ref()?.broken_invariant(self.is_quorate());
+        self.cpg.broken_invariant().or_else(votes)
     }
 
     pub fn members(&self) -> &[NodeId] {

@@ -5,7 +5,7 @@
 //! depends on timing; here the state is shown after all nodes have settled.
 
 mod command;
-mod world;
+pub mod world;
 
 use std::fs::File;
 use std::io::{self, BufRead, IsTerminal, Write};

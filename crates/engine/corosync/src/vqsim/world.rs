@@ -2,14 +2,13 @@
 //! partition is one ring, and each change is fully processed before the next.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::IpAddr;
 
 use base::log::Priority;
 use base::{NodeId, Time};
 
 use crate::cmap::{Map, Value};
 use crate::engine::{
-    Admission, ConnId, Engine, Environment, Input, Membership, NodeStatus, Output, ServiceId,
+    Admission, ConnId, Engine, Input, Membership, NoEnvironment, Output, ServiceId,
 };
 use crate::ring::RingId;
 use crate::wire::Message;
@@ -23,26 +22,6 @@ const REGISTER: (i32, usize) = (5, 272);
 const UNREGISTER: (i32, usize) = (6, 272);
 const POLL: (i32, usize) = (8, 296);
 
-struct FakeEnvironment;
-impl Environment for FakeEnvironment {
-    fn is_root(&self, _: ConnId) -> bool {
-        true
-    }
-    fn stats(&self) -> Vec<(String, Value)> {
-        Vec::new()
-    }
-    fn clear_stats(&self, _: &str) {}
-    fn node_status(&self, _: NodeId) -> Option<NodeStatus> {
-        None
-    }
-    fn addresses(&self, _: NodeId) -> Vec<IpAddr> {
-        Vec::new()
-    }
-    fn links(&self) -> Vec<(String, String)> {
-        Vec::new()
-    }
-}
-
 struct Node {
     id: NodeId,
     partition: u32,
@@ -53,7 +32,7 @@ struct Node {
 }
 
 /// The nodes that are up.
-pub(super) struct World {
+pub struct World {
     map: Map,
     nodes: Vec<Node>,
     /// The last ring sequence number of each partition.
@@ -65,7 +44,7 @@ pub(super) struct World {
 
 impl World {
     /// Creates a simulation with no running nodes from a configuration.
-    pub(super) fn new(mut map: Map) -> World {
+    pub fn new(mut map: Map) -> World {
         map.put("quorum.provider", "corosync_votequorum".into());
         let (nodes, seqs) = (Vec::new(), BTreeMap::new());
         World { map, nodes, seqs, now: Time::ZERO, errors: Vec::new() }
@@ -85,12 +64,16 @@ impl World {
         nodes
     }
 
-    pub(super) fn is_up(&self, id: u32) -> bool {
+    pub fn is_up(&self, id: u32) -> bool {
         self.nodes.iter().any(|node| node.id.0 == id)
     }
 
+    pub fn is_quorate(&self, id: u32) -> bool {
+        self.nodes.iter().any(|node| node.id.0 == id && node.engine.is_quorate())
+    }
+
     /// Starts a node. It joins a ring at the next [`form`](Self::form).
-    pub(super) fn start(&mut self, id: u32, partition: u32) -> Result<(), String> {
+    pub fn start(&mut self, id: u32, partition: u32) -> Result<(), String> {
         if let Some(node) = self.nodes.iter().find(|node| node.id.0 == id) {
             return Err(format!("nodeid {id} already exists in partition {}", node.partition));
         }
@@ -109,7 +92,7 @@ impl World {
     }
 
     /// Shuts a node down cleanly.
-    pub(super) fn stop(&mut self, id: u32) {
+    pub fn stop(&mut self, id: u32) {
         let now = self.now;
         if let Some(node) = self.nodes.iter_mut().find(|node| node.id.0 == id) {
             node.engine.handle_input(now, Input::Exit);
@@ -118,7 +101,7 @@ impl World {
         self.nodes.retain(|node| node.id.0 != id);
     }
 
-    pub(super) fn move_node(&mut self, id: u32, partition: u32) {
+    pub fn move_node(&mut self, id: u32, partition: u32) {
         for node in self.nodes.iter_mut().filter(|node| node.id.0 == id) {
             node.partition = partition;
         }
@@ -132,7 +115,7 @@ impl World {
     }
 
     /// Forms a new ring in each partition whose membership has changed.
-    pub(super) fn form(&mut self) {
+    pub fn form(&mut self) {
         let mut rings: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
         for node in &self.nodes {
             rings.entry(node.partition).or_default().push(node.id);
@@ -279,7 +262,7 @@ impl Node {
         }
         let bytes = request.into_bytes();
         let input = Input::Request {
-            env: &FakeEnvironment,
+            env: &NoEnvironment,
             conn: DEVICE_CLIENT,
             bytes: &bytes,
             admission: Admission::Room,

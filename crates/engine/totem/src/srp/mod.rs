@@ -148,6 +148,20 @@ pub struct Srp {
 }
 
 impl Srp {
+    /// Names an invariant that does not hold. Only tests call this: a faulty peer can break one,
+    /// and that must not end the daemon.
+    pub fn broken_invariant(&self) -> Option<&'static str> {
+        if self.state != State::Operational || self.memb.is_empty() {
+            None
+        } else if !self.memb.contains(&self.me) || !self.memb.contains(&self.ring_id.rep) {
+            Some("a ring includes this node and its representative")
+        } else if self.trans_memb.iter().any(|node| !self.memb.contains(node)) {
+            Some("the transitional members are members")
+        } else {
+            self.next_deadline().is_none().then_some("a member always has a timer")
+        }
+    }
+
     /// Creates a node that has not started yet. `stored_ring_seq` is the value of the last
     /// [`Output::Persist`], or 0 on the first start. `seed` randomises the join delays.
     pub fn new(config: Config, me: NodeId, stored_ring_seq: u64, seed: u64) -> Srp {

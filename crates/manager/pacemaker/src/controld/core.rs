@@ -148,6 +148,19 @@ impl Controller {
         self.fsm.state()
     }
 
+    /// Names an invariant that does not hold. Only tests call this.
+    pub fn broken_invariant(&self) -> Option<&'static str> {
+        let has_actions = self.transition().is_some_and(|(_, mut all)| all.next().is_some());
+        match self.state() {
+            State::Idle | State::PolicyEngine | State::TransitionEngine if !self.is_dc() => {
+                Some("only the DC schedules")
+            }
+            State::NotDc if self.is_dc() => Some("the DC does not join another one"),
+            State::Idle if has_actions => Some("an idle DC waits for no action"),
+            _ => None,
+        }
+    }
+
     pub fn is_dc(&self) -> bool {
         self.flags.is_dc
     }

@@ -27,7 +27,7 @@ pub mod originate;
 pub mod plan;
 pub mod query;
 mod registry;
-mod sbd_check;
+pub mod sbd_check;
 mod sbd_library;
 mod sbd_watch;
 pub mod shell;

@@ -41,7 +41,7 @@ impl Facts {
 }
 
 /// Whether anything but fence devices is active on `node`.
-pub(super) fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
+pub fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
     let state = scheduler::status(cib, scheduler::Input::default());
     let mut running = state.node_by_name(node).into_iter().flat_map(|it| &state.nodes[it].running);
     running.any(|rsc| state.agent(*rsc).0 != "stonith")

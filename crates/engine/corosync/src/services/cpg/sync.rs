@@ -59,6 +59,17 @@ impl Cpg {
         }
     }
 
+    /// Valid between two synchronisations.
+    pub fn broken_invariant(&self) -> Option<&'static str> {
+        if self.processes.iter().any(|it| !self.members.contains(&it.node)) {
+            Some("each process of a group is on a member")
+        } else if !self.processes.is_sorted_by_key(|it| (it.node, it.pid)) {
+            Some("the processes have the same order on all nodes")
+        } else {
+            (self.old_members != self.members).then_some("the groups belong to the current ring")
+        }
+    }
+
     pub fn sync_abort(&mut self) {
         self.joinlists.clear();
     }

@@ -43,6 +43,16 @@ impl Votequorum {
         (new, total)
     }
 
+    /// Valid between two synchronisations. `published` is the quorum that clients see.
+    pub fn broken_invariant(&self, published: bool) -> Option<&'static str> {
+        let mut counted = self.nodes.iter().filter(|node| node.state == NodeState::Member);
+        if counted.any(|node| !self.members.contains(&NodeId(node.id))) {
+            Some("only the votes of members count")
+        } else {
+            (published != self.is_quorate).then_some("clients see the current quorum")
+        }
+    }
+
     /// Whether the other members have enough votes without this one.
     pub fn can_spare(&self, member: NodeId) -> bool {
         let (needed, present) = self.needed(false, 0);

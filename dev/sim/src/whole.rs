@@ -1,0 +1,32 @@
+//! Simulates whole nodes: links, ring, the engine's services, the witness and its client,
+//! `pacemakerd` with its daemons, and `quorate-ais`. These are the shipped cores. Only the outside is
+//! a model.
+//!
+//! A seed draws a `mix` of layout and features, and `faults` that overlap. The `cluster` runs them,
+//! and the `judge` compares what the cores do with the `facts`. A host is identified by its index,
+//! usually called `at`; host 0 is named `n1`.
+
+mod availability;
+mod changes;
+mod cluster;
+mod commands;
+mod coverage;
+mod facts;
+mod faults;
+mod fencing;
+mod findings;
+mod groups;
+mod judge;
+mod locks;
+mod machine;
+mod mix;
+mod pacemakerd;
+mod report;
+mod run;
+mod sbd;
+mod tcp;
+mod voter;
+mod witness;
+
+pub use coverage::Coverage;
+pub use run::{WholeConfig, run_whole};

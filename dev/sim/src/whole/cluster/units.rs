@@ -1,0 +1,215 @@
+//! Boots and resets nodes, and starts their processes as systemd does.
+
+use base::Time;
+use corosync_conf::timeouts;
+use pacemaker::pacemakerd::core::Input;
+use rand::RngExt;
+
+use super::{Cause, Cluster, Event};
+use crate::stack::document::REMOTE;
+use crate::stack::power::PowerAction;
+use crate::whole::coverage::Rare;
+use crate::whole::locks::Locks;
+use crate::whole::machine::{Condition, Machine, Power};
+use crate::whole::mix::{Fencing, millis, pick, seconds};
+use crate::whole::pacemakerd::Pacemakerd;
+use crate::whole::sbd::{LATE_MAX_MS, Sbd, Sight};
+use crate::whole::voter::Voter;
+
+/// When an administrator starts an engine that has ended.
+const REPAIR_S: u32 = 60;
+/// The nodes that start before this time have been on for long, so sbd does not delay them.
+const FIRST_START: Time = Time::from_millis(3000);
+
+impl Cluster {
+    pub fn set_condition(&mut self, at: usize, condition: Condition) {
+        self.machines[at].condition = condition;
+        if condition.is_unplugged {
+            self.reset(at, Cause::Fault);
+        }
+        match condition.is_paused {
+            true => self.world.freeze(at),
+            false => self.world.thaw(at),
+        }
+        self.run_units(at);
+    }
+
+    /// Does what is due on a node. Call it a few times in each second.
+    pub fn run_units(&mut self, at: usize) {
+        let (now, sight) = (self.now(), self.sight(at));
+        let machine = &mut self.machines[at];
+        if machine.sbd.as_mut().is_some_and(|it| it.resets(now, sight)) {
+            let is_asked = machine.sbd.as_ref().is_some_and(|it| it.has_request);
+            self.found.reach(if is_asked { Rare::DiskReset } else { Rare::WatchdogReset }, true);
+            return self.reset(at, Cause::Sbd);
+        }
+        match machine.power {
+            _ if machine.condition.is_unplugged || machine.condition.is_paused => return,
+            Power::Off { until } if until > now => return,
+            Power::Off { .. } => self.boot(at),
+            Power::On { .. } => {}
+        }
+        if self.machines[at].engine_at <= now {
+            self.world.start(at);
+        }
+        if self.engine(at).is_some_and(|it| it.is_ipc_allowed()) {
+            self.run_voter(at);
+            self.run_locks(at);
+            self.run_pacemaker(at);
+        }
+    }
+
+    fn boot(&mut self, at: usize) {
+        self.log(format_args!("n{} boots", at + 1));
+        let now = self.now();
+        let delay = match self.mix.has_sbd() && now > FIRST_START {
+            true => seconds(timeouts::rejoin_s(self.timeouts.watchdog_s)),
+            false => millis(self.random.random_range(0..1500)),
+        };
+        (self.machines[at].power, self.machines[at].pacemaker_at) =
+            (Power::On { since: now }, now + delay);
+        self.events.push((at, Event::Booted));
+    }
+
+    fn sight(&self, at: usize) -> Sight {
+        let machine = &self.machines[at];
+        if machine.condition.is_paused {
+            Sight::Paused
+        } else if machine.has_stopped_cleanly {
+            Sight::CleanlyStopped
+        } else if self.responds(at)
+            && self.hosts[at]
+                .document()
+                .is_some_and(|cib| cib.has("dc-uuid") && cib.get("have-quorum") == Some("1"))
+        {
+            Sight::Healthy
+        } else {
+            Sight::Unhealthy
+        }
+    }
+
+    fn run_voter(&mut self, at: usize) {
+        let machine = &mut self.machines[at];
+        if machine.condition.lacks_voter {
+            self.end_voter(at);
+        } else if let (None, Some(device)) = (&machine.voter, &self.device) {
+            machine.voter = Voter::start(&mut self.world, &self.hosts[at], device);
+        }
+    }
+
+    fn end_voter(&mut self, at: usize) {
+        if let Some(voter) = self.machines[at].voter.take() {
+            voter.end(&mut self.world, at, &mut self.witness.paths[at]);
+        }
+    }
+
+    fn run_locks(&mut self, at: usize) {
+        let (now, host, locks) = (self.now(), &mut self.hosts[at], &mut self.machines[at].locks);
+        if self.mix.has_locks {
+            self.world.with_services(at, |engine| match locks.take_if(|it| it.has_failed()) {
+                Some(failed) => failed.conns.into_iter().for_each(|conn| engine.disconnect(conn)),
+                None => locks.get_or_insert_with(|| Locks::start(now, engine, host)).poll(
+                    now,
+                    host,
+                    self.mix.fencing != Fencing::None,
+                ),
+            });
+        }
+    }
+
+    fn run_pacemaker(&mut self, at: usize) {
+        let now = self.now();
+        let is_leaving = self.verdicts(at).iter().any(|it| {
+            it.place.node as usize == at + 1
+                && matches!(it.state, health::State::Leaving | health::State::Excluded)
+        });
+        let machine = &mut self.machines[at];
+        if now < machine.pacemaker_at || now < self.hosts[at].frozen_until {
+            return;
+        }
+        if self.mix.has_sbd() && machine.sbd.is_none() {
+            let late = millis(pick(&mut self.random, &[0, 2500, LATE_MAX_MS]));
+            machine.sbd = Some(Sbd::new(
+                now,
+                seconds(self.timeouts.watchdog_s),
+                late,
+                self.mix.fencing == Fencing::SbdDisk,
+            ));
+        }
+        match (&machine.pacemakerd, machine.condition.is_stopped || is_leaving) {
+            (None, false) => {
+                machine.has_stopped_cleanly = false;
+                self.machines[at].pacemakerd =
+                    Some(self.with_host(at, |host, env| Pacemakerd::start(env, host)));
+                self.events.push((at, Event::PacemakerStarted));
+            }
+            (Some(it), true) if !it.is_stopping() => {
+                self.with_pacemakerd(at, |it, env, host| it.input(env, host, Input::Stop))
+            }
+            (Some(it), _) if it.is_due(now) => self.with_pacemakerd(at, Pacemakerd::handle_timeout),
+            _ => {}
+        }
+    }
+
+    pub(super) fn end_pacemaker(&mut self, at: usize, is_clean: bool) {
+        if self.machines[at].pacemakerd.take().is_some() {
+            self.machines[at].has_stopped_cleanly = is_clean;
+        }
+        self.hosts[at].end_daemons();
+        self.hosts[at].frozen_until = Time::ZERO;
+        self.groups.forget_host(at);
+        self.remotes.lose_host(self.now(), at);
+    }
+
+    /// Its clients exit with it. The resources keep running.
+    pub fn end_engine(&mut self, at: usize) {
+        self.log(format_args!("the engine of n{} ends", at + 1));
+        self.world.crash(at);
+        self.end_voter(at);
+        self.end_pacemaker(at, false);
+        let (now, machine) = (self.now(), &mut self.machines[at]);
+        (machine.locks, machine.silent_dc, machine.engine_at) =
+            (None, None, now + seconds(REPAIR_S));
+    }
+
+    /// Cuts a node's power. It boots again by itself.
+    pub fn reset(&mut self, at: usize, cause: Cause) {
+        if self.machines[at].is_on() {
+            self.log(format_args!("n{} is reset: {cause:?}", at + 1));
+            self.events.push((at, Event::Reset(cause)));
+        } else if cause == Cause::Fault {
+            return;
+        }
+        self.world.crash(at);
+        self.end_pacemaker(at, false);
+        self.witness.paths[at].to_witness.clear();
+        let host = &mut self.hosts[at];
+        host.crash();
+        let kept = pick(
+            &mut self.random,
+            &[host.last_quorum, host.last_quorum, host.synced_last_quorum, None],
+        );
+        if host.last_quorum != host.synced_last_quorum {
+            self.found.reach(Rare::WriteLost, kept != host.last_quorum);
+            (host.last_quorum, host.synced_last_quorum) = (kept, kept);
+        }
+        let boot_time = millis(pick(&mut self.random, &[500, 3000, 8000, 8000, 25_000]));
+        self.machines[at] = Machine::off(self.now() + boot_time, self.machines[at].condition);
+    }
+
+    /// Applies what a fence agent on the host `by` does.
+    pub(super) fn switch(&mut self, by: usize, PowerAction { target, on, .. }: PowerAction) {
+        match (self.machines.get_mut(target), on) {
+            (None, true) => self.remotes.power_on(REMOTE),
+            (None, false) => self.remotes.power_off(self.now(), REMOTE),
+            (Some(_), true) => {}
+            (Some(machine), false) => {
+                self.events.push((by, Event::Fences(target)));
+                match self.mix.fencing {
+                    Fencing::SbdDisk => machine.sbd.iter_mut().for_each(|it| it.has_request = true),
+                    _ => self.reset(target, Cause::Device),
+                }
+            }
+        }
+    }
+}

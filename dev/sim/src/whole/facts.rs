@@ -1,0 +1,117 @@
+//! What is true at one moment, whatever the nodes believe.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pacemaker::controld::fsm::State;
+
+use super::cluster::Cluster;
+use super::mix::{Votes, millis};
+
+pub(super) type Nodes = BTreeSet<usize>;
+
+pub(super) fn names(nodes: &Nodes) -> String {
+    Vec::from_iter(nodes.iter().map(|at| format!("n{}", at + 1))).join("+")
+}
+
+/// The members that a node's engine has.
+pub(super) fn ring_of(cluster: &Cluster, at: usize) -> Nodes {
+    cluster.engine(at).into_iter().flat_map(|it| it.members()).map(|id| id.0 as usize - 1).collect()
+}
+
+pub(super) fn has_joined(cluster: &Cluster, at: usize) -> bool {
+    cluster.responds(at)
+        && cluster.hosts[at].controller().is_some_and(|it| {
+            matches!(
+                it.state(),
+                State::Idle | State::NotDc | State::PolicyEngine | State::TransitionEngine
+            )
+        })
+}
+
+pub(super) fn reaches_witness(cluster: &Cluster, at: usize) -> bool {
+    cluster.witness.is_reached_by(at) && cluster.machines[at].voter.is_some()
+}
+
+/// From a fault to the new membership with its quorum.
+pub(super) fn membership_time(cluster: &Cluster) -> Duration {
+    millis(
+        cluster.timeouts.detection
+            + if cluster.mix.has_witness() { cluster.timeouts.witness_sync } else { 0 },
+    )
+}
+
+pub(super) struct Facts {
+    /// The sets of running nodes that all reach each other, and no other node.
+    pub partitions: Vec<Nodes>,
+    /// The rings on which all their members agree, and which work.
+    pub rings: Vec<Nodes>,
+    /// The nodes that are leaving the ring or kept out of it because they are sick.
+    pub excluded: Nodes,
+}
+
+impl Facts {
+    pub fn read(cluster: &Cluster) -> Facts {
+        let network = &cluster.world.network;
+        let runs = |at: usize| cluster.machines[at].is_awake() && cluster.engine(at).is_some();
+        let reached = |a: usize| -> Nodes {
+            cluster
+                .all()
+                .filter(|&b| runs(a) && runs(b) && !network.blocked[a][b] && !network.blocked[b][a])
+                .collect()
+        };
+        let reached: Vec<Nodes> = cluster.all().map(reached).collect();
+        let working_ring = |at: usize| {
+            let node = &cluster.world.nodes[at];
+            let works = node.synced()
+                && node.srp().is_some_and(|it| it.state() == totem::State::Operational);
+            Some(ring_of(cluster, at))
+                .filter(|ring| works && ring.is_subset(&reached[at]))
+                .unwrap_or_default()
+        };
+        let mut partitions = agreed(&reached);
+        // With heavy loss, a node is neither reachable nor gone.
+        partitions.retain(|nodes| {
+            network.sick.is_none_or(|it| it.loss[0] <= 50 || !nodes.contains(&it.node))
+        });
+        let verdicts = cluster.all().flat_map(|at| cluster.verdicts(at));
+        let out = verdicts
+            .filter(|it| matches!(it.state, health::State::Leaving | health::State::Excluded));
+        Facts {
+            partitions,
+            rings: agreed(&cluster.all().map(working_ring).collect::<Vec<_>>()),
+            excluded: out.map(|it| it.place.node as usize - 1).collect(),
+        }
+    }
+
+    pub fn quorate_rings(&self, cluster: &Cluster) -> impl Iterator<Item = &Nodes> {
+        self.rings.iter().filter(|ring| ring.iter().all(|at| cluster.is_quorate(*at)))
+    }
+}
+
+/// The sets that each of their own nodes has.
+fn agreed(of_each: &[Nodes]) -> Vec<Nodes> {
+    let is_agreed = |(at, set): &(usize, &Nodes)| {
+        set.first() == Some(at) && set.iter().all(|it| of_each[*it] == **set)
+    };
+    of_each.iter().enumerate().filter(is_agreed).map(|(_, set)| set.clone()).collect()
+}
+
+/// What the manual promises a partition of some size.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Claim {
+    Quorum,
+    /// With the witness's vote, or with `two_node` after both nodes have met.
+    Perhaps,
+    None,
+}
+
+pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
+    let (size, all) = (nodes.len(), cluster.mix.nodes);
+    match cluster.mix.votes {
+        Votes::Lms if size < all => Claim::Perhaps,
+        _ if size * 2 > all => Claim::Quorum,
+        Votes::TwoNode | Votes::Ffsplit if size * 2 == all => Claim::Perhaps,
+        _ => Claim::None,
+    }
+}

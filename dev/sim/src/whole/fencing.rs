@@ -1,0 +1,145 @@
+//! The rules about who may be fenced, and about what fencing proves.
+
+use base::Time;
+
+use super::cluster::{Cause, Cluster, Event};
+use super::coverage::Rare;
+use super::facts::{Claim, Facts, Nodes, claim, names, reaches_witness, ring_of};
+use super::faults::Fault;
+use super::machine::Power;
+use super::mix::NoQuorum;
+use crate::rule::Rule;
+
+pub(super) struct FencingRules {
+    /// The nodes that have had a fault of their own since they were last in a calm cluster.
+    suspects: Nodes,
+    /// The targets of an administrator's requests.
+    requested: Nodes,
+    /// For each fenced node, the survivors that it has not rejoined.
+    survivors: Vec<Nodes>,
+    /// When each fencer last had nothing to do.
+    idle_at: Vec<Time>,
+}
+
+impl FencingRules {
+    pub fn new(nodes: usize) -> FencingRules {
+        FencingRules {
+            suspects: (0..nodes).collect(),
+            requested: Nodes::new(),
+            survivors: vec![Nodes::new(); nodes],
+            idle_at: vec![Time::ZERO; nodes],
+        }
+    }
+
+    pub fn on_fault(&mut self, fault: &Fault) {
+        match *fault {
+            Fault::Pair(a, b) => self.suspects.extend([a, b]),
+            Fault::Split { ref side, .. } => self.suspects.extend(side),
+            Fault::Fence(at) => {
+                self.suspects.insert(at);
+                self.requested.insert(at);
+            }
+            Fault::Loss(at, _) | Fault::DaemonKilled(at, _) => _ = self.suspects.insert(at),
+            _ => {}
+        }
+    }
+
+    pub fn on_calm(&mut self, ring: &Nodes) {
+        self.suspects.retain(|at| !ring.contains(at));
+        self.requested.clear();
+    }
+
+    pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts) {
+        self.suspects.extend(cluster.all().filter(|at| !cluster.responds(*at)));
+        let healthy: Nodes = cluster.all().filter(|at| !self.suspects.contains(at)).collect();
+        let has_votes = claim(cluster, &healthy) == Claim::Quorum
+            || healthy.iter().all(|at| reaches_witness(cluster, *at));
+        // Without a healthy majority, any node may lose.
+        if healthy.len() * 2 <= cluster.mix.nodes
+            || !has_votes
+            || cluster.mix.no_quorum == NoQuorum::Ignore
+        {
+            self.suspects.extend(healthy);
+        }
+        if let Some(at) = facts.excluded.difference(&self.suspects).next() {
+            cluster
+                .found
+                .report(Rule::HealthyFenced, format!("the healthy n{} is excluded", at + 1));
+        }
+        for at in cluster.all() {
+            if !cluster.hosts[at].is_fencing() {
+                self.idle_at[at] = cluster.now();
+            }
+            if facts.rings.iter().any(|it| it.contains(&at) && !it.is_disjoint(&self.survivors[at]))
+            {
+                self.survivors[at].clear();
+            }
+        }
+    }
+
+    pub fn on_event(&mut self, cluster: &mut Cluster, at: usize, event: &Event) {
+        match *event {
+            Event::StopFailed => {
+                cluster.found.reach(Rare::StopFailed, true);
+                self.suspects.insert(at);
+            }
+            Event::Booted => {
+                let is_cut_off =
+                    self.survivors[at].iter().any(|it| cluster.world.network.blocked[at][*it]);
+                cluster.found.reach(Rare::BootInSplit, is_cut_off);
+            }
+            Event::Reset(cause) => {
+                if self.suspects.insert(at) && cause != Cause::Fault {
+                    cluster.found.report(
+                        Rule::HealthyFenced,
+                        format!("the healthy n{} is reset: {cause:?}", at + 1),
+                    );
+                }
+                self.survivors.iter_mut().for_each(|it| _ = it.remove(&at));
+            }
+            Event::Fences(target) => self.check_target(cluster, at, target),
+            Event::ReportsFenced(target) if target < cluster.mix.nodes => {
+                self.check_result(cluster, at, target)
+            }
+            _ => {}
+        }
+    }
+
+    fn check_target(&self, cluster: &mut Cluster, by: usize, target: usize) {
+        let ring = ring_of(cluster, by);
+        if ring.is_empty()
+            || ring.contains(&target)
+            || self.requested.contains(&target)
+            || cluster.mix.no_quorum == NoQuorum::Ignore
+        {
+            return;
+        }
+        let what = format!("{} fences n{}", names(&ring), target + 1);
+        if ring.iter().all(|at| self.survivors[*at].contains(&target)) {
+            cluster.found.report(Rule::SurvivorFenced, format!("{what}, which had fenced it"));
+        } else if !self.suspects.contains(&target) && ring.len() * 2 < cluster.mix.nodes {
+            cluster.found.report(Rule::MajorityFenced, format!("{what} of the healthy majority"));
+        }
+    }
+
+    fn check_result(&mut self, cluster: &mut Cluster, at: usize, target: usize) {
+        let was_reset = match cluster.machines[target].power {
+            Power::On { since } => since >= self.idle_at[at],
+            Power::Off { .. } => true,
+        };
+        let running = cluster.hosts[target].running.resources();
+        if !was_reset && !running.is_empty() {
+            let what = format!(
+                "n{} reports n{} as fenced, which still runs {running:?}",
+                at + 1,
+                target + 1
+            );
+            cluster.found.report(Rule::FencedAlive, what);
+        }
+        let ring = ring_of(cluster, at);
+        if cluster.is_quorate(at) && !ring.contains(&target) && !cluster.is_quorate(target) {
+            self.survivors[target] =
+                ring.into_iter().filter(|it| cluster.machines[*it].is_on()).collect();
+        }
+    }
+}

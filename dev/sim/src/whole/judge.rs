@@ -1,0 +1,414 @@
+//! Checks the rules: those about one moment after every event, and those with a time limit in
+//! rounds.
+//!
+//! A ring is *calm* if it has quorum, has dealt with all faults so far, and has nothing to do. Only
+//! a new fault justifies an action then.
+
+use std::time::Duration;
+
+use base::Time;
+use pacemaker::controld::fsm::State;
+
+use super::availability::{Availability, recovery_time};
+use super::changes::Changes;
+use super::cluster::{Cause, Cluster, Event};
+use super::commands::{Setting, is_unmanaged};
+use super::coverage::Rare;
+use super::facts::{Claim, Facts, Nodes, claim, has_joined, membership_time, names, ring_of};
+use super::faults::{Fault, Planned};
+use super::fencing::FencingRules;
+use super::mix::{Fencing, NoQuorum, Votes, millis, seconds};
+use super::witness::State as WitnessState;
+use crate::rule::Rule;
+use crate::stack::check::{difference, promoted};
+use crate::stack::document::{CLONED, FAR};
+
+/// systemd restarts a unit after a second.
+const SHORT_RESTART: Duration = millis(1100);
+/// An action's timeout, and `failure-timeout`.
+const FAILURE_TIME: Duration = seconds(55);
+/// Limits on the scheduler's runs and on the starts within [`RATE_WINDOW`].
+const RUNS_MAX: usize = 60;
+const STARTS_MAX: usize = 30;
+const RATE_WINDOW: Duration = seconds(10);
+
+pub(super) struct Judge {
+    fencing: FencingRules,
+    availability: Availability,
+    changes: Changes,
+    /// The last start or end of a fault that may do harm.
+    disturbed: Time,
+    /// Until then, a fault of an agent or device, or `shutdown-lock`, may keep a service down.
+    excused: Time,
+    /// The nodes that an administrator has stopped, and that have not joined again.
+    stopped: Nodes,
+    /// The end of the last restart of the witness or a client.
+    restarted: Time,
+    idle: Option<(Nodes, Time)>,
+    calm: Option<Nodes>,
+    runs: Vec<Time>,
+    starts: Vec<Time>,
+}
+
+/// Records an event, and returns how many the last [`RATE_WINDOW`] has had.
+fn rate(times: &mut Vec<Time>, now: Time) -> usize {
+    times.retain(|at| now.since(*at) < RATE_WINDOW);
+    times.push(now);
+    times.len()
+}
+
+impl Judge {
+    pub fn new(nodes: usize) -> Judge {
+        Judge {
+            fencing: FencingRules::new(nodes),
+            availability: Availability::default(),
+            changes: Changes::default(),
+            disturbed: Time::ZERO,
+            excused: Time::ZERO,
+            stopped: Nodes::new(),
+            restarted: Time::ZERO,
+            idle: None,
+            calm: None,
+            runs: Vec::new(),
+            starts: Vec::new(),
+        }
+    }
+
+    pub fn is_calm(&self) -> bool {
+        self.calm.is_some()
+    }
+
+    pub fn disturb(&mut self, now: Time) {
+        (self.disturbed, self.idle, self.calm) = (now, None, None);
+    }
+
+    /// Call it at the start of a fault. Returns whether the fault, and its end, may do harm.
+    pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
+        let now = cluster.now();
+        self.fencing.on_fault(&planned.fault);
+        let is_harmless = match planned.fault {
+            Fault::Change => true,
+            Fault::Witness(WitnessState::Stopped)
+            | Fault::VoterStopped(_)
+            | Fault::ConnectionReset(_) => {
+                let is_alone = now.since(self.restarted) > millis(cluster.timeouts.witness);
+                self.restarted = self.restarted.max(planned.until);
+                let is_needed =
+                    self.calm.as_ref().is_some_and(|it| claim(cluster, it) == Claim::Perhaps);
+                let state = if let Fault::Witness(_) = planned.fault {
+                    Rare::WitnessRestart
+                } else {
+                    Rare::ClientRestart
+                };
+                cluster.found.reach(state, is_needed);
+                is_alone && self.is_calm() && planned.until.since(now) <= SHORT_RESTART
+            }
+            _ => false,
+        };
+        if !is_harmless {
+            self.disturb(now);
+        }
+        !is_harmless
+    }
+
+    pub fn check_events(&mut self, cluster: &mut Cluster) {
+        let now = cluster.now();
+        for (at, event) in std::mem::take(&mut cluster.events) {
+            self.fencing.on_event(cluster, at, &event);
+            let is_calm = self.calm.as_ref().is_some_and(|it| it.contains(&at));
+            let name = &cluster.hosts[at].name;
+            match event {
+                Event::Acted(action, id) if is_calm && action == "stop" && id != FAR => {
+                    cluster.found.report(
+                        Rule::RestartedForNothing,
+                        format!("{name} stops {id} without a cause"),
+                    );
+                }
+                Event::Reset(cause) if is_calm && cause != Cause::Fault => {
+                    cluster.found.report(
+                        Rule::RestartedForNothing,
+                        format!("{name} is reset without a cause"),
+                    );
+                }
+                Event::Acted(_, id) => check_active_twice(cluster, &id),
+                Event::Starts(id) if rate(&mut self.starts, now) > STARTS_MAX => {
+                    cluster
+                        .found
+                        .report(Rule::ActionRepeats, format!("{name} starts {id} again and again"));
+                }
+                Event::Starts(_) => {
+                    let is_split = cluster.world.network.blocked[at].contains(&true);
+                    cluster.found.reach(Rare::RecoveredInFault, is_split);
+                }
+                Event::Scheduled if rate(&mut self.runs, now) > RUNS_MAX => {
+                    cluster
+                        .found
+                        .report(Rule::TransitionStorm, format!("{name} schedules again and again"));
+                }
+                Event::Acknowledged(client) => self.changes.on_acknowledged(cluster, at, client),
+                // A node that starts outside the calm ring is no cause for that ring to act.
+                Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
+                    self.disturbed = now
+                }
+                Event::PacemakerStarted | Event::Booted => self.disturb(now),
+                _ => {}
+            }
+        }
+    }
+
+    pub fn check_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
+        let facts = Facts::read(cluster);
+        self.follow_excuses(cluster, active);
+        self.follow_calm(cluster, &facts);
+        active.iter().for_each(|it| self.fencing.on_fault(&it.fault));
+        self.fencing.check(cluster, &facts);
+        self.changes.check(cluster, &facts);
+        self.availability.check(cluster, &facts, self.disturbed, self.excused);
+        self.check_rings(cluster, &facts);
+        self.check_locks(cluster);
+        for at in cluster.all() {
+            check_cores(cluster, at);
+            self.check_progress(cluster, &facts, at);
+        }
+        let found = &mut cluster.found;
+        found.reach(Rare::ThreeFaults, active.len() >= 3);
+        found.reach(Rare::Excluded, !facts.excluded.is_empty());
+        found.reach(
+            Rare::AllOff,
+            !active.is_empty() && cluster.machines.iter().all(|it| !it.is_on()),
+        );
+        found.end_round();
+    }
+
+    fn follow_excuses(&mut self, cluster: &mut Cluster, active: &[Planned]) {
+        let now = cluster.now();
+        self.stopped.retain(|at| {
+            !has_joined(cluster, *at)
+                || !cluster.is_quorate(*at)
+                || cluster.machines[*at].pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
+        });
+        self.stopped.extend(cluster.all().filter(|at| cluster.machines[*at].condition.is_stopped));
+        let is_left_active = cluster.all().any(|at| {
+            cluster.machines[at].has_stopped_cleanly
+                && !cluster.hosts[at].running.resources().is_empty()
+        });
+        cluster.found.reach(Rare::LeftActive, is_left_active);
+        let is_invalid = cluster
+            .hosts
+            .iter()
+            .filter_map(|it| it.document())
+            .any(|cib| Setting::InvalidParameter.is_on(cib));
+        if is_invalid
+            || active.iter().any(|it| {
+                matches!(it.fault, Fault::Agent(..) | Fault::DevicesFail(_) | Fault::RemoteCrash)
+            })
+        {
+            self.excused = now + FAILURE_TIME;
+        } else if cluster.mix.shutdown_lock && !self.stopped.is_empty() {
+            self.excused = self.excused.max(now);
+        }
+    }
+
+    fn follow_calm(&mut self, cluster: &mut Cluster, facts: &Facts) {
+        let now = cluster.now();
+        if let Some(ring) = &self.calm {
+            if !facts.partitions.contains(ring) {
+                (self.calm, self.idle) = (None, None);
+            }
+            return;
+        }
+        let ring = facts
+            .quorate_rings(cluster)
+            .find(|it| now > self.excused && is_idle(cluster, facts, it));
+        if self.idle.as_ref().map(|it| &it.0) != ring {
+            self.idle = ring.map(|it| (it.clone(), now));
+        }
+        let is_late = now.since(self.disturbed) > membership_time(cluster);
+        let Some((ring, _)) = self.idle.take_if(|it| is_late && now.since(it.1) >= seconds(3))
+        else {
+            return;
+        };
+        cluster.log(format_args!("{} is calm", names(&ring)));
+        self.fencing.on_calm(&ring);
+        self.availability.on_calm(cluster, &ring);
+        self.calm = Some(ring);
+    }
+
+    fn check_rings(&self, cluster: &mut Cluster, facts: &Facts) {
+        let (limit, from) = (millis(cluster.timeouts.detection), self.disturbed);
+        for ring in facts.rings.iter().filter(|it| facts.partitions.contains(it)) {
+            if let Some((at, daemon)) = cluster.groups.misinformed(ring) {
+                cluster.found.lasts(
+                    Rule::GroupUntrue,
+                    from,
+                    limit,
+                    format!("{daemon:?} on n{} has a wrong list of members", at + 1),
+                );
+            }
+            let wrong = |at: &&usize| {
+                claim(cluster, ring)
+                    == if cluster.is_quorate(**at) { Claim::None } else { Claim::Quorum }
+            };
+            if let Some(at) = ring.iter().find(wrong) {
+                cluster.found.lasts(
+                    Rule::QuorumUntrue,
+                    from,
+                    seconds(1),
+                    format!("the quorum of n{} does not fit the ring {}", at + 1, names(ring)),
+                );
+            }
+        }
+        let quorate =
+            facts.rings.iter().filter(|ring| ring.iter().any(|at| cluster.is_quorate(*at))).count();
+        cluster.found.reach(Rare::TwoQuorate, quorate > 1);
+        if quorate > 1 && cluster.mix.votes != Votes::TwoNode {
+            cluster.found.lasts(
+                Rule::QuorumUntrue,
+                Time::ZERO,
+                seconds(1),
+                "two rings have quorum".into(),
+            );
+        }
+        let copies: Vec<_> =
+            self.calm.iter().flatten().filter_map(|at| cluster.hosts[*at].document()).collect();
+        if let Some(pair) = copies.windows(2).find(|it| !it[0].children().eq(it[1].children()))
+            && let Some(place) = difference(pair[0], pair[1], "")
+        {
+            cluster.found.lasts(
+                Rule::CibsDiffer,
+                from,
+                seconds(3),
+                format!("two CIBs differ: {place}"),
+            );
+        }
+    }
+
+    /// Without fencing, a holder that is cut off learns of that only with the next ring.
+    fn check_locks(&self, cluster: &mut Cluster) {
+        let holds = |at: &usize| {
+            cluster.machines[*at].is_awake()
+                && cluster.machines[*at].locks.as_ref().is_some_and(|it| it.holds())
+        };
+        let holders: Nodes = cluster.all().filter(holds).collect();
+        let is_away = holders.iter().any(|at| ring_of(cluster, *at).len() < cluster.mix.nodes);
+        cluster.found.reach(Rare::LockWithoutAll, is_away);
+        if holders.len() < 2 {
+            return;
+        }
+        let what = format!("{} hold the lock", names(&holders));
+        if cluster.mix.fencing != Fencing::None && holders.iter().all(|at| has_joined(cluster, *at))
+        {
+            cluster.found.report(Rule::LockedTwice, what);
+        } else if cluster.mix.votes != Votes::TwoNode {
+            let limit = membership_time(cluster) * 2;
+            cluster.found.lasts(Rule::LockedTwice, self.disturbed, limit, what);
+        }
+    }
+
+    fn check_progress(&self, cluster: &mut Cluster, facts: &Facts, at: usize) {
+        let (from, limit, host) =
+            (self.disturbed.max(self.excused), recovery_time(cluster), &cluster.hosts[at]);
+        let Some((cib, ring)) = host.document().zip(facts.rings.iter().find(|it| it.contains(&at)))
+        else {
+            return;
+        };
+        if ring.iter().any(|it| cluster.hosts[*it].frozen_until > cluster.now()) {
+            return;
+        }
+        let must_stop =
+            matches!(cluster.mix.no_quorum, NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Suicide)
+                && ring.iter().all(|it| !cluster.is_quorate(*it));
+        let running = cluster
+            .mix
+            .services()
+            .filter(|id| cluster.runs(at, id))
+            .chain(host.running.is_promoted().then_some(CLONED));
+        // Only fencing ends a resource whose stop has failed.
+        let has_failed = |id: &str| {
+            cib.descendants().any(|it| it.get("name") == Some(&format!("fail-count-{id}#stop_0")))
+        };
+        if must_stop
+            && let Some(id) = running
+                .into_iter()
+                .find(|id| cluster.all().all(|it| !is_unmanaged(cib, id, it)) && !has_failed(id))
+        {
+            cluster.found.lasts(
+                Rule::RunsWithoutQuorum,
+                from,
+                limit,
+                format!("{} runs {id} without quorum", host.name),
+            );
+        }
+        let Some(controller) = host.controller() else { return };
+        match (controller.state(), controller.transition()) {
+            (State::Idle | State::NotDc, _) => {}
+            (state, transition) => {
+                let what = format!(
+                    "{} stays in {}, transition {:?}",
+                    host.name,
+                    state.as_str(),
+                    transition.map(|it| it.0)
+                );
+                cluster.found.lasts(Rule::TransitionStuck, from, limit, what);
+            }
+        }
+    }
+}
+
+fn is_idle(cluster: &Cluster, facts: &Facts, ring: &Nodes) -> bool {
+    let state = |at: usize| cluster.hosts[at].controller().map(|it| it.state());
+    let rests = |at: usize| {
+        let (host, machine) = (&cluster.hosts[at], &cluster.machines[at]);
+        let is_steady = match &machine.pacemakerd {
+            Some(it) => {
+                !it.is_stopping()
+                    && cluster.responds(at)
+                    && matches!(state(at), Some(State::Idle | State::NotDc))
+            }
+            None => machine.has_stopped_cleanly,
+        };
+        let is_sick = cluster
+            .verdicts(at)
+            .iter()
+            .any(|it| it.stalls > 0 && ring.contains(&(it.place.node as usize - 1)));
+        is_steady && !is_sick && host.running.crashed().is_empty()
+    };
+    facts.partitions.contains(ring)
+        && cluster.world.network.sick.is_none()
+        && ring.iter().filter(|at| state(**at) == Some(State::Idle)).count() == 1
+        && cluster.all().all(|at| {
+            let is_rival = cluster.is_quorate(at) || cluster.mix.no_quorum == NoQuorum::Ignore;
+            !cluster.hosts[at].is_fencing()
+                && if ring.contains(&at) { rests(at) } else { !is_rival }
+        })
+}
+
+fn check_active_twice(cluster: &mut Cluster, id: &str) {
+    let places: Vec<&str> = match id {
+        CLONED => promoted(&cluster.hosts, &cluster.remotes).collect(),
+        _ => cluster
+            .all()
+            .filter(|at| cluster.runs(*at, id))
+            .map(|at| &*cluster.hosts[at].name)
+            .chain(cluster.remotes.runs(id))
+            .collect(),
+    };
+    // Without fencing, the cluster only assumes that a lost node is off.
+    if places.len() > 1 && cluster.mix.fencing != Fencing::None {
+        cluster
+            .found
+            .report(Rule::ActiveTwice, format!("{id} is active on {}", places.join(" and on ")));
+    }
+}
+
+fn check_cores(cluster: &mut Cluster, at: usize) {
+    let broken = (cluster.world.nodes[at].srp().and_then(|it| it.broken_invariant()))
+        .or_else(|| cluster.engine(at)?.broken_invariant())
+        .or_else(|| cluster.hosts[at].controller()?.broken_invariant());
+    if let Some(invariant) = broken {
+        cluster.found.report(
+            Rule::DaemonCrashed,
+            format!("on n{}, it is not true that {invariant}", at + 1),
+        );
+    }
+}

@@ -1,0 +1,218 @@
+//! One run: the start, faults that overlap, and the recovery.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use base::Time;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::availability::recovery_time;
+use super::cluster::Cluster;
+use super::commands::Setting;
+use super::coverage::Coverage;
+use super::faults::{self, Family, Fault, Planned};
+use super::judge::Judge;
+use super::mix::{Mix, millis, pick, seconds};
+use crate::gray::Outcome;
+use crate::rule::Rule;
+use crate::stack::check::{Nodes, check};
+use crate::stack::document::REMOTE;
+
+/// How often the units run, and the judge checks the rules with a time limit.
+const ROUND: Duration = millis(500);
+/// Covers the longest exclusion, and `cluster-recheck-interval` after fencing has failed too often.
+const RECOVERY_MAX: Duration = seconds(1200);
+/// More events at one instant mean that a core never rests.
+const EVENTS_AT_ONCE_MAX: u32 = 100_000;
+
+#[derive(Clone, Debug)]
+pub struct WholeConfig {
+    pub seed: u64,
+    pub faults: usize,
+    pub needs_witness: bool,
+    pub verbose: bool,
+}
+
+struct Run {
+    cluster: Cluster,
+    judge: Judge,
+    planned: Vec<Planned>,
+    active: Vec<Planned>,
+    /// The ends of the active faults that may do harm.
+    harmful_ends: Vec<Time>,
+    next_round: Time,
+}
+
+/// Adds the rare states that the run has reached to `coverage`.
+pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
+    let mut random = StdRng::seed_from_u64(config.seed);
+    let mix = Mix::draw(&mut random, config.needs_witness);
+    let all = faults::families(&mix);
+    let families: Vec<Family> =
+        (0..random.random_range(2..=5)).map(|_| pick(&mut random, &all)).collect();
+    let mut run = Run {
+        cluster: Cluster::new(mix, random, config.verbose),
+        judge: Judge::new(mix.nodes),
+        planned: Vec::new(),
+        active: Vec::new(),
+        harmful_ends: Vec::new(),
+        next_round: Time::ZERO,
+    };
+    if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
+        run.cluster
+            .found
+            .report(Rule::DaemonCrashed, "a core has panicked; see standard error".into());
+    }
+    let Cluster { found, world, .. } = run.cluster;
+    coverage.add(&found.coverage);
+    Outcome {
+        summary: format!(
+            "seed {}, {mix:?}, {families:?}, trace {:016x}",
+            config.seed,
+            world.trace().1
+        ),
+        problems: found.violation.iter().map(ToString::to_string).collect(),
+        events: world.trace().0,
+        lasted: world.now().since(Time::ZERO),
+    }
+}
+
+impl Run {
+    fn play(&mut self, families: &[Family], faults: usize) {
+        faults::apply(&mut self.cluster, &[]);
+        self.await_calm();
+        for _ in 0..faults {
+            let family = pick(&mut self.cluster.random, families);
+            self.planned.extend(faults::draw(&mut self.cluster, family));
+            let most = pick(&mut self.cluster.random, &[300, 3000, 15_000, 30_000]);
+            let pause = millis(self.cluster.random.random_range(20..most));
+            self.run_for(pause);
+            if self.cluster.random.random_bool(0.4) {
+                self.await_calm();
+            }
+            if self.cluster.random.random_bool(0.4) {
+                let now = self.cluster.now();
+                self.planned.push(Planned { fault: Fault::Change, from: now, until: now });
+                self.run_for(pause.min(seconds(2)));
+            }
+        }
+        let last = self.planned.iter().chain(&self.active).map(|it| it.until).max();
+        self.run_for(last.unwrap_or_default().since(self.cluster.now()) + ROUND);
+        self.recover();
+    }
+
+    fn has_failed(&self) -> bool {
+        self.cluster.found.violation.is_some()
+    }
+
+    /// Gives up once the judge has had the time to find that a service stays down.
+    fn await_calm(&mut self) {
+        let end = self.cluster.now() + recovery_time(&self.cluster) + seconds(5);
+        while !self.judge.is_calm() && self.cluster.now() < end && !self.has_failed() {
+            self.run_for(ROUND);
+        }
+    }
+
+    /// After the last fault, the administrator turns off what is still on, and all must be well.
+    fn recover(&mut self) {
+        let end = self.cluster.now() + RECOVERY_MAX;
+        while !self.has_failed() {
+            self.run_for(seconds(5));
+            self.await_calm();
+            let (now, cluster) = (self.cluster.now(), &mut self.cluster);
+            cluster.remotes.power_on(REMOTE);
+            let (hosts, remotes, has_remote) =
+                (&mut cluster.hosts, &cluster.remotes, cluster.mix.has_remote);
+            let mut problems =
+                check(&mut Nodes { hosts, remotes, now, has_remote, has_guest: false });
+            for setting in Setting::all(cluster.mix.nodes) {
+                if cluster.hosts.iter().filter_map(|it| it.document()).any(|cib| setting.is_on(cib))
+                {
+                    self.judge.disturb(now);
+                    setting.set(cluster, false);
+                    problems.push(format!("{setting:?} is still on"));
+                }
+            }
+            if problems.is_empty() {
+                return;
+            } else if now > end {
+                cluster.found.report(Rule::NotRecovered, problems.join("; "));
+            }
+        }
+    }
+
+    fn run_for(&mut self, span: Duration) {
+        let end = self.cluster.now() + span;
+        while self.cluster.now() < end && !self.has_failed() {
+            let changes =
+                self.planned.iter().map(|it| it.from).chain(self.active.iter().map(|it| it.until));
+            self.run_until(changes.fold(end.min(self.next_round), Time::min));
+            let now = self.cluster.now();
+            if self.change_faults() || now >= self.next_round {
+                self.next_round = now + ROUND;
+                self.cluster.all().for_each(|at| self.cluster.run_units(at));
+                self.judge.check_events(&mut self.cluster);
+                self.judge.check_round(&mut self.cluster, &self.active);
+            }
+        }
+    }
+
+    fn run_until(&mut self, until: Time) {
+        let (mut instant, mut events) = (self.cluster.now(), 0);
+        while !self.has_failed() && self.cluster.step(until) {
+            self.judge.check_events(&mut self.cluster);
+            events = if self.cluster.now() == instant { events + 1 } else { 0 };
+            instant = self.cluster.now();
+            assert!(events < EVENTS_AT_ONCE_MAX, "a core's deadline does not advance");
+        }
+    }
+
+    /// Starts and ends the faults that are due. Returns whether there were any.
+    fn change_faults(&mut self) -> bool {
+        let (now, cluster) = (self.cluster.now(), &mut self.cluster);
+        let mut has_changed = false;
+        for planned in self.planned.extract_if(.., |it| it.from <= now) {
+            cluster.log(format_args!(
+                "FAULT {:?} for {:?}",
+                planned.fault,
+                planned.until.since(now)
+            ));
+            self.harmful_ends
+                .extend(self.judge.on_fault(cluster, &planned).then_some(planned.until));
+            faults::begin(cluster, &planned);
+            self.active.push(planned);
+            has_changed = true;
+        }
+        for planned in self.active.extract_if(.., |it| it.until <= now) {
+            if planned.until > planned.from {
+                cluster.log(format_args!("END of {:?}", planned.fault));
+            }
+            faults::end(cluster, &planned.fault);
+            has_changed = true;
+        }
+        self.harmful_ends.extract_if(.., |at| *at <= now).for_each(|_| self.judge.disturb(now));
+        if has_changed {
+            faults::apply(cluster, &self.active);
+        }
+        has_changed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_replays_exactly() {
+        let run = |seed| {
+            let config = WholeConfig { seed, faults: 2, needs_witness: true, verbose: false };
+            let outcome = run_whole(&config, &mut Coverage::default());
+            assert!(outcome.problems.is_empty(), "{outcome:?}");
+            (outcome.events, outcome.summary)
+        };
+        let first = run(1);
+        assert_eq!(first, run(1));
+        assert_ne!(first.0, run(2).0);
+    }
+}

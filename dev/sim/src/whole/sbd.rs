@@ -1,0 +1,82 @@
+//! A model of sbd and its watchdog, as they behave on virtual machines.
+//!
+//! sbd judges by the local CIB. It resets a node that was healthy once and then has no quorum, but
+//! up to 4.3 s later than its timeout, and not at all if quorum returns before. After a clean
+//! shutdown of Pacemaker it feeds the watchdog, whatever still runs. While it has its disk, only a
+//! request on that disk resets the node.
+
+use std::time::Duration;
+
+use base::Time;
+
+pub(super) const LATE_MAX_MS: u32 = 4300;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Sight {
+    Healthy,
+    /// No quorum, or no answer from Pacemaker.
+    Unhealthy,
+    CleanlyStopped,
+    /// sbd itself does not run, so the watchdog expires on time.
+    Paused,
+}
+
+pub(super) struct Sbd {
+    timeout: Duration,
+    late: Duration,
+    has_disk: bool,
+    pub has_request: bool,
+    was_healthy: bool,
+    ran_at: Time,
+    content_at: Time,
+}
+
+impl Sbd {
+    pub fn new(now: Time, timeout: Duration, late: Duration, has_disk: bool) -> Sbd {
+        Sbd {
+            timeout,
+            late,
+            has_disk,
+            has_request: false,
+            was_healthy: false,
+            ran_at: now,
+            content_at: now,
+        }
+    }
+
+    pub fn resets(&mut self, now: Time, sight: Sight) -> bool {
+        if sight != Sight::Paused {
+            self.ran_at = now;
+            self.was_healthy =
+                sight == Sight::Healthy || self.was_healthy && sight == Sight::Unhealthy;
+            if self.has_disk || !self.was_healthy || sight == Sight::Healthy {
+                self.content_at = now;
+            }
+        }
+        (self.has_request && sight != Sight::Paused)
+            || now.since(self.ran_at) >= self.timeout
+            || now.since(self.content_at) >= self.timeout + self.late
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Sight::*;
+    use super::*;
+
+    #[test]
+    fn the_second_of_the_reset() {
+        for (first, then, has_disk, reset) in [
+            (Healthy, Unhealthy, false, Some(14)),
+            (Healthy, Paused, true, Some(10)),
+            (Healthy, Unhealthy, true, None),
+            (Healthy, CleanlyStopped, false, None),
+            (Unhealthy, Unhealthy, false, None),
+        ] {
+            let mut sbd =
+                Sbd::new(Time::ZERO, Duration::from_secs(10), Duration::from_secs(4), has_disk);
+            assert!(!sbd.resets(Time::ZERO, first));
+            assert_eq!((1..60).find(|s| sbd.resets(Time::from_millis(s * 1000), then)), reset);
+        }
+    }
+}
