@@ -259,6 +259,7 @@ impl Core {
                 let before = std::mem::replace(&mut self.peers, peers);
                 self.mark_rejoined_targets(&before);
                 self.sync_new_peers(&before);
+                self.review_watchdog_waits(now, &before);
                 self.peers_changed(now);
             }
             Input::Names(names) => self.names.report(names),

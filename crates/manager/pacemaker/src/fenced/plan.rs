@@ -44,6 +44,8 @@ pub enum StepState {
     Watchdog {
         /// The target, if it was asked to self-fence.
         peer: Option<String>,
+        /// That of the target's fencer before the wait.
+        incarnation: Option<String>,
         /// When the reset is guaranteed to have happened.
         until: Time,
     },
@@ -216,6 +218,11 @@ impl Plan {
         self.awaited_peers.retain(|peer| is_present(peer));
         self.candidates.retain(|peer, _| is_present(peer));
         matches!(&self.step_state, StepState::Executing { peer, .. } if !is_present(peer))
+    }
+
+    /// Whether a peer was asked to execute the current step.
+    pub fn has_tried(&self, peer: &str) -> bool {
+        self.tried.contains(peer)
     }
 
     /// Whether all queried peers have replied.

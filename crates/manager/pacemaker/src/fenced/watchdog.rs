@@ -137,6 +137,12 @@ fn refusal(node: &str, flaw: &Flaw) -> Outcome {
     ))
 }
 
+/// sbd resets no node that has quorum, so a wait proves nothing about a member.
+pub(super) fn not_reset(node: &str) -> Outcome {
+    let reason = format!("{node} is a member of the cluster, so its watchdog does not reset it");
+    Outcome::new(1, ExecStatus::Error).with_reason(reason)
+}
+
 /// The failure of a request on sbd's disks that the target would not see. The agent reports success
 /// if the slot exists.
 pub(super) fn unread_slot(device: &Device, target: &str, flaw: &Flaw) -> Option<Outcome> {
@@ -245,11 +251,12 @@ impl Core {
             op.action,
             op.requester.client_name
         );
+        let incarnation = self.incarnations.of(&op.target).cloned();
         op.state = State::Exec;
         op.delegate = Some(own);
         let Some(plan) = Operation::plan(op) else { return };
         let until = now.mono + timeout;
-        plan.step_state = StepState::Watchdog { peer: peer.map(str::to_owned), until };
+        plan.step_state = StepState::Watchdog { peer: peer.map(str::to_owned), incarnation, until };
         // The total timeout must not expire first, since the wait ends in success.
         plan.total_until = plan.total_until.map(|total| total.max(until + Duration::from_secs(1)));
         self.log(Priority::Notice, text);

@@ -431,6 +431,41 @@ fn a_running_node_with_a_watchdog_resets_itself() {
 }
 
 #[test]
+fn a_member_is_told_to_reset_itself_whatever_the_request_allows() {
+    let mut net = Net::new(3);
+    enable_watchdog(&mut net, 10, None);
+    net.fence(("n2", 1), 5, "reboot", "n1");
+    net.wait(20);
+    assert_eq!((net.answer(("n2", 1), 5), net.dead.len()), (ok(10), 1));
+}
+
+#[test]
+fn a_node_that_returns_during_the_wait_does_not_count_as_reset() {
+    let mut net = Net::new(3);
+    enable_watchdog(&mut net, 10, None);
+    net.isolate("n1");
+    net.fence(("n2", 1), 5, "reboot", "n1");
+    net.wait(4);
+    net.heal();
+    net.wait(20);
+    assert_ne!(net.answer(("n2", 1), 5).unwrap().1, "0/0");
+    assert!(net.dead.is_empty() && !net.is_busy());
+}
+
+#[test]
+fn the_wait_for_a_watchdog_starts_again_with_other_members() {
+    let mut net = Net::new(3);
+    enable_watchdog(&mut net, 10, None);
+    net.kill("n1");
+    net.wait(2);
+    net.fence(("n2", 1), 5, "reboot", "n1");
+    net.wait(6);
+    net.isolate("n3");
+    net.wait(20);
+    assert_eq!(net.answer(("n2", 1), 5), ok(18));
+}
+
+#[test]
 fn real_devices_are_preferred_to_the_watchdog() {
     let mut net = Net::new(3);
     enable_watchdog(&mut net, 10, None);

@@ -11,6 +11,8 @@ use xml::Element;
 use super::super::core::{Core, ReplyTo};
 use super::super::execute::{Job, Purpose};
 use super::super::operation::{Operation, Role};
+use super::super::plan::StepState;
+use super::super::watchdog::not_reset;
 
 /// What the loss of a peer means for an operation.
 enum Loss {
@@ -46,6 +48,38 @@ impl Core {
                 Purpose::Action { to: ReplyTo::Peer(originator), .. } if !peers.contains_key(originator));
             job.target_is_back |= is_partitioned || job.target.as_deref().is_some_and(is_back);
         }
+    }
+
+    /// A watchdog resets a node only if it stays without quorum for the whole wait. A peer that
+    /// joins or leaves may have shared a quorum with the target, so the wait starts again.
+    pub(in crate::fenced) fn review_watchdog_waits(
+        &mut self,
+        now: Now,
+        before: &BTreeMap<String, u32>,
+    ) {
+        let mut waits = Vec::new();
+        for op in self.operations.values().filter(|op| !op.state.is_final()) {
+            if let Role::Originator(plan) = &op.role
+                && let StepState::Watchdog { peer, .. } = &plan.step_state
+            {
+                waits.push((op.id.clone(), op.target.clone(), op.target_is_back, peer.clone()));
+            }
+        }
+        for (id, target, was_back, asked) in waits {
+            let is_other = |peer: &&String| !peer.eq_ignore_ascii_case(&target);
+            let have_others_changed =
+                !self.peers.keys().filter(is_other).eq(before.keys().filter(is_other));
+            let is_here = self.peer_named(&target).is_some();
+            if is_here && asked.is_none() {
+                self.announce(&id, not_reset(&target));
+            } else if !is_here && (have_others_changed || was_back && self.peers != *before) {
+                self.await_watchdog(now, &id, asked.as_deref());
+            }
+        }
+    }
+
+    pub(super) fn peer_named(&self, node: &str) -> Option<&String> {
+        self.peers.keys().find(|peer| peer.eq_ignore_ascii_case(node))
     }
 
     /// Sends pending operations to new peers, which would otherwise fence the same targets again.

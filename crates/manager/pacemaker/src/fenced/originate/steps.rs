@@ -83,8 +83,14 @@ impl Core {
                 continue;
             }
             let by_watchdog = step.device.as_deref().is_none_or(|id| id == watchdog::DEVICE);
-            if plan.all_answered() && by_watchdog && self.watchdog_resets(id) {
-                return self.await_watchdog(now, id, None);
+            let was_asked =
+                self.peers.keys().any(|it| it.eq_ignore_ascii_case(&target) && plan.has_tried(it));
+            if plan.all_answered() && by_watchdog && !was_asked && self.watchdog_resets(id) {
+                // A member may have quorum, so it must reset itself.
+                return match self.peer_named(&target).cloned() {
+                    Some(member) => self.request_step(now, id, &member),
+                    None => self.await_watchdog(now, id, None),
+                };
             }
             let refusal = self.watchdog_refusal(&target).filter(|_| by_watchdog);
             let Some(plan) = self.operations.get_mut(id).and_then(Operation::plan) else { return };
@@ -168,6 +174,8 @@ impl Core {
             .with("st_delay", delay_s.to_string());
         if let Some(device) = &step.device {
             request.set("st_device_id", device.as_str());
+        } else if is_watchdog_self_fencing && op.requester.options & options::ALLOW_SELF == 0 {
+            request.set("st_device_id", watchdog::DEVICE);
         }
         let using = using(&step);
         let (target, client) = (op.target.clone(), op.requester.client_name.clone());
@@ -279,8 +287,14 @@ impl Core {
             return self.finish(now, id, &outcome, None);
         };
         match plan.step_state.clone() {
-            StepState::Watchdog { until, .. } if until <= now.mono => {
+            StepState::Watchdog { until, incarnation, .. } if until <= now.mono => {
                 let target = op.target.clone();
+                // Pacemaker's fencers have no incarnation.
+                let has_restarted = op.target_is_back
+                    && incarnation.is_none_or(|it| self.incarnations.of(&target) != Some(&it));
+                if self.peer_named(&target).is_some() && !has_restarted {
+                    return self.step_ended(now, id, watchdog::not_reset(&target), false);
+                }
                 // The target may have shut down during the wait.
                 if let Some(outcome) = self.watchdog_refusal(&target) {
                     return self.step_ended(now, id, outcome, false);
