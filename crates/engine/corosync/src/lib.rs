@@ -10,6 +10,7 @@
 //! | [`cmap`] | the map of typed keys that clients can track (also `corosync-conf`) | pure |
 //! | [`engine`] | routing, synchronisation after a membership change, reload | core |
 //! | [`services`] | cmap, cfg, cpg, quorum, votequorum: one state machine each | core |
+//! | [`health`] | connects the search for sick nodes to the engine | pure |
 //! | [`wire`] | the C structs of IPC and cluster messages, read and written at offsets | pure |
 //! | [`transport`] | sockets for knet, UDP multicast and UDP unicast | shell |
 //! | [`daemon`] | the daemon: files, sockets, clients, the loop | shell |
@@ -26,6 +27,7 @@ pub use corosync_conf::{self as config, cmap};
 
 pub mod daemon;
 pub mod engine;
+pub mod health;
 mod notifyd;
 pub mod ring;
 pub mod services;

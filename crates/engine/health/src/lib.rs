@@ -6,10 +6,12 @@
 //! [`Monitor`] connects these to the ring and the links; it has no I/O.
 
 mod action;
+mod drain;
 mod judge;
 mod monitor;
 mod report;
 mod verdict;
 
+pub use drain::{ANSWER_KEY, Answer, Drain, SUSPECT_KEY};
 pub use monitor::{GROUP, Local, Monitor};
 pub use verdict::{KEY, Place, State, Symptom, Verdict};

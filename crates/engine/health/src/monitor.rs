@@ -9,6 +9,7 @@ use knet::{Evidence, Knet};
 use totem::{Admission, ConfigKind, Guarantee, Srp, Standing, Suspicion};
 
 use crate::action::{Action, Facts};
+use crate::drain::Answer;
 use crate::judge::{self, Finding, Reports};
 use crate::report::{Path, Report};
 use crate::verdict::{Place, State, Symptom, Verdict};
@@ -19,6 +20,8 @@ pub const GROUP: &[u8] = b"quorate";
 /// The interval of the checks while something is wrong, and otherwise.
 const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 const QUIET_INTERVAL: Duration = Duration::from_millis(400);
+/// A leaving node should be gone before its next fault.
+const LEAVING_INTERVAL: Duration = Duration::from_millis(25);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// The reports of a new ring have arrived this long after this node's own.
 const SETTLE_TIME: Duration = Duration::from_millis(300);
@@ -41,9 +44,11 @@ pub struct Local<'a> {
     pub acts: bool,
     pub disk_hangs: bool,
     pub is_quorate: bool,
-    /// The resource manager runs on this node.
-    pub has_resources: bool,
-    /// Whether the other members keep quorum without this one.
+    /// The local controller's answer about [`Monitor::suspect`].
+    pub answer: Option<Answer>,
+    /// Whether the resource manager runs on a member.
+    pub has_manager: &'a dyn Fn(NodeId) -> bool,
+    /// Whether the other members keep quorum without this node, which need not be a member.
     pub can_spare: &'a dyn Fn(NodeId) -> bool,
 }
 
@@ -68,6 +73,7 @@ pub struct Monitor {
     /// The nodes that are not admitted, because a member cannot reach them.
     cut_off: Vec<NodeId>,
     action: Action,
+    stops_manager: bool,
     /// The verdicts before the last change that was not polled yet.
     replaced: Option<Vec<Verdict>>,
 }
@@ -77,7 +83,17 @@ impl Monitor {
         &self.verdicts
     }
 
-    /// If [`Self::verdicts`] has changed, returns its earlier value.
+    /// The node that the resource manager is to drain, if it can do without it.
+    pub fn suspect(&self) -> Option<NodeId> {
+        self.action.suspect().map(NodeId)
+    }
+
+    /// Whether this node's resource manager must stop, or stay stopped.
+    pub fn stops_manager(&self) -> bool {
+        self.stops_manager
+    }
+
+    /// If the result of one of the three methods above has changed, returns the earlier verdicts.
     pub fn poll_output(&mut self) -> Option<Vec<Verdict>> {
         self.replaced.take()
     }
@@ -121,6 +137,10 @@ impl Monitor {
                     // Only equal numbers of pings show that the other paths are good.
                     links.suspect_loss(now);
                 }
+                let known = self.reports.get(&it.from.0).map(Report::decision);
+                if known.unwrap_or_default() != report.decision() {
+                    self.next_check = self.next_check.min(now);
+                }
                 self.reports.insert(it.from.0, report);
             }
             _ => {}
@@ -146,22 +166,11 @@ impl Monitor {
         self.pauses.retain(|at| now.since(*at) < WINDOW);
         self.stalls.retain(|(at, _)| now.since(*at) < STALL_MEMORY);
         let paths = Paths::read(now, links, pause_min);
-        let report = Report {
-            acts: local.acts,
-            pauses: self.pauses.len() as u32,
-            disk_hangs: local.disk_hangs,
-            unreachable: paths.unreachable.clone(),
-            paths: paths.faults(),
-        };
-        if !report.paths.is_empty() || report.pauses > 0 || !self.verdicts.is_empty() {
-            self.busy_until = now + REPORT_INTERVAL;
-        }
-        self.send(now, ring, report);
         if self.reports.contains_key(&me) {
             self.settled_at.get_or_insert(now + SETTLE_TIME);
         }
         let is_settled = self.settled_at.is_some_and(|at| at <= now);
-        let before = self.verdicts.clone();
+        let (before, asked) = (self.verdicts.clone(), (self.suspect(), self.stops_manager));
         if is_settled {
             self.judge(now, me, &paths, links.is_some());
         }
@@ -170,10 +179,12 @@ impl Monitor {
             me,
             members: &self.members,
             reports: &self.reports,
+            is_settled,
+            is_stalled: ring.is_stalled(now),
             verdicts: &self.verdicts,
             acts: local.acts,
             is_quorate: local.is_quorate,
-            has_resources: local.has_resources,
+            has_manager: &|node| (local.has_manager)(NodeId(node)),
             can_spare: &|node| (local.can_spare)(NodeId(node)),
             silent_for: &|node| paths.silent_for(node),
             is_clean: &|node| {
@@ -182,28 +193,57 @@ impl Monitor {
             },
             detection_time: config.token + config.consensus,
         };
-        let was_excluded = self.action.subject().filter(|(_, state)| *state == State::Excluded);
-        self.action.update(now, &facts, is_settled);
+        let has_ended = self.action.update(now, &facts);
         if is_settled {
             let outside = judge::cuts(&self.reports).map(|(node, _)| node);
             let barred = outside.filter(|it| !self.members.contains(it) && facts.can_exclude(*it));
             self.cut_off = barred.map(NodeId).collect();
         }
-        if was_excluded.is_some() && self.action.subject().is_none() {
+        if has_ended {
             self.stalls.clear();
         }
-        self.set_states();
+        self.set_states(me);
+        self.stops_manager = self.action.stops_manager(me);
+        let report = self.report(me, &paths, local);
+        if !report.paths.is_empty() || report.pauses > 0 || !self.verdicts.is_empty() {
+            self.busy_until = now + REPORT_INTERVAL;
+        }
+        self.send(now, ring, report);
         ring.set_receive_grace(if links.is_some() { RECEIVE_GRACE } else { Duration::ZERO });
         ring.set_standing(now, self.standing(now, me, &paths));
-        if self.verdicts != before {
+        if self.verdicts != before || (self.suspect(), self.stops_manager) != asked {
             self.replaced.get_or_insert(before);
         }
-        self.next_check = now + if now < self.busy_until { BUSY_INTERVAL } else { QUIET_INTERVAL };
+        let interval = match self.action.subject(me) {
+            Some((_, State::Leaving)) => LEAVING_INTERVAL,
+            None if now >= self.busy_until => QUIET_INTERVAL,
+            _ => BUSY_INTERVAL,
+        };
+        self.next_check = now + interval;
+    }
+
+    fn report(&self, me: u32, paths: &Paths, local: &Local<'_>) -> Report {
+        let faults = paths.faults();
+        // A verdict about this node would come too late for `acts`.
+        let is_faulty = |node: &u32| *node == me || faults.iter().any(|it| it.peer == *node);
+        let may_be_sick = !self.pauses.is_empty() || self.members.iter().all(is_faulty);
+        Report {
+            votes: local.acts,
+            vote: self.action.vote(),
+            answer: local.answer.filter(|it| Some(it.node) == self.action.suspect()),
+            acts: local.acts && may_be_sick,
+            pauses: self.pauses.len() as u32,
+            disk_hangs: local.disk_hangs,
+            unreachable: paths.unreachable.clone(),
+            paths: faults,
+        }
     }
 
     fn send(&mut self, now: Time, ring: &mut Srp, report: Report) {
-        let is_due =
-            |(at, sent): &(Time, Report)| *sent != report && now.since(*at) >= REPORT_INTERVAL;
+        let is_due = |(at, sent): &(Time, Report)| {
+            sent.decision() != report.decision()
+                || *sent != report && now.since(*at) >= REPORT_INTERVAL
+        };
         // Reports must not pile up while the ring is blocked.
         let is_open = ring.state() == totem::State::Operational && !ring.waiting_trans_ack();
         if is_open && self.sent.as_ref().is_none_or(is_due) {
@@ -230,7 +270,7 @@ impl Monitor {
             let since = *self.unconfirmed.entry(key(it)).or_insert(now);
             now.since(since) >= time || known.iter().any(|old| old.place == *place)
         });
-        let acted_on = self.action.subject().map(|(node, _)| node);
+        let acted_on = self.action.subject(me).map(|(node, _)| node);
         let is_configured = |node| !has_links || paths.links.contains_key(&node);
         for old in known {
             let node = old.place.node;
@@ -259,10 +299,10 @@ impl Monitor {
         }
     }
 
-    fn set_states(&mut self) {
+    fn set_states(&mut self, me: u32) {
         for verdict in &mut self.verdicts {
             let node = verdict.place.node;
-            verdict.state = match self.action.subject() {
+            verdict.state = match self.action.subject(me) {
                 Some((subject, state)) if subject == node => state,
                 _ if self.cut_off.contains(&NodeId(node)) => State::Excluded,
                 _ if self.members.contains(&node) => State::Member,
@@ -272,13 +312,13 @@ impl Monitor {
     }
 
     fn standing(&self, now: Time, me: u32, paths: &Paths) -> Standing {
-        let excluded = self.action.subject().filter(|(_, state)| *state == State::Excluded);
+        let excluded = self.action.subject(me).filter(|(_, state)| *state == State::Excluded);
         let excluded = excluded.map(|(node, _)| node);
         let doubted = paths.links.keys().copied().filter(|node| paths.is_doubted(now, *node));
         Standing {
             doubted: doubted.map(NodeId).collect(),
             barred: excluded.map(NodeId).into_iter().chain(self.cut_off.iter().copied()).collect(),
-            is_isolated: excluded == Some(me),
+            contact: self.action.contact(now),
         }
     }
 }

@@ -3,10 +3,18 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::drain::Answer;
+
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Report {
     /// Whether `totem.exclude_sick_nodes` is on.
+    pub votes: bool,
+    pub vote: Option<Vote>,
+    /// The answer of this node's controller.
+    pub answer: Option<Answer>,
+    /// Release 0.3.0 sends this instead of `votes`. It bars a node without a vote if all other
+    /// members set it, and at once if that node does not. So only a sick node sets it now.
     pub acts: bool,
     /// The engine's own pauses.
     pub pauses: u32,
@@ -14,6 +22,29 @@ pub(crate) struct Report {
     /// The configured nodes to which no link is up.
     pub unreachable: Vec<u32>,
     pub paths: Vec<Path>,
+}
+
+/// A member's consent to the exclusion of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Vote {
+    pub node: u32,
+    pub stage: Stage,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Stage {
+    /// The node is to leave, or to stay out.
+    Leave,
+    /// This member's path to the node has been clean for long enough.
+    Return,
+}
+
+impl Report {
+    /// The part that is sent and handled without delay.
+    pub fn decision(&self) -> (Option<Vote>, Option<Answer>) {
+        (self.vote, self.answer)
+    }
 }
 
 /// The faults of one link to one peer; see [`knet::Evidence`].

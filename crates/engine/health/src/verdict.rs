@@ -54,7 +54,7 @@ pub enum Symptom {
 #[serde(rename_all = "snake_case")]
 pub enum State {
     Member,
-    /// It stops its resources, and then leaves the ring.
+    /// Its services move, and then it leaves the ring.
     Leaving,
     /// It stays out of the ring until its paths have been clean for a while.
     Excluded,

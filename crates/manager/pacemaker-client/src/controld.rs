@@ -20,6 +20,8 @@ pub const DISCARDED_ATTRIBUTE: &str = "#discarded-configuration";
 
 /// The key in the local engine's cmap that names the DC while it does not respond.
 pub const SILENT_DC_KEY: &str = "quorate.silent_dc";
+/// Likewise, the nodes whose controllers send no heartbeats, separated by spaces.
+pub const SILENT_NODES_KEY: &str = "quorate.silent_nodes";
 
 /// Identifies a resource in requests.
 #[derive(Debug, Clone, Default)]

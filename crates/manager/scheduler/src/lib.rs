@@ -22,6 +22,7 @@ pub mod action;
 pub mod constraints;
 pub mod decision;
 pub mod digest;
+pub mod drain;
 pub mod explain;
 pub mod fence_devices;
 pub mod ids;

@@ -463,7 +463,7 @@ fn event_text(step: &Step) -> Option<String> {
 }
 
 /// Sets a node's permanent `standby` attribute and removes the transient one.
-fn set_standby(cib: &mut Arc<Element>, state: &Cluster, name: &str, value: &str) {
+pub(crate) fn set_standby(cib: &mut Arc<Element>, state: &Cluster, name: &str, value: &str) {
     let Some(node) = state.node_by_name(name) else { return };
     let id = state.nodes[node].id.clone();
     let document = Arc::make_mut(cib);

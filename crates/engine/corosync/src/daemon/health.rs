@@ -1,18 +1,13 @@
-//! Drives the [`health::Monitor`], and publishes what happens in the ring: in the log, in cmap and
-//! in the journal of events.
+//! Drives the [`health::Monitor`], and publishes what happens in the ring: in the log and in the
+//! journal of events.
 
 use base::{NodeId, Time};
-use corosync_client::LEAVING_KEY;
 use events::{Draft, EventData, NodeState};
-use health::{Local, State, Verdict};
+use health::Verdict;
 
 use super::event_loop::Daemon;
 use super::status;
-use crate::cmap::Value;
-use crate::engine::Input;
-
-/// The CPG group of Pacemaker's controllers.
-const CONTROLLERS: &[u8] = b"crmd";
+use crate::health::{Host, check};
 
 impl Daemon {
     pub(super) fn check_health(&mut self, now: Time) {
@@ -22,27 +17,21 @@ impl Daemon {
         if self.disk.has_failed() {
             self.exit = Some(status::RING_ID);
         }
-        let engine = &self.engine;
-        let local = Local {
-            acts: self.config.timing.exclude_sick_nodes,
-            disk_hangs: self.disk.hangs(now),
-            is_quorate: engine.is_quorate(),
-            has_resources: engine.has_local_process(CONTROLLERS),
-            can_spare: &|node| engine.keeps_quorum_without(node),
-        };
+        let host =
+            Host { acts: self.config.timing.exclude_sick_nodes, disk_hangs: self.disk.hangs(now) };
         let links = self.transport.knet().map(|knet| knet.core());
-        self.monitor.handle_timeout(now, &mut self.srp, links, &local);
-        if let Some(before) = self.monitor.poll_output() {
-            self.publish_verdicts(now, &before);
+        if let Some(before) =
+            check(now, &mut self.monitor, &mut self.engine, &mut self.srp, links, host)
+        {
+            self.record_verdicts(&before);
         }
     }
 
-    fn publish_verdicts(&mut self, now: Time, before: &[Verdict]) {
-        let all = self.monitor.verdicts().to_vec();
+    fn record_verdicts(&self, before: &[Verdict]) {
         let named = |all: &[Verdict]| -> Vec<Verdict<String>> {
             all.iter().map(|it| it.named(|id| self.name_of(NodeId(id)))).collect()
         };
-        let (old, new) = (named(before), named(&all));
+        let (old, new) = (named(before), named(self.monitor.verdicts()));
         for verdict in &new {
             let stage = |it: &Verdict<String>| (it.id(), it.is_urgent(), it.state);
             if old.iter().all(|it| stage(it) != stage(verdict)) {
@@ -54,25 +43,6 @@ impl Daemon {
             base::notice!(sub: "HEALTH", "The problem {problem} has ended");
             self.record(Draft::new(EventData::ProblemOver { problem, subject, lasted_s: None }));
         }
-        // The delays that a bad link has caused say nothing about the token timeout.
-        if before.iter().any(Verdict::is_about_link) {
-            self.srp.clear_delays();
-        }
-        let me = self.config.node_id.0;
-        let is_leaving = |it: &Verdict| {
-            it.place.node == me && matches!(it.state, State::Leaving | State::Excluded)
-        };
-        let keys = [
-            (health::KEY, (!all.is_empty()).then(|| Verdict::format_all(&all).as_str().into())),
-            (LEAVING_KEY, all.iter().any(is_leaving).then_some(Value::U8(1))),
-        ];
-        for (key, value) in keys {
-            match value {
-                Some(value) => self.engine.map_mut().put(key, value),
-                None => _ = self.engine.map_mut().delete(key),
-            }
-        }
-        self.engine.handle_input(now, Input::MapChanged);
     }
 
     fn announce(&self, verdict: &Verdict<String>) {

@@ -227,9 +227,9 @@ impl Engine {
         self.is_quorate() && self.votequorum.as_ref().is_some_and(|it| it.can_spare(node))
     }
 
-    /// Whether a process of this node is in a CPG group.
-    pub fn has_local_process(&self, group: &[u8]) -> bool {
-        self.cpg.has_process(self.me, group)
+    /// Whether a process of a member is in a CPG group.
+    pub fn has_process(&self, node: NodeId, group: &[u8]) -> bool {
+        self.cpg.has_process(node, group)
     }
 
     /// Names an invariant that does not hold. Only tests call this: a faulty peer can break one,

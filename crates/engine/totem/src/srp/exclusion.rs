@@ -20,8 +20,29 @@ pub struct Standing {
     pub doubted: Vec<NodeId>,
     /// The nodes that must not be members.
     pub barred: Vec<NodeId>,
-    /// This node forms a ring of its own, and sends nothing to the others.
-    pub is_isolated: bool,
+    pub contact: Contact,
+}
+
+/// How this node treats all other nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Contact {
+    #[default]
+    Normal,
+    /// It forms a ring of its own, and sends nothing.
+    Isolated,
+    /// It announces its ring, but merges only when a join message lists it. An attempt to merge with
+    /// nodes that bar it would only end in another ring of its own.
+    Waiting,
+}
+
+impl Standing {
+    pub(super) fn is_isolated(&self) -> bool {
+        self.contact == Contact::Isolated
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        self.contact == Contact::Waiting
+    }
 }
 
 #[derive(Debug, Default)]

@@ -107,8 +107,12 @@ impl Srp {
                 // mark it as failed in turn, and two large rings could repeat that indefinitely.
                 // (Upstream checks only for its own id.)
                 let excludes_member = join.failed_list.iter().any(|id| self.memb.contains(id));
+                let is_uninvited =
+                    self.exclusion.standing.is_waiting() && !join.proc_list.contains(&self.me);
                 let is_ignored = !member
-                    && (excludes_member || !self.merge_guard.allows_merge(now, self.memb.len()));
+                    && (excludes_member
+                        || is_uninvited
+                        || !self.merge_guard.allows_merge(now, self.memb.len()));
                 if !join.failed_list.contains(&self.me) && !stale && !is_ignored {
                     self.process_join(now, header_nodeid, &join);
                 }
@@ -212,6 +216,7 @@ impl Srp {
             return;
         }
         match self.state {
+            State::Operational if self.exclusion.standing.is_waiting() => {}
             State::Operational
                 if !self.memb.contains(&from)
                     && !self.merge_guard.allows_merge(now, self.memb.len()) => {}
@@ -293,7 +298,7 @@ impl Srp {
 impl Srp {
     /// Replaces what is known about the other nodes. Forms a new ring if a member must go.
     pub fn set_standing(&mut self, now: Time, standing: Standing) {
-        if standing.is_isolated && !self.exclusion.standing.is_isolated {
+        if standing.is_isolated() && !self.exclusion.standing.is_isolated() {
             let proc_list = self.memb.iter().copied().filter(|id| *id != self.me).collect();
             let (system_from, ring_seq) = (self.me, self.ring_id.seq);
             let leave = Join { system_from, ring_seq, proc_list, failed_list: vec![self.me] };
@@ -309,9 +314,14 @@ impl Srp {
         }
     }
 
+    /// Whether the token is lost, and no new ring has formed yet.
+    pub fn is_stalled(&self, now: Time) -> bool {
+        self.visited_at.is_some_and(|at| now.since(at) >= self.config.token)
+    }
+
     pub(super) fn is_barred(&self, node: NodeId) -> bool {
         let standing = &self.exclusion.standing;
-        node != self.me && (standing.is_isolated || standing.barred.contains(&node))
+        node != self.me && (standing.is_isolated() || standing.barred.contains(&node))
     }
 
     pub(super) fn fail_barred_nodes(&mut self) {

@@ -41,7 +41,7 @@ mod tests;
 
 pub use delays::Delays;
 pub use event::{Event, GatherReason};
-pub use exclusion::Standing;
+pub use exclusion::{Contact, Standing};
 pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output, Suspicion};
 pub use stats::Stats;
 
@@ -344,7 +344,7 @@ impl Srp {
 
     /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
-        if self.exclusion.standing.is_isolated {
+        if self.exclusion.standing.is_isolated() {
             if let Some(leave) = self.exclusion.farewell.pop() {
                 return Some(Output::Multicast(leave));
             }

@@ -30,6 +30,7 @@ use super::engine::initiate::Delegated;
 use super::engine::{Engine, EngineHandler};
 use super::fencing::{Fencing, FencingHandler};
 use super::fsm::{Cause, Event, Fsm, FsmInput, State, Step};
+use super::heartbeat::{self, Heartbeats};
 use super::members::feature_set::FeatureSetNegotiation;
 use super::members::join::{Join, JoinHandler};
 use super::members::quorum::Quorum;
@@ -64,6 +65,10 @@ pub struct Controller {
     pub(super) cpu_time: Age,
     pub(super) dc_name: Option<String>,
     dc_watch: DcWatch,
+    heartbeats: Heartbeats,
+    /// The last values of [`Output::SilentNodes`] and [`Output::Drain`].
+    silent_nodes: Vec<String>,
+    drain: Option<health::Answer>,
     pub(super) feature_set: FeatureSetNegotiation,
     pub(super) quorum: Quorum,
     pub(super) exit_code: i32,
@@ -133,6 +138,9 @@ impl Controller {
             cpu_time: Age::default(),
             dc_name: None,
             dc_watch: DcWatch::default(),
+            heartbeats: Heartbeats::default(),
+            silent_nodes: Vec::new(),
+            drain: None,
             feature_set: FeatureSetNegotiation::default(),
             quorum: Quorum::default(),
             exit_code: 0,
@@ -205,7 +213,18 @@ impl Controller {
             Input::Load(sample) => self.engine().on_load(sample),
             Input::Group(event) => self.on_group(event),
             Input::GroupLeaving(nodes) => return self.nodes.set_leaving(nodes),
-            Input::Quorum { quorate, ring, members } => self.on_quorum(quorate, ring, members),
+            Input::Quorum { quorate, ring, members } => {
+                let is_new = ring != self.quorum.ring;
+                self.on_quorum(quorate, ring, members);
+                if is_new && self.engine.sick_node().on_new_ring() {
+                    self.reconsider_sick_node();
+                }
+            }
+            Input::Suspect(node) => {
+                if self.engine.sick_node().set_suspect(node) {
+                    self.reconsider_sick_node();
+                }
+            }
             Input::ClientMessage { client, user, message } => {
                 self.on_client_message(client, user, message)
             }
@@ -285,6 +304,10 @@ impl Controller {
             let ping = self.cx().request("ping", None, "dc", "crmd", None);
             self.cx().send_peer(None, &ping);
         }
+        if self.heartbeats.is_due(now) && !self.flags.left_group {
+            let noop = self.cx().request("noop", None, "crmd", "crmd", None);
+            self.cx().send_peer(None, &noop.with(heartbeat::ATTRIBUTE, "1"));
+        }
         self.engine().on_planning_timeout();
         if due(&mut self.timers.shutdown, now) {
             let text = format!(
@@ -315,6 +338,7 @@ impl Controller {
             self.timers.next_deadline(),
             self.connections.next_deadline(),
             self.dc_watch.next_deadline(),
+            self.heartbeats.next_deadline(),
             self.election.next_deadline(),
             self.nodes.next_deadline(),
             self.engine.next_deadline(),
@@ -385,6 +409,34 @@ impl Controller {
         self.maybe_start_fast();
         if self.dc_watch.dc().is_some() && self.dc_watch.dc() != self.dc_name.as_deref() {
             self.end_dc_watch();
+        }
+        self.publish_health();
+    }
+
+    fn reconsider_sick_node(&mut self) {
+        // In the other states of a DC, a scheduler run follows anyway.
+        if matches!(self.state(), State::Idle | State::PolicyEngine | State::TransitionEngine) {
+            self.engine().abort("Sick node");
+        }
+    }
+
+    fn publish_health(&mut self) {
+        let peers = self.heartbeats.silent().filter_map(|id| self.group.peers().get(id));
+        let silent: Vec<String> = peers.map(|peer| peer.label().to_owned()).collect();
+        debug_assert!(!silent.iter().any(|it| self.is_own(it)), "reports itself as silent");
+        let drain = self.engine.sick_node().answer(self.flags.is_dc, !silent.is_empty());
+        if std::mem::replace(&mut self.drain, drain) != drain {
+            self.out.push(Output::Drain(drain));
+        }
+        if silent != self.silent_nodes {
+            for node in silent.iter().filter(|it| !self.silent_nodes.contains(it)) {
+                let text = format!(
+                    "Pacemaker on {node} does not respond. Check its daemons and its disks"
+                );
+                self.out.log(Priority::Error, text);
+            }
+            self.silent_nodes.clone_from(&silent);
+            self.out.push(Output::SilentNodes(silent));
         }
     }
 
@@ -462,6 +514,11 @@ impl Controller {
         if self.setup.respawned {
             self.nodes.note_ran_alone();
         }
+        // The engine still has what the previous controller published.
+        for output in [Output::Drain(None), Output::SilentDc(None), Output::SilentNodes(Vec::new())]
+        {
+            self.out.push(output);
+        }
         self.fsm.queue_input(FsmInput::Startup, Cause::Startup, "crmd_init");
     }
 
@@ -482,12 +539,23 @@ impl Controller {
         match event {
             // Corosync reports this controller's own departure like a failure.
             _ if self.flags.left_group => {}
+            GroupEvent::Message { name, xml, from } if xml.has(heartbeat::ATTRIBUTE) => {
+                self.watch_dc(name, xml);
+                match self.is_own(name) {
+                    true => self.heartbeats.on_own(self.now.mono),
+                    false => self.heartbeats.on_peer(*from),
+                }
+            }
             GroupEvent::Message { name, xml, from } => {
                 self.watch_dc(name, xml);
                 self.on_peer_message(*from, name, xml);
             }
             GroupEvent::Peer(change) => self.peer_changed(change),
-            GroupEvent::Membership { .. } => self.nodes.set_leaving(&[]),
+            GroupEvent::Membership { .. } => {
+                self.nodes.set_leaving(&[]);
+                let is_member = |id| self.group.peers().get(id).is_some_and(|peer| peer.online);
+                self.heartbeats.on_membership(self.now.mono, is_member);
+            }
             GroupEvent::Refused { from, why: reason } => {
                 let text = format!(
                     "Dropped a message from node ID {from}: {reason}. If this repeats, report it \

@@ -9,6 +9,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
+mod drain;
 pub(super) mod initiate;
 mod results;
 mod retry;
@@ -37,6 +38,7 @@ use super::transition::key::Key;
 use super::transition::planning::Planning;
 use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
+use drain::SickNode;
 use uncounted::UncountedFailures;
 
 /// More nodes usually follow the one that restores quorum, so the next transition waits for them.
@@ -66,6 +68,7 @@ pub(super) struct Engine {
     throttle: Throttle,
     timers: Timers,
     uncounted: UncountedFailures,
+    sick_node: SickNode,
     /// The names of all nodes in the latest scheduler input, including remote nodes, by id.
     node_names: BTreeMap<String, String>,
 }
@@ -81,6 +84,7 @@ impl Engine {
             throttle: Throttle::new(setup.n_cores, setup.node_action_limit),
             timers: Timers::default(),
             uncounted: UncountedFailures::default(),
+            sick_node: SickNode::default(),
             node_names: BTreeMap::new(),
         }
     }
@@ -91,6 +95,14 @@ impl Engine {
 
     pub fn graph(&self) -> &Graph {
         &self.graph
+    }
+
+    pub fn sick_node(&mut self) -> &mut SickNode {
+        &mut self.sick_node
+    }
+
+    pub fn plan_again_afterwards(&mut self) {
+        self.graph.plan_again_afterwards();
     }
 
     pub fn in_transition(&self) -> bool {
@@ -217,7 +229,12 @@ impl EngineHandler<'_> {
             message.get("reference").unwrap_or("")
         );
         self.cx.log(Priority::Info, text);
+        let has_work = graph.actions().any(|action| action.kind != Kind::Pseudo);
         self.engine.graph = graph;
+        if self.engine.sick_node.read_reply(message) && has_work {
+            // Only the next run can confirm that the node is empty.
+            self.engine.plan_again_afterwards();
+        }
         self.engine.timers.scores = None;
         self.engine.in_transition = true;
         self.count_missed_failures();
@@ -227,6 +244,7 @@ impl EngineHandler<'_> {
     pub fn reset_graph(&mut self) {
         self.engine.graph = Graph::default();
         self.engine.in_transition = false;
+        self.engine.sick_node.forget_answer();
         self.engine.backoff.reset();
         self.report_backoff();
     }

@@ -431,6 +431,9 @@ impl FencingHandler<'_> {
                         self.operations().set_attribute(&target, name, Some(&value));
                     }
                 }
+            } else {
+                // The plan could not recover what was unmanaged on the target, as in maintenance.
+                self.engine.plan_again_afterwards();
             }
             self.engine.confirm_action(action);
             return;

@@ -17,6 +17,7 @@ pub mod executor;
 pub mod fencing;
 pub mod fsm;
 mod fsm_table;
+mod heartbeat;
 mod members;
 mod metadata_reader;
 mod nodes;

@@ -170,6 +170,10 @@ pub enum Output {
     CheckWatchdog(String),
     /// Publish the name of the DC while it does not respond.
     SilentDc(Option<String>),
+    /// Publish the names of the nodes whose controllers have stopped sending heartbeats.
+    SilentNodes(Vec<String>),
+    /// Set or delete [`health::ANSWER_KEY`].
+    Drain(Option<health::Answer>),
     /// Have the DC fenced, if the other nodes keep quorum without it.
     FenceDc(String),
     /// Reset this host.

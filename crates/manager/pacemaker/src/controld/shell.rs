@@ -10,7 +10,7 @@ mod incoming;
 mod last_quorum;
 mod outgoing;
 mod remote;
-mod silent_dc;
+mod sick;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -21,12 +21,14 @@ use ::cib::settings::Daemon;
 use agents::AgentName;
 use base::log::Priority;
 use base::{CrmExit, Now, Time};
+use corosync_client::cmap::Cmap;
 use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use events::recorder::Input as RecorderInput;
 use events::{Draft, EventData};
 use pacemaker_client::cib::{self, Live, Op};
 use pacemaker_client::client::{Client, ClientError};
+use pacemaker_client::controld::{SILENT_DC_KEY, SILENT_NODES_KEY};
 use pacemaker_client::fenced::Fenced;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
@@ -52,6 +54,7 @@ const FENCER: Token = Token(6);
 const SCHEDULER: Token = Token(7);
 const METADATA: Token = Token(8);
 const SIGNALS: Token = Token(9);
+const SUSPECT: Token = Token(10);
 
 /// Scheduler requests contain the whole CIB.
 const SCHEDULER_BUFFER: usize = 5 * 1024 * 1024;
@@ -65,6 +68,8 @@ struct Shell {
     wire: Wire,
     core: Controller,
     quorum: Option<Quorum>,
+    /// Tracks the node that the engine would exclude.
+    cmap: Option<Cmap>,
     endpoint: Option<Endpoint>,
     cib: Option<Live>,
     /// Maps the call id of each pending CIB request to the core's tag.
@@ -155,6 +160,7 @@ fn run() -> io::Result<i32> {
         wire,
         core: Controller::new(group, setup()),
         quorum: None,
+        cmap: None,
         endpoint: None,
         cib: None,
         cib_calls: BTreeMap::new(),
@@ -172,11 +178,9 @@ fn run() -> io::Result<i32> {
         recorder,
         exit: None,
     };
-    if shell.core.setup.respawned {
-        silent_dc::publish(None);
-    }
     shell.input(Input::Start);
     shell.drain();
+    shell.track_suspect();
     let mut events = Vec::new();
     let mut trimmer = qb::heap::Trimmer::default();
     loop {
@@ -203,6 +207,7 @@ fn run() -> io::Result<i32> {
                 FENCER => shell.on_fencer(),
                 SCHEDULER => shell.on_scheduler(),
                 METADATA => shell.on_metadata(),
+                SUSPECT => shell.on_suspect(),
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
@@ -340,10 +345,16 @@ impl Shell {
                 let data = EventData::Discarded { number: epoch, kept };
                 self.record(Some(Draft::new(data).on(node)));
             }
-            Output::SilentDc(dc) => silent_dc::publish(dc),
+            Output::SilentDc(dc) => sick::publish(SILENT_DC_KEY, dc),
+            Output::SilentNodes(nodes) => {
+                sick::publish(SILENT_NODES_KEY, (!nodes.is_empty()).then(|| nodes.join(" ")))
+            }
+            Output::Drain(answer) => {
+                sick::publish(health::ANSWER_KEY, answer.map(health::Answer::format))
+            }
             Output::FenceDc(dc) => {
                 if let Some(peer) = self.core.group.peers().by_name(&dc) {
-                    silent_dc::fence(dc, peer.id);
+                    sick::fence(dc, peer.id);
                 }
             }
             Output::StoreLastQuorum(ring) => last_quorum::write(ring),

@@ -7,12 +7,14 @@ mod progress;
 mod recovery;
 mod refresh;
 mod remote;
+mod sick;
 mod versions;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use base::{NodeId, Now, Time};
+use health::{Answer, Drain};
 use xml::Element;
 
 use super::core::{Controller, Input, Setup};
@@ -20,6 +22,7 @@ use super::fsm::State;
 use super::output::{CibRequest, Output, RemoteAction, Service};
 use crate::cluster::envelope;
 use crate::cluster::group::{Address, Event, Group};
+use crate::schedulerd::{DRAIN_ANSWER, DRAIN_NODE};
 
 struct Node {
     core: Controller,
@@ -35,6 +38,9 @@ struct Node {
     attrd: Vec<Element>,
     cib: Vec<CibRequest>,
     log: Vec<String>,
+    /// What it has published in the engine.
+    answer: Option<Drain>,
+    silent: Vec<String>,
     next_call: i32,
     /// The content of its CIB's configuration section.
     configuration: String,
@@ -55,6 +61,8 @@ struct Cluster {
     status: String,
     /// The latest scheduler input.
     planned: Element,
+    /// The scheduler's answer about a sick node.
+    answer: Drain,
     next_graph: u32,
     ring: u64,
     device: fencing::FenceDevice,
@@ -97,6 +105,8 @@ impl Node {
             attrd: Vec::new(),
             cib: Vec::new(),
             log: Vec::new(),
+            answer: None,
+            silent: Vec::new(),
             next_call: 1,
             configuration: "<crm_config/>".to_owned(),
         }
@@ -114,6 +124,7 @@ impl Cluster {
             document_set: "3.16.1",
             status: String::new(),
             planned: Element::new("cib"),
+            answer: Drain::Empty,
             next_graph: 0,
             ring: 4,
             device: fencing::FenceDevice::default(),
@@ -211,6 +222,10 @@ impl Cluster {
                         self.next_graph,
                         self.device.plan().unwrap_or(&self.graph)
                     );
+                    if let Some(id) = request.get(DRAIN_NODE) {
+                        let answer = Answer { node: id.parse().unwrap(), drain: self.answer };
+                        reply.set(DRAIN_ANSWER, answer.format());
+                    }
                     self.next_graph += 1;
                     let graph = xml::parse(&text).unwrap();
                     reply.push(Element::new("crm_xml").with_child(graph));
@@ -224,6 +239,8 @@ impl Cluster {
                 Output::Exit(code) => node.exit = Some(code),
                 Output::Fencer(tag, command) => self.device.requested(at, tag, &command),
                 Output::Remote(_, order) => node.orders.push(order),
+                Output::Drain(answer) => node.answer = answer.map(|it| it.drain),
+                Output::SilentNodes(nodes) => node.silent = nodes,
                 Output::Alert(_)
                 | Output::StoreLastQuorum(_)
                 | Output::Disconnect(_)

@@ -84,6 +84,8 @@ pub enum Input {
     SbdPing,
     /// Shutdown was requested.
     Stop,
+    /// This node is sick and empty, and leaves the ring. See [`Core::restarts`].
+    Leave,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -129,6 +131,8 @@ pub enum Event {
     Stopping(Daemon),
     StillStopping(Daemon),
     AllStopped,
+    /// The daemons stop because of [`Input::Leave`].
+    Leaving,
 }
 
 #[derive(Debug, Default)]
@@ -158,6 +162,7 @@ pub struct Core {
     first_start_done: bool,
     /// The status to exit with, after a daemon has exited with a fatal error.
     fatal: Option<CrmExit>,
+    restarts: bool,
     stopping: Option<Stopping>,
     check_at: Option<Time>,
     /// The index in [`Daemon::ALL`] of the daemon to check next.
@@ -176,6 +181,7 @@ impl Core {
             fail_fast,
             first_start_done: false,
             fatal: None,
+            restarts: false,
             stopping: None,
             check_at: None,
             next_check: 0,
@@ -191,6 +197,12 @@ impl Core {
     /// When a health check last passed.
     pub fn last_good(&self) -> Option<Time> {
         self.last_good
+    }
+
+    /// Whether the only reason to stop is [`Input::Leave`]. Instead of exiting, the shell then waits
+    /// until the node may return, and begins again with a new core.
+    pub fn restarts(&self) -> bool {
+        self.restarts
     }
 
     pub fn pid(&self, daemon: Daemon) -> Option<u32> {
@@ -238,8 +250,18 @@ impl Core {
                     self.start_all(now);
                 }
             }
-            Input::Stop => self.stop(now),
+            Input::Stop => {
+                self.restarts = false;
+                self.stop(now);
+            }
+            Input::Leave if self.is_stopping() => {}
+            Input::Leave => {
+                self.restarts = true;
+                self.event(Event::Leaving);
+                self.stop(now);
+            }
         }
+        debug_assert!(!self.restarts || self.is_stopping() && self.fatal.is_none(), "{self:?}");
     }
 
     pub fn handle_timeout(&mut self, now: Time) {
@@ -281,6 +303,10 @@ impl Core {
 
     fn is_up(&self) -> bool {
         matches!(self.state, State::Starting | State::Running)
+    }
+
+    fn is_stopping(&self) -> bool {
+        matches!(self.state, State::ShuttingDown | State::ShutdownComplete)
     }
 
     fn start_all(&mut self, now: Time) {
@@ -397,7 +423,7 @@ impl Core {
     }
 
     fn stop(&mut self, now: Time) {
-        if matches!(self.state, State::ShuttingDown | State::ShutdownComplete) {
+        if self.is_stopping() {
             return;
         }
         self.state = State::ShuttingDown;

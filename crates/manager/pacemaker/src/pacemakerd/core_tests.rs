@@ -240,3 +240,18 @@ fn stop_timeout_aborts_any_daemon_but_the_controller() {
     host.input(at(500), Input::Ended(Daemon::Controld, ExitStatus::Code(0)));
     assert!(aborted(&mut host, 501));
 }
+
+#[test]
+fn a_sick_node_restarts_unless_an_administrator_has_stopped_it() {
+    for (inputs, restarts) in [
+        ([Input::Leave, Input::Leave], true),
+        ([Input::Leave, Input::Stop], false),
+        ([Input::Stop, Input::Leave], false),
+    ] {
+        let mut host = Host::new();
+        host.begin();
+        let outputs = inputs.map(|input| host.input(at(1), input));
+        assert!(outputs[0].contains(&Output::Terminate(Daemon::Controld)) && outputs[1].is_empty());
+        assert_eq!(host.core.restarts(), restarts);
+    }
+}

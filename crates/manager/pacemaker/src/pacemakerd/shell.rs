@@ -98,7 +98,8 @@ pub fn main(args: &[String]) -> i32 {
     let logger = crate::logging::open("pacemakerd", &options, &|name| env.get(name).cloned());
     loop {
         match run(env.clone(), logger.clone()) {
-            Ok(None) => {}
+            // The node may be returning because a service needs it.
+            Ok(None) => env::set_option(&mut env, "node_start_state", "default"),
             Ok(Some(exit)) => return exit.code(),
             Err((exit, text)) => {
                 base::crit!("{text}");
@@ -301,8 +302,6 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
         env,
         user,
         cmap,
-        is_stopping: false,
-        restarts: false,
         cfg: None,
         reconnect_at: None,
         children: BTreeMap::new(),
@@ -322,7 +321,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
         std::thread::sleep(delay);
     }
     base::notice!("Shutdown complete");
-    Ok(Some(exit).filter(|exit| *exit != CrmExit::Ok || !shell.restarts))
+    Ok(Some(exit).filter(|exit| *exit != CrmExit::Ok || !shell.core.restarts()))
 }
 
 fn unix_seconds() -> u64 {
@@ -340,9 +339,6 @@ struct Shell {
     user: Option<(u32, u32)>,
     /// Tracks whether the node is leaving the ring.
     cmap: Cmap,
-    is_stopping: bool,
-    /// The only reason to stop is that the node is leaving the ring.
-    restarts: bool,
     cfg: Option<Cfg>,
     reconnect_at: Option<Time>,
     children: BTreeMap<Daemon, ChildWatch>,
@@ -394,21 +390,14 @@ impl Shell {
 
     fn on_leaving(&mut self) {
         match sick::has_begun(&mut self.cmap) {
-            Ok(true) if !self.is_stopping => {
-                base::warning!("Shutting down Pacemaker until this sick node returns to the ring");
-                self.input(Input::Stop);
-                self.restarts = true;
-            }
-            Ok(_) => {}
+            Ok(true) => self.input(Input::Leave),
+            Ok(false) => {}
             // The engine has stopped, which `on_cfg` handles.
             Err(_) => _ = self.lp.remove(self.cmap.fd()),
         }
     }
 
     fn input(&mut self, input: Input) {
-        if matches!(input, Input::Stop) {
-            (self.is_stopping, self.restarts) = (true, false);
-        }
         let before = self.core.last_good();
         self.core.handle_input(qb::mainloop::now(), input);
         if self.core.last_good() != before {
@@ -648,6 +637,9 @@ fn log(event: Event) {
         Event::Stopping(daemon) => base::notice!("Stopping {}", daemon.name()),
         Event::StillStopping(daemon) => {
             base::notice!("Still waiting for {} to terminate", daemon.name());
+        }
+        Event::Leaving => {
+            base::warning!("Shutting down Pacemaker until this sick node returns to the ring")
         }
         Event::AllStopped => base::info!("All daemons are stopped"),
     }

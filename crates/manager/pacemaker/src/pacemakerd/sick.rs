@@ -13,13 +13,10 @@ pub(super) fn track(cmap: &mut Cmap) -> Result<(), CsError> {
     cmap.track(LEAVING_KEY, cmap::TRACK_ADD_EVENTS).map(drop)
 }
 
-/// Reads the notifications, and returns whether there were any.
+/// Reads the notifications, and returns whether the node is leaving.
 pub(super) fn has_begun(cmap: &mut Cmap) -> Result<bool, CsError> {
-    let mut has_begun = false;
-    while cmap.dispatch()?.is_some() {
-        has_begun = true;
-    }
-    Ok(has_begun)
+    while cmap.dispatch()?.is_some() {}
+    Ok(cmap.get(LEAVING_KEY).is_ok())
 }
 
 /// Waits until the node may be in the ring again. Returns false if a signal has asked to stop.

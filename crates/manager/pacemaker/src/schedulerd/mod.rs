@@ -14,13 +14,19 @@ use std::sync::Arc;
 
 use cib::schema::{self, Version};
 use cib::settings::Values;
+use health::Drain;
 use scheduler::decision::Decision;
+use scheduler::drain::{self, Outcome};
 use scheduler::model::{Message, Severity};
 use scheduler::options::Options;
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
 use crate::cluster::envelope;
+
+/// In a request, the id of a sick node to drain. In the reply, the [`health::Answer`] about it.
+pub(crate) const DRAIN_NODE: &str = "quorate-drain-node";
+pub(crate) const DRAIN_ANSWER: &str = "quorate-drain";
 
 /// A series of numbered files in which scheduler inputs are saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,6 +81,27 @@ pub struct Answer {
     /// The summary as data, for the journal.
     pub decision: Decision,
     pub messages: Vec<Message>,
+    pub drained: Option<Drained>,
+}
+
+/// The result of a request to drain a sick node.
+pub struct Drained {
+    pub node: u32,
+    pub outcome: Outcome,
+    /// The input from which the transition was planned.
+    pub cib: Arc<Element>,
+}
+
+impl Drained {
+    fn answer(&self) -> Option<health::Answer> {
+        let drain = match self.outcome {
+            Outcome::Empty => Drain::Empty,
+            Outcome::Moving => Drain::Moving,
+            Outcome::Needed(_) => Drain::Needed,
+            Outcome::Unknown => return None,
+        };
+        Some(health::Answer { node: self.node, drain })
+    }
 }
 
 /// State kept between requests.
@@ -97,19 +124,21 @@ impl Core {
             Ok(cib) => cib,
             Err(why) => return self.refuse(request, why),
         };
-        let cib = &*cib;
+        let mut cib = Arc::new(cib.into_owned());
+        let input = Input { now, local_offset, ..Input::default() }.in_cluster(&cib);
+        let drained = request.get(DRAIN_NODE).and_then(|id| {
+            let (node, outcome) = (id.parse().ok()?, drain::drain(&mut cib, id, input));
+            Some(Drained { node, outcome, cib: cib.clone() })
+        });
+        let cib = &cib;
         let digest = cib::digest::v2_unfiltered(cib);
         let same = self.last_digest.as_ref() == Some(&digest);
         self.last_digest = Some(digest);
         let transition = self.next_transition;
         self.next_transition = self.next_transition.wrapping_add(1);
         let plan = scheduler::schedule(
-            &Arc::new(cib.clone()),
-            PlanOptions {
-                input: Input { now, local_offset, ..Input::default() }.in_cluster(cib),
-                transition_id: transition,
-                compat_2_1: true,
-            },
+            cib,
+            PlanOptions { input, transition_id: transition, compat_2_1: true },
         );
         let decision = Decision::of(&plan, cib);
         let has = |severity| plan.messages.iter().any(|m| m.severity == severity);
@@ -128,6 +157,9 @@ impl Core {
         reply.set("graph-warnings", flag(warnings));
         reply.set("config-errors", flag(has(Severity::ConfigError)));
         reply.set("config-warnings", flag(has(Severity::ConfigWarning)));
+        if let Some(answer) = drained.as_ref().and_then(Drained::answer) {
+            reply.set(DRAIN_ANSWER, answer.format());
+        }
         let saving = if wrap == 0 {
             SaveDecision::Skip
         } else if same {
@@ -142,6 +174,7 @@ impl Core {
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
             decision,
             messages: plan.messages,
+            drained,
         }
     }
 
@@ -167,6 +200,7 @@ impl Core {
             transition: self.next_transition.saturating_sub(1),
             summary: Vec::new(),
             decision: Decision::default(),
+            drained: None,
             messages: vec![Message {
                 kind: scheduler::model::MessageKind::Other,
                 severity: Severity::ConfigError,

@@ -9,12 +9,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use pacemaker_client::envelope::data;
 use qb::background::Background;
 use rustix::event::EventfdFlags;
+use scheduler::drain::Outcome;
 use scheduler::model::{Message, Severity};
 use xml::Element;
 
 use super::compress::Compressor;
 use super::shell::local_offset;
-use super::{Answer, Core, SaveDecision, Series, store};
+use super::{Answer, Core, Drained, SaveDecision, Series, store};
 
 /// Compresses and writes the inputs. Each holds a whole CIB.
 static SAVER: Background = Background::new("save", 4);
@@ -154,10 +155,20 @@ impl Planner {
         for message in &answer.messages {
             log(message);
         }
+        if let Some(Drained { node, outcome, .. }) = &answer.drained {
+            match outcome {
+                Outcome::Needed(why) => {
+                    base::notice!("Not excluding the sick node with ID {node}: {why}")
+                }
+                Outcome::Moving => base::notice!("Draining the sick node with ID {node}"),
+                Outcome::Empty | Outcome::Unknown => {}
+            }
+        }
         for item in &answer.summary {
             base::notice!("Actions: {item}");
         }
-        let Answer { mut reply, saving, transition, decision, .. } = answer;
+        let Answer { mut reply, saving, transition, decision, drained, .. } = answer;
+        let cib = drained.as_ref().map_or(cib, |it| &it.cib);
         match saving {
             SaveDecision::Unchanged => {}
             SaveDecision::Skip => self.last_file = None,

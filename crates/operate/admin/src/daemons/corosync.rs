@@ -34,6 +34,7 @@ pub(crate) struct Report {
     links: Vec<Link>,
     sick: Vec<Verdict<String>>,
     silent_dc: Option<String>,
+    silent_nodes: Vec<String>,
     absent: Vec<String>,
     pub engine: Engine,
     /// The name of this node, if the node list or the CIB has it.
@@ -50,6 +51,10 @@ impl Report {
             | replace(&mut observed.links, report.map(|it| it.links.clone()).unwrap_or_default())
             | replace(&mut observed.sick, report.map(|it| it.sick.clone()).unwrap_or_default())
             | replace(&mut observed.absent, report.map(|it| it.absent.clone()).unwrap_or_default())
+            | replace(
+                &mut observed.silent_nodes,
+                report.map(|it| it.silent_nodes.clone()).unwrap_or_default(),
+            )
             | replace(&mut observed.silent_dc, report.and_then(|it| it.silent_dc.clone()))
             | replace(&mut observed.is_engine_only, base::paths::is_engine_only())
     }
@@ -140,6 +145,11 @@ impl Corosync {
             links,
             sick: verdicts.iter().map(|it| it.named(name)).collect(),
             silent_dc: text(pacemaker_client::controld::SILENT_DC_KEY),
+            silent_nodes: text(pacemaker_client::controld::SILENT_NODES_KEY)
+                .unwrap_or_default()
+                .split_whitespace()
+                .map(str::to_owned)
+                .collect(),
             absent: nodes.keys().copied().filter(is_absent).map(name).collect(),
             engine,
             node: known_name(own.node.0),

@@ -97,6 +97,10 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
             }
             continue;
         }
+        let is_silent_dc = n.is_dc && observed.silent_dc.as_deref() == Some(node);
+        if !is_silent_dc && observed.silent_nodes.iter().any(|it| it == node) {
+            found.push(Finding::SilentNode { node });
+        }
         if let Some(epoch) = n.attrs.get(DISCARDED_ATTRIBUTE) {
             found.push(Finding::ConfigurationDiscarded { node, epoch });
         }

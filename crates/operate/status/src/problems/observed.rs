@@ -33,6 +33,8 @@ pub struct Observed {
     pub sick: Vec<health::Verdict<String>>,
     /// The DC, while it does not answer this node's controller.
     pub silent_dc: Option<String>,
+    /// The nodes from whose controllers the local one receives no heartbeats.
+    pub silent_nodes: Vec<String>,
     /// The configured nodes that are not in the ring.
     pub absent: Vec<String>,
     /// Whether this node uses the engine without Pacemaker.

@@ -58,6 +58,7 @@ pub(super) enum Finding<'a> {
     LinkDown { link: &'a Link, links_up: usize },
     NotSurvived(&'a NotSurvived),
     Sick(&'a Verdict<String>),
+    SilentNode { node: &'a str },
     SilentDc { node: &'a str, is_fenced: bool },
     NodeAbsent { node: &'a str },
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
@@ -314,6 +315,12 @@ impl Finding<'_> {
                 let level = if verdict.is_urgent() { Act } else { Watch };
                 let problem = row(level, kind, on(&verdict.place.node), verdict.sentence()).help(help);
                 Problem { id: verdict.id(), now: verdict.consequence(), ..problem }
+            }
+            Finding::SilentNode { node } => {
+                row(Act, Kind::NodeUnresponsive, on(node), format!("Pacemaker on {node} does not respond."))
+                    .now("The state of its resources is unknown, and their failures are not recovered.")
+                    .help("Check the daemons and the disks of that node, or fence it.")
+                    .command("crm node fence", Some(node))
             }
             Finding::SilentDc { node, is_fenced } => {
                 row(Act, Kind::NodeUnresponsive, on(node), format!("The DC {node} does not respond."))

@@ -160,6 +160,13 @@ fn a_healthy_cluster_has_no_problem() {
 }
 
 #[test]
+fn a_node_without_heartbeats_needs_action() {
+    let mut cluster = Cluster::new(primitive("web", "")).runs(2, "web");
+    cluster.observed.silent_nodes = vec!["n2".into()];
+    assert_eq!(cluster.lines(), ["act node_unresponsive:n2 Pacemaker on n2 does not respond."]);
+}
+
+#[test]
 fn a_failed_start_needs_action_only_when_no_node_is_left() {
     let once = web().failed_start(1, "web", "no config");
     assert_eq!(

@@ -53,11 +53,12 @@ impl Votequorum {
         }
     }
 
-    /// Whether the other members have enough votes without this one.
-    pub fn can_spare(&self, member: NodeId) -> bool {
-        let (needed, present) = self.needed(false, 0);
-        let own = self.nodes.iter().find(|node| node.id == member.0);
-        own.is_some_and(|node| present.saturating_sub(node.votes) >= needed)
+    /// Whether the other members have enough votes without this node. The quorum device does not
+    /// count: its failure would end quorum before the node could return.
+    pub fn can_spare(&self, spared: NodeId) -> bool {
+        let others =
+            self.nodes.iter().filter(|it| it.state == NodeState::Member && it.id != spared.0);
+        others.map(|it| it.votes).fold(0, u32::saturating_add) >= self.needed(false, 0).0
     }
 
     /// Recomputes the quorum and whether this partition has it. `allow_decrease` lets the quorum

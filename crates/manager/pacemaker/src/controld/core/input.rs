@@ -32,6 +32,8 @@ pub enum Input<'a> {
     GroupLeaving(&'a [NodeId]),
     /// A notification from Corosync's quorum service.
     Quorum { quorate: bool, ring: u64, members: &'a [NodeId] },
+    /// The value of [`health::SUSPECT_KEY`], after the start and after each change.
+    Suspect(Option<NodeId>),
     /// A request from the IPC client with id `client`, running as `user`.
     ClientMessage { client: &'a str, user: &'a str, message: &'a Element },
     /// A client disconnected; these ids are still connected.

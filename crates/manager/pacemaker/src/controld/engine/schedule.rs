@@ -100,7 +100,8 @@ impl EngineHandler<'_> {
         if self.cx.quorum.ever_quorate && !self.cx.quorum.is_quorate {
             cib.set("no-quorum-panic", "1");
         }
-        let request = self.cx.request("pe_calc", None, "pengine", "dc", Some(cib));
+        let mut request = self.cx.request("pe_calc", None, "pengine", "dc", Some(cib));
+        self.engine.sick_node.add_question(&mut request);
         let deadline = self.cx.now.mono + SCHEDULER_TIMEOUT;
         self.engine.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
         self.cx.out.push(Output::Scheduler(request));

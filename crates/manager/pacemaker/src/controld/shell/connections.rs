@@ -137,6 +137,27 @@ impl Shell {
         }
     }
 
+    pub(super) fn track_suspect(&mut self) {
+        match sick::track() {
+            Ok(cmap) => self.cmap = self.watch(cmap.fd(), SUSPECT).then_some(cmap),
+            Err(error) => base::warning!(
+                "Cannot track sick nodes in Corosync: {error}. None is excluded while this node is \
+                 the DC; restart Pacemaker here"
+            ),
+        }
+        self.on_suspect();
+    }
+
+    pub(super) fn on_suspect(&mut self) {
+        let Some(found) = self.cmap.as_mut().map(sick::suspect) else { return };
+        // The engine has stopped, which the group's connection reports.
+        if let Some(cmap) = self.cmap.take_if(|_| found.is_err()) {
+            self.unwatch(cmap.fd());
+        }
+        self.input(Input::Suspect(found.unwrap_or_default()));
+        self.drain();
+    }
+
     pub(super) fn open_ipc(&mut self) {
         match Endpoint::bind(qb::access::IpcService::Controller) {
             Ok(endpoint) => {

@@ -448,3 +448,13 @@ fn a_late_fencing_result_does_not_cover_a_second_loss_on_a_non_dc() {
         assert_eq!(!cluster.device.is_unclean(), fenced, "outlived: {outlived}");
     }
 }
+
+#[test]
+fn the_scheduler_runs_again_after_a_fencing() {
+    let mut cluster = Cluster::with_power();
+    cluster.crash(2);
+    cluster.wait(Duration::from_secs(1));
+    let planned = cluster.next_graph;
+    cluster.fencing_ends("pacemaker-controld.101");
+    assert_eq!((cluster.next_graph, cluster.states()[0]), (planned + 1, State::Idle));
+}

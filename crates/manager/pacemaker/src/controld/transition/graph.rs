@@ -390,6 +390,11 @@ impl Graph {
     /// demote, and the scheduler runs again afterwards.
     pub fn outdate_scores(&mut self) {
         self.has_old_scores = true;
+        self.plan_again_afterwards();
+    }
+
+    /// The graph continues, and the scheduler runs again when it has ended.
+    pub fn plan_again_afterwards(&mut self) {
         self.completion = self.completion.max(Completion::Restart);
     }
 
