@@ -20,12 +20,14 @@ pub struct Standing {
     pub doubted: Vec<NodeId>,
     /// The nodes that must not be members.
     pub barred: Vec<NodeId>,
+    /// Whether this node itself is excluded.
     pub contact: Contact,
 }
 
 /// How this node treats all other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Contact {
+    /// It merges with any ring that it finds.
     #[default]
     Normal,
     /// It forms a ring of its own, and sends nothing.
