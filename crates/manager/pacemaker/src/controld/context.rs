@@ -15,7 +15,7 @@ use super::members::feature_set::FeatureSetNegotiation;
 use super::members::quorum::Quorum;
 use super::options::Options;
 use super::outbox::Outbox;
-use super::output::{Output, Service};
+use super::output::{LastQuorum, Output, Service};
 use crate::alerts::{self, Alerts};
 use crate::cluster::envelope::{self, References, Request};
 use crate::cluster::group::Group;
@@ -38,7 +38,7 @@ pub struct Setup {
     /// The state of sbd that this node publishes, if it is known.
     pub sbd: Option<::cib::fencing::watchdog::Sbd>,
     /// The value that the previous run stored last with `Output::StoreLastQuorum`.
-    pub last_quorum: Option<u64>,
+    pub last_quorum: Option<LastQuorum>,
     /// `PCMK_node_start_state`.
     pub start_state: Option<String>,
     /// `PCMK_node_action_limit`.

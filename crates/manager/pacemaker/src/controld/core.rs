@@ -125,7 +125,7 @@ impl Controller {
             engine: Engine::new(&setup),
             operations: Operations::new(own_uuid, own_name),
             fencing: Fencing::default(),
-            join: Join::new(setup.last_quorum),
+            join: Join::new(setup.last_quorum.clone()),
             group,
             now: Now::default(),
             setup,

@@ -224,7 +224,7 @@ impl Controller {
     pub(super) fn on_quorum(&mut self, quorate: bool, ring_id: u64, members: &[NodeId]) {
         let was = self.quorum.is_quorate;
         self.quorum.is_quorate = quorate;
-        self.join().on_quorum(ring_id, quorate);
+        self.join().on_quorum(ring_id, quorate, members);
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };

@@ -9,6 +9,14 @@ use xml::Element;
 
 use crate::alerts;
 
+/// The last quorate ring that had the local CIB.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LastQuorum {
+    pub ring: u64,
+    /// Empty if they are unknown.
+    pub members: Vec<u32>,
+}
+
 /// CIB call options (`spec/pacemaker-ipc.md` §4.2).
 pub mod cib_option {
     /// The section is an XPath.
@@ -127,7 +135,7 @@ pub enum Output {
     /// Leave the CPG.
     LeaveGroup,
     /// Store the last quorate ring that had the local CIB. `None` means unknown.
-    StoreLastQuorum(Option<u64>),
+    StoreLastQuorum(Option<LastQuorum>),
     /// Record the event that a join replaced the configuration of `node` by that of `kept`.
     Discarded {
         node: String,

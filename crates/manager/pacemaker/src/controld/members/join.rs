@@ -22,7 +22,7 @@ use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
 use crate::controld::nodes::{JoinStep, Nodes, Phase};
 use crate::controld::operations::{Operations, OperationsHandler};
 use crate::controld::outbox::CibCall;
-use crate::controld::output::{CibRequest, Output, cib_option};
+use crate::controld::output::{CibRequest, LastQuorum, Output, cib_option};
 use candidates::{CibCandidates, QuorumHistory, Winner};
 
 /// The state of the join protocol.
@@ -49,7 +49,7 @@ pub(in crate::controld) struct Join {
 }
 
 impl Join {
-    pub fn new(last_quorum: Option<u64>) -> Join {
+    pub fn new(last_quorum: Option<LastQuorum>) -> Join {
         Join { quorum_history: QuorumHistory::after_restart(last_quorum), ..Join::default() }
     }
 
@@ -94,8 +94,9 @@ impl JoinHandler<'_> {
         self.operations.handler(self.engine, self.cx.reborrow())
     }
 
-    pub fn on_quorum(&mut self, ring: u64, quorate: bool) {
-        self.change_quorum_history(|history| history.update(ring, quorate));
+    pub fn on_quorum(&mut self, ring: u64, quorate: bool, members: &[NodeId]) {
+        let members = Vec::from_iter(members.iter().map(|id| id.0));
+        self.change_quorum_history(|history| history.update(ring, quorate, &members));
     }
 
     /// Changes the quorum history and keeps its file up to date.
@@ -306,7 +307,7 @@ impl JoinHandler<'_> {
             return;
         }
         let own = self.cx.own_name().to_owned();
-        let winner = self.join.candidates.winner(&own, self.join.quorum_history);
+        let winner = self.join.candidates.winner(&own, &self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
         let source = winner.node.clone();
         // A returning node's CIB lacks the members' recent history. Nodes send their history only

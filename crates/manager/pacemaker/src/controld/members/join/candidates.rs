@@ -11,11 +11,16 @@
 //! That id can only disqualify its CIB, never give it precedence, since the CIB file may have been
 //! replaced meanwhile.
 //!
+//! Two quorate rings may share no node, if a witness without leases or an administrator gave the
+//! quorum. Neither CIB then contains the other, and the higher epoch wins.
+//!
 //! A higher `admin_epoch` overrides all of this.
 
 use cib::FeatureSet;
 use cib::settings::{CLUSTER_INFRASTRUCTURE, CLUSTER_NAME, DC_VERSION, HAVE_WATCHDOG};
 use xml::Element;
+
+use crate::controld::output::LastQuorum;
 
 /// Join request attribute with the sender's [`QuorumRank`].
 const HAD_QUORUM: &str = "had-quorum";
@@ -23,6 +28,10 @@ const HAD_QUORUM: &str = "had-quorum";
 const LAST_QUORUM: &str = "last-quorum";
 /// Like [`LAST_QUORUM`], but read from disk after a restart.
 const STORED_QUORUM: &str = "stored-quorum";
+/// The members of the ring in [`LAST_QUORUM`] or [`STORED_QUORUM`].
+const LAST_MEMBERS: &str = "last-quorum-members";
+/// Join request attribute: the members of the ring in which the sender gained its rank.
+const FIRST_MEMBERS: &str = "first-quorum-members";
 /// Join request attribute that identifies the sender's configuration.
 const DIGEST: &str = "configuration-digest";
 
@@ -107,6 +116,22 @@ struct Candidate {
     feature_set: Option<FeatureSet>,
     /// Pacemaker's controllers send none.
     digest: Option<String>,
+    /// `None` from Pacemaker's controllers and earlier releases.
+    last_members: Option<Vec<u32>>,
+    first_members: Vec<u32>,
+}
+
+impl Candidate {
+    /// Whether this node may have acknowledged changes that never reached `other`.
+    fn is_ahead_of(&self, other: &Candidate) -> bool {
+        let version = |it: &Candidate| (it.generation.admin_epoch, it.generation.epoch);
+        let shares_no_node = match (self.last_members.as_deref(), &other.first_members[..]) {
+            (Some([]), _) | (_, []) => false,
+            (Some(last), first) => last.iter().all(|node| !first.contains(node)),
+            (None, first) => first.len() == 1,
+        };
+        shares_no_node && version(self) > version(other)
+    }
 }
 
 /// The CIBs offered in the current join round.
@@ -124,18 +149,27 @@ pub(super) struct Winner {
     /// The last quorate ring that had this CIB.
     pub(super) last_quorum: Option<u64>,
     stored_quorum: Option<u64>,
+    last_members: Option<Vec<u32>>,
     pub(super) feature_set: Option<FeatureSet>,
 }
 
 impl Winner {
     /// A winner whose CIB version is unknown.
     pub(super) fn unknown(node: String) -> Winner {
-        Winner { node, epoch: None, last_quorum: None, stored_quorum: None, feature_set: None }
+        Winner {
+            node,
+            epoch: None,
+            last_quorum: None,
+            stored_quorum: None,
+            last_members: None,
+            feature_set: None,
+        }
     }
 
     /// Adds the CIB's last quorate ring to a join acknowledgement.
     pub(super) fn write_to(&self, ack: &mut Element) {
         write_rings(ack, self.last_quorum, self.stored_quorum);
+        self.last_members.iter().for_each(|it| write_nodes(ack, LAST_MEMBERS, it));
     }
 }
 
@@ -145,6 +179,14 @@ fn write_rings(message: &mut Element, last: Option<u64>, stored: Option<u64>) {
             message.set(name, ring.to_string());
         }
     }
+}
+
+fn write_nodes(message: &mut Element, name: &'static str, nodes: &[u32]) {
+    message.set(name, Vec::from_iter(nodes.iter().map(u32::to_string)).join(" "));
+}
+
+fn nodes(message: &Element, name: &str) -> Option<Vec<u32>> {
+    message.get(name)?.split_whitespace().map(|id| id.parse().ok()).collect()
 }
 
 fn stored_quorum(message: &Element) -> Option<u64> {
@@ -167,12 +209,14 @@ impl CibCandidates {
             stored_quorum: stored_quorum(request),
             feature_set: FeatureSet::of(version),
             digest: request.get(DIGEST).map(str::to_owned),
+            last_members: nodes(request, LAST_MEMBERS),
+            first_members: nodes(request, FIRST_MEMBERS).unwrap_or_default(),
         });
     }
 
     /// Picks the CIB to distribute. `own` is the DC, which wins ties. Its request may be much older
     /// than the others, so its rank is capped by its current quorum history.
-    pub(super) fn winner(&self, own: &str, quorum_history: QuorumHistory) -> Option<Winner> {
+    pub(super) fn winner(&self, own: &str, quorum_history: &QuorumHistory) -> Option<Winner> {
         let latest_ring = self.all.iter().filter_map(|candidate| candidate.last_quorum).max();
         let rank = |candidate: &Candidate| {
             let is_own = candidate.node == own;
@@ -202,10 +246,13 @@ impl CibCandidates {
                 .filter(|c| c.stored_quorum.is_none() || c.stored_quorum >= ring);
             best = unknown.chain(last).max_by_key(|candidate| rank(candidate))?;
         }
+        let ahead = self.all.iter().filter(|candidate| candidate.is_ahead_of(best));
+        let best = ahead.max_by_key(|candidate| candidate.generation).unwrap_or(best);
         let highest = self.all.iter().map(|candidate| candidate.generation).max()?;
         let epoch = (best.generation < highest).then_some(highest.epoch + 1);
-        let Candidate { node, last_quorum, stored_quorum, feature_set, .. } = best.clone();
-        Some(Winner { node, epoch, last_quorum, stored_quorum, feature_set })
+        let Candidate { node, last_quorum, stored_quorum, last_members, feature_set, .. } =
+            best.clone();
+        Some(Winner { node, epoch, last_quorum, stored_quorum, last_members, feature_set })
     }
 
     /// The nodes that lose changes when they adopt the winner's CIB, each with its epoch: their
@@ -233,9 +280,12 @@ impl CibCandidates {
 }
 
 /// This node's quorum history, from the notifications of the quorum service.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::controld) struct QuorumHistory {
     ring: u64,
+    members: Vec<u32>,
+    /// This node has joined a DC, and no node has entered the ring since.
+    is_synced: bool,
     is_quorate: bool,
     /// Whether the previous ring was quorate.
     was_quorate: bool,
@@ -245,39 +295,59 @@ pub(in crate::controld) struct QuorumHistory {
     last: Option<u64>,
     /// The value of `last` before a restart.
     stored: Option<u64>,
+    /// The members of `last` or `stored`.
+    last_members: Vec<u32>,
+    /// The members of the ring in which this node gained its latest rank.
+    first_members: Vec<u32>,
 }
 
 impl QuorumHistory {
-    pub(super) fn after_restart(stored: Option<u64>) -> QuorumHistory {
-        QuorumHistory { stored, ..QuorumHistory::default() }
+    pub(super) fn after_restart(stored: Option<LastQuorum>) -> QuorumHistory {
+        let (stored, members) = stored.map(|it| (it.ring, it.members)).unzip();
+        QuorumHistory { stored, last_members: members.unwrap_or_default(), ..Self::default() }
     }
 
     /// The ring to keep on disk for [`QuorumHistory::after_restart`].
-    pub(super) fn ring_to_store(self) -> Option<u64> {
-        self.last.or(self.stored)
+    pub(super) fn ring_to_store(&self) -> Option<LastQuorum> {
+        Some(LastQuorum { ring: self.last.or(self.stored)?, members: self.last_members.clone() })
     }
 
     /// Call when the DC has accepted this node and synchronized its CIB.
     pub(in crate::controld) fn joined(&mut self, ack: &Element) {
-        self.is_member = self.is_quorate;
+        self.is_synced = true;
         self.was_quorate &= self.is_quorate;
-        self.last = if self.is_member { Some(self.ring) } else { last_quorum(ack) };
-        self.stored = stored_quorum(ack).filter(|_| !self.is_member);
+        (self.last, self.stored) = (last_quorum(ack), stored_quorum(ack));
+        self.last_members = nodes(ack, LAST_MEMBERS).unwrap_or_default();
+        self.set_member(self.is_quorate);
     }
 
     /// Records a quorum notification.
-    pub(in crate::controld) fn update(&mut self, ring: u64, is_quorate: bool) {
-        self.is_member &= is_quorate;
-        if ring != self.ring {
+    pub(in crate::controld) fn update(&mut self, ring: u64, is_quorate: bool, members: &[u32]) {
+        let is_new = ring != self.ring;
+        if is_new {
             self.was_quorate = self.is_quorate;
+            self.is_synced &= members.iter().all(|node| self.members.contains(node));
+            if self.was_quorate && !self.is_member {
+                self.first_members.clone_from(&self.members);
+            }
         }
-        (self.ring, self.is_quorate) = (ring, is_quorate);
-        if self.is_member {
-            self.last = Some(ring);
+        (self.ring, self.is_quorate, self.members) = (ring, is_quorate, members.to_vec());
+        // A witness's vote can arrive after the join, and no other join follows.
+        self.set_member(is_quorate && (self.is_member || (self.is_synced && !is_new)));
+    }
+
+    fn set_member(&mut self, is_member: bool) {
+        if is_member && !self.is_member {
+            self.first_members.clone_from(&self.members);
+        }
+        self.is_member = is_member;
+        if is_member {
+            (self.last, self.stored) = (Some(self.ring), None);
+            self.last_members.clone_from(&self.members);
         }
     }
 
-    fn quorum_rank(self) -> QuorumRank {
+    fn quorum_rank(&self) -> QuorumRank {
         if self.is_member {
             QuorumRank::Member
         } else if self.was_quorate {
@@ -287,11 +357,16 @@ impl QuorumHistory {
         }
     }
 
-    pub(super) fn write_to(self, request: &mut Element) {
+    pub(super) fn write_to(&self, request: &mut Element) {
         let quorum_rank = self.quorum_rank();
         let word = QuorumRank::ALL.into_iter().find(|(known, _)| *known == quorum_rank);
         request.set(HAD_QUORUM, word.map_or("no", |(_, word)| word));
         write_rings(request, self.last, self.stored);
+        write_nodes(request, FIRST_MEMBERS, &self.first_members);
+        // An empty list means that this CIB never had quorum.
+        if self.ring_to_store().is_none_or(|it| !it.members.is_empty()) {
+            write_nodes(request, LAST_MEMBERS, &self.last_members);
+        }
     }
 }
 
@@ -299,7 +374,11 @@ impl QuorumHistory {
 mod tests {
     use super::*;
 
-    const MEMBER: QuorumHistory = QuorumHistory {
+    const MEMBER: &QuorumHistory = &QuorumHistory {
+        members: Vec::new(),
+        is_synced: true,
+        last_members: Vec::new(),
+        first_members: Vec::new(),
         ring: 1,
         is_quorate: true,
         was_quorate: true,
@@ -328,7 +407,7 @@ mod tests {
     #[test]
     fn the_newest_cib_of_the_nodes_with_quorum_wins() {
         let (yes, some, no) = (Some("since-join"), Some("among-majority"), Some("no"));
-        let without = QuorumHistory::default();
+        let without = &QuorumHistory::default();
         for (dc, all, source, epoch) in [
             (without, &[("dc", "0.5.1", no), ("b", "0.6.0", no)][..], "b", None),
             (without, &[("b", "0.5.1", no), ("dc", "0.5.1", no)], "dc", None),
@@ -379,11 +458,11 @@ mod tests {
                 let tuple = Element::new("t").with("epoch", "9").with("num_updates", updates);
                 candidates.add(node, &request, &tuple);
             }
-            let found = candidates.winner("c", QuorumHistory::default()).unwrap();
+            let found = candidates.winner("c", &QuorumHistory::default()).unwrap();
             assert_eq!(found.node, winner, "{all:?}");
             assert_eq!(found.epoch.is_some(), winner == "b");
             candidates.apply_epoch(&found);
-            assert_eq!(candidates.winner("c", QuorumHistory::default()).unwrap().epoch, None);
+            assert_eq!(candidates.winner("c", &QuorumHistory::default()).unwrap().epoch, None);
         }
     }
 
@@ -400,7 +479,7 @@ mod tests {
                 request.set(LAST_QUORUM, ring);
             }
             candidates.add("late", &request, &version("3"));
-            let found = candidates.winner("joined", QuorumHistory::default()).unwrap();
+            let found = candidates.winner("joined", &QuorumHistory::default()).unwrap();
             assert_eq!(found.node, winner, "{its_last_join:?}");
         }
     }
@@ -417,9 +496,12 @@ mod tests {
             let mut candidates = CibCandidates::default();
             candidates.add("running", &Element::new("r").with(LAST_QUORUM, "12"), &version("8"));
             let mut request = Element::new("r");
-            QuorumHistory::after_restart(stored).write_to(&mut request);
+            QuorumHistory::after_restart(
+                stored.map(|ring| LastQuorum { ring, members: Vec::new() }),
+            )
+            .write_to(&mut request);
             candidates.add("restarted", &request, &version(epoch));
-            let found = candidates.winner("running", QuorumHistory::default()).unwrap();
+            let found = candidates.winner("running", &QuorumHistory::default()).unwrap();
             assert_eq!(found.node, winner, "{stored:?}");
         }
     }
@@ -427,23 +509,23 @@ mod tests {
     #[test]
     fn a_cib_keeps_its_last_quorate_ring() {
         let mut history = QuorumHistory::default();
-        let announced = |history: QuorumHistory| {
+        let announced = |history: &QuorumHistory| {
             let mut request = Element::new("r");
             history.write_to(&mut request);
             last_quorum(&request)
         };
-        history.update(4, true);
-        assert_eq!(announced(history), None, "it has only just started");
+        history.update(4, true, &[1]);
+        assert_eq!(announced(&history), None, "it has only just started");
         history.joined(&Element::new("ack"));
-        history.update(8, true);
-        assert_eq!(announced(history), Some(8));
-        history.update(12, false);
-        assert_eq!(announced(history), Some(8));
+        history.update(8, true, &[1]);
+        assert_eq!(announced(&history), Some(8));
+        history.update(12, false, &[1]);
+        assert_eq!(announced(&history), Some(8));
         // The node joins a partition with a more recent CIB.
         history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
-        assert_eq!(announced(history), Some(10));
-        history.update(16, true);
-        assert_eq!(announced(history), Some(10), "not joined yet");
+        assert_eq!(announced(&history), Some(10));
+        history.update(16, true, &[1]);
+        assert_eq!(announced(&history), Some(10), "not joined yet");
     }
 
     #[test]
@@ -454,7 +536,7 @@ mod tests {
             for (ring, event) in events.chars().enumerate() {
                 match event {
                     'j' => history.joined(&Element::new("ack")),
-                    event => history.update(ring as u64 + 1, event == 'q'),
+                    event => history.update(ring as u64 + 1, event == 'q', &[1]),
                 }
             }
             history.quorum_rank()
@@ -477,6 +559,54 @@ mod tests {
             ("-q-jq", QuorumRank::Unknown),
         ] {
             assert_eq!(quorum_rank(events), expected, "{events}");
+        }
+    }
+
+    /// A partition boots and gets quorum. Then node 1 returns, whose CIB has a higher epoch.
+    #[test]
+    fn the_higher_epoch_wins_if_two_quorate_rings_share_no_node() {
+        for (last_of_1, booted, winner) in [
+            (&[1][..], &[2][..], "returning"),
+            (&[1, 2], &[3, 4], "returning"),
+            (&[], &[2], "returning"),
+            (&[1, 2], &[2], "running"),
+            (&[1, 3], &[2, 3], "running"),
+        ] {
+            // Events: `q` and `-` are the ring with and without quorum, `j` is a join.
+            for events in ["qj", "-jq", "q", "qj-"] {
+                let mut running = QuorumHistory::default();
+                for event in events.chars() {
+                    match event {
+                        'j' => running.joined(&Element::new("ack")),
+                        event => running.update(16, event == 'q', booted),
+                    }
+                }
+                running.update(20, true, &[&[1], booted].concat());
+                let stored = LastQuorum { ring: 12, members: last_of_1.to_vec() };
+                let returning = QuorumHistory::after_restart(Some(stored));
+                let mut candidates = CibCandidates::default();
+                for (node, history, epoch) in
+                    [("running", &running, "5"), ("returning", &returning, "7")]
+                {
+                    let mut request = Element::new("r");
+                    history.write_to(&mut request);
+                    candidates.add(node, &request, &Element::new("t").with("epoch", epoch));
+                }
+                let found = candidates.winner("running", &running).unwrap();
+                assert_eq!(found.node, winner, "{last_of_1:?} {booted:?} {events}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_vote_after_the_join_counts_unless_a_node_has_entered() {
+        for (members, stored) in [(&[1][..], Some(8)), (&[1, 3], None)] {
+            let mut history = QuorumHistory::default();
+            history.update(4, false, &[1, 2]);
+            history.joined(&Element::new("ack"));
+            history.update(8, false, members);
+            history.update(8, true, members);
+            assert_eq!(history.ring_to_store().map(|it| it.ring), stored);
         }
     }
 }
