@@ -10,6 +10,9 @@ use crate::timing::Timing;
 pub const DEVICE_TIMEOUT_MS: u32 = 10_000;
 pub const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
 
+/// How much later than its timeout sbd may reset a node. Up to 4.3 s were measured.
+const SBD_DELAY_MS: u32 = 5000;
+
 /// All are in milliseconds, except where the name says otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timeouts {
@@ -73,7 +76,10 @@ impl Timeouts {
 
     /// After a partition has held the vote for this long, a watchdog has reset all other nodes.
     pub fn settled_ms(&self) -> u32 {
-        self.watchdog_s.saturating_mul(1000).saturating_add(self.witness)
+        self.watchdog_s
+            .saturating_mul(1000)
+            .saturating_add(self.witness)
+            .saturating_add(SBD_DELAY_MS)
     }
 }
 
@@ -125,7 +131,7 @@ mod tests {
         assert_eq!(of("token: 1000\ntoken_coefficient: 0\n", ""), Timeouts::of_token(1000));
         let upstream = of("token: 1000\nconsensus: 5700\n", "device {\nmodel: net\n}\n");
         assert_eq!((upstream.detection, upstream.watchdog_s), (8000, 40));
-        assert_eq!(upstream.with_watchdog(5).settled_ms(), 50_000);
-        assert_eq!(upstream.with_watchdog(60).settled_ms(), 70_000);
+        assert_eq!(upstream.with_watchdog(5).settled_ms(), 55_000);
+        assert_eq!(upstream.with_watchdog(60).settled_ms(), 75_000);
     }
 }

@@ -1,8 +1,9 @@
-//! Chooses the partition that gets the vote. Source: `spec/witness.md` §4, §5.
+//! Chooses the partition that gets the vote. Source: `spec/witness.md` §4, §5, §8.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::wire::{Algorithm, Heuristics, Ring, TieBreaker};
+use crate::lease::Lease;
+use crate::wire::{Algorithm, Denial, Heuristics, Revision, Ring, TieBreaker};
 
 pub(crate) type Nodes = BTreeSet<u32>;
 
@@ -16,16 +17,73 @@ pub(crate) struct Report {
     pub members: Nodes,
     pub heuristics: Option<Heuristics>,
     pub keeps_active: bool,
-    /// Whether its last vote was an ACK; `None` before the first.
-    pub was_winner: Option<bool>,
-    /// Whether any vote on this connection was an ACK.
-    pub has_won: bool,
+    /// Whether its last vote was an ACK.
+    pub had_vote: bool,
+    pub is_forced: bool,
+    pub revision: Option<Revision>,
+}
+
+/// The clients that report one ring.
+#[derive(Debug)]
+pub(crate) struct Partition<'a> {
+    pub ring: Ring,
+    pub members: &'a Nodes,
+    pub configured: &'a Nodes,
+    pub clients: Vec<&'a Report>,
+}
+
+impl<'a> Partition<'a> {
+    pub fn all(reports: &'a [Report]) -> Vec<Partition<'a>> {
+        let mut all = BTreeMap::new();
+        for report @ Report { ring, members, configured, .. } in reports {
+            let new = Partition { ring: *ring, members, configured, clients: Vec::new() };
+            all.entry((ring, members)).or_insert(new).clients.push(report);
+        }
+        all.into_values().collect()
+    }
+
+    pub fn client(&self, node: u32) -> Option<&Report> {
+        self.clients.iter().copied().find(|it| it.node == node)
+    }
+
+    pub fn size(&self) -> usize {
+        self.members.intersection(self.configured).count()
+    }
+
+    pub fn is_majority(&self) -> bool {
+        self.size() * 2 > self.configured.len()
+    }
+
+    /// Whether every configured node reports this ring.
+    pub fn is_whole(&self) -> bool {
+        self.configured.iter().all(|node| self.client(*node).is_some())
+    }
+
+    pub fn had_vote(&self) -> bool {
+        self.clients.iter().any(|it| it.had_vote)
+    }
+
+    pub fn is_forced(&self) -> bool {
+        self.clients.iter().any(|it| it.is_forced)
+    }
+
+    /// Why it cannot have the vote even without a rival.
+    pub fn obstacle(&self, algorithm: Algorithm, lease: Option<&Lease>) -> Option<Denial> {
+        let is_small = algorithm == Algorithm::Ffsplit && self.size() * 2 < self.configured.len();
+        if self.is_forced() {
+            None
+        } else if is_small && !lease.is_some_and(|it| it.is_within(self)) {
+            Some(Denial::TooSmall)
+        } else {
+            lease.is_some_and(|it| !it.admits(algorithm, self)).then_some(Denial::Outdated)
+        }
+    }
 }
 
 /// Whether each client that another lists as a member reports the same ring.
-pub(crate) fn agree(algorithm: Algorithm, all: &[&Report]) -> bool {
+pub(crate) fn agree(algorithm: Algorithm, all: &[Report]) -> bool {
     all.iter().all(|one| {
-        let fits = |other: &&Report| {
+        let fits = |other: &Report| {
             (algorithm == Algorithm::Lms || one.configured == other.configured)
                 && (!one.members.contains(&other.node)
                     || (one.ring, &one.members) == (other.ring, &other.members))
@@ -34,54 +92,43 @@ pub(crate) fn agree(algorithm: Algorithm, all: &[&Report]) -> bool {
     })
 }
 
-/// The ring that wins, if any. The reports must [`agree`].
-pub(crate) fn choose(
+/// The partition that wins, if any. The reports must [`agree`].
+pub(crate) fn choose<'a>(
     algorithm: Algorithm,
     tie_breaker: TieBreaker,
-    all: &[&Report],
-) -> Option<Ring> {
-    let configured = &all.first()?.configured;
-    let mut partitions: BTreeMap<Ring, Vec<&Report>> = BTreeMap::new();
-    all.iter().for_each(|report| partitions.entry(report.ring).or_default().push(report));
-    let size = |clients: &[&Report]| clients[0].members.intersection(configured).count();
-    let had_vote = |clients: &[&Report]| clients.iter().any(|it| it.was_winner == Some(true));
-    if algorithm == Algorithm::Ffsplit {
-        partitions.retain(|_, clients| size(clients) * 2 >= configured.len());
-    } else if partitions.values().any(|clients| had_vote(clients)) {
-        // A node that starts alone must not take the vote from a running partition.
-        partitions.retain(|_, clients| clients.iter().any(|it| it.was_winner.is_some()));
-    }
+    lease: Option<&Lease>,
+    all: &'a [Partition<'a>],
+) -> Option<&'a Partition<'a>> {
+    let configured = all.first()?.configured;
     let preferred = match tie_breaker {
         TieBreaker::Lowest => configured.first().copied(),
         TieBreaker::Highest => configured.last().copied(),
         TieBreaker::Node(node) => Some(node),
     };
-    let keeps_active = algorithm == Algorithm::Lms || all.iter().all(|it| it.keeps_active);
-    // A member without a connection gets no vote. If it is the DC, its partition runs nothing.
-    let strength = |clients: &[&Report]| {
-        (size(clients) * 2 > configured.len(), clients.len() >= size(clients))
+    let keeps_active = algorithm == Algorithm::Lms
+        || all.iter().flat_map(|it| &it.clients).all(|it| it.keeps_active);
+    let points = |it: &&Report| match it.heuristics {
+        Some(Heuristics::Pass) => 2,
+        None => 1,
+        Some(Heuristics::Fail) => 0,
     };
-    let of_holder = partitions.values().filter(|it| had_vote(it)).map(|it| strength(it)).max();
-    let rank = |clients: &[&Report]| {
-        let points = |it: &&Report| match it.heuristics {
-            Some(Heuristics::Pass) => 2,
-            None => 1,
-            Some(Heuristics::Fail) => 0,
-        };
-        let members = &clients[0].members;
+    let rank = |it: &&Partition<'_>| {
         // If no partition has the preferred node, the nearest id decides.
-        let distance = members.iter().map(|it| it.abs_diff(preferred.unwrap_or(0))).min();
-        // Fenced nodes that boot during the split must not outrank the survivors by their number.
-        let limit = of_holder.filter(|_| !clients.iter().any(|it| it.has_won));
+        let distance = it.members.iter().map(|id| id.abs_diff(preferred.unwrap_or(0))).min();
         (
-            limit.map_or(strength(clients), |limit| limit.min(strength(clients))),
-            clients.iter().map(points).sum::<usize>(),
-            clients.len(),
-            keeps_active && had_vote(clients),
+            // A holder that still runs proves the administrator wrong.
+            lease.map_or(it.had_vote(), |lease| lease.is_held_by(it)),
+            it.is_forced(),
+            it.is_majority(),
+            // A member without a connection gets no vote. If it is the DC, nothing runs.
+            it.clients.len() >= it.size(),
+            it.clients.iter().map(points).sum::<usize>(),
+            it.clients.len(),
+            keeps_active && it.had_vote(),
             std::cmp::Reverse(distance),
         )
     };
-    partitions.iter().max_by_key(|(_, clients)| rank(clients)).map(|(ring, _)| *ring)
+    all.iter().filter(|it| it.obstacle(algorithm, lease).is_none()).max_by_key(rank)
 }
 
 #[cfg(test)]
@@ -106,9 +153,9 @@ mod tests {
             change(&mut report);
             all.push(report);
         }
-        let all: Vec<&Report> = all.iter().filter(|it| !it.members.is_empty()).collect();
+        all.retain(|it| !it.members.is_empty());
         assert!(agree(algorithm, &all));
-        choose(algorithm, TieBreaker::Lowest, &all).map(|ring| ring.node)
+        choose(algorithm, TieBreaker::Lowest, None, &Partition::all(&all)).map(|it| it.ring.node)
     }
 
     #[test]
@@ -118,7 +165,7 @@ mod tests {
             |it| it.heuristics = (it.node == 2).then_some(Heuristics::Pass);
         assert_eq!(winner(2, &[&[1], &[2]], |_| {}), Some(1));
         assert_eq!(winner(2, &[&[1], &[2]], passes), Some(2));
-        assert_eq!(winner(2, &[&[1], &[2]], |it| it.was_winner = Some(it.node == 2)), Some(2));
+        assert_eq!(winner(2, &[&[1], &[2]], |it| it.had_vote = it.node == 2), Some(2));
         assert_eq!(winner(2, &[&[2]], |it| it.heuristics = Some(Heuristics::Fail)), Some(2));
         assert_eq!(winner(3, &[&[1, 3], &[2]], passes), Some(1));
         assert_eq!(winner(4, &[&[1], &[2]], passes), None);
@@ -129,17 +176,14 @@ mod tests {
         let winner = |split, change| winner(Algorithm::Lms, 3, split, change);
         assert_eq!(winner(&[&[3]], |_| {}), Some(3));
         assert_eq!(winner(&[&[1], &[2, 3]], |_| {}), Some(2));
-        assert_eq!(
-            winner(&[&[1, 2], &[3]], |it| it.was_winner = (it.node == 3).then_some(true)),
-            Some(3)
-        );
+        assert_eq!(winner(&[&[1, 2], &[3]], |it| it.had_vote = it.node == 3), Some(3));
     }
 
     /// All nodes had the vote before the split, and the partition of node 1 runs the services.
     fn services_on_1(report: &mut Report) {
         let has_them = report.members.contains(&1);
         report.heuristics = Some(if has_them { Heuristics::Pass } else { Heuristics::Fail });
-        (report.was_winner, report.has_won) = (Some(true), true);
+        report.had_vote = true;
     }
 
     fn without_client_2(report: &mut Report) {
@@ -168,7 +212,7 @@ mod tests {
     fn nodes_that_boot_during_a_split_do_not_win_by_their_number() {
         let others_have_booted: fn(&mut Report) = |it| {
             without_client_2(it);
-            (it.was_winner, it.has_won) = (Some(it.node == 1), it.node == 1);
+            it.had_vote = it.node == 1;
         };
         assert_eq!(winner(Algorithm::Lms, 5, &[&[1], &[3, 4, 5]], others_have_booted), Some(1));
         assert_eq!(winner(Algorithm::Ffsplit, 4, &[&[1, 2], &[3, 4]], others_have_booted), Some(1));

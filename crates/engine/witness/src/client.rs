@@ -1,14 +1,10 @@
 //! The client on each node: reports to the witness, and passes its vote to the engine.
 //!
-//! Two rules go beyond upstream's, so that fencing by watchdog stays safe:
+//! This file keeps the connection, and `ballot` decides what the engine gets.
 //!
-//! - The vote ends `timeout` after the last answered echo was sent. That is before the witness
-//!   drops a silent client and gives the vote to another partition.
-//! - A partition that needs the vote, and loses it before all other nodes have been reset, goes
-//!   without it until its own watchdog has expired. Otherwise the vote could go back and forth, and
-//!   both halves would survive and believe the other one reset.
-//!
-//! Source: `spec/witness.md` §3.
+//! Source: `spec/witness.md` §3, §8.
+
+mod ballot;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,8 +12,11 @@ use std::time::Duration;
 use base::Time;
 
 use crate::wire::{
-    self, Algorithm, Fault, Heuristics, Kind, ListKind, Message, Node, Ring, TieBreaker, Tls, Vote,
+    self, Algorithm, Fault, Heuristics, Kind, ListKind, Message, Node, Revision, Ring, TieBreaker,
+    Tls, Vote,
 };
+use ballot::Ballot;
+pub use ballot::Memory;
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(500);
 
@@ -42,6 +41,7 @@ pub struct Settings {
     /// `quorum.device.timeout`.
     pub timeout: Duration,
     /// After a partition has held the vote for this long, a watchdog has reset all other nodes.
+    /// Zero without sbd. Only a witness without leases needs it.
     pub settled: Duration,
     pub tests: Tests,
     /// With `lms`, a node keeps its vote without a connection if `wait_for_all` is on.
@@ -60,6 +60,10 @@ pub enum Input {
     Quorum(bool, Vec<Node>),
     /// The result of [`Output::Test`] for this ring.
     Tested(Ring, Heuristics),
+    /// The state of the local CIB. Pass it before each `Tested`, and soon after it has changed.
+    Revision(Revision),
+    /// An administrator has confirmed that all nodes except these are off.
+    Force(Vec<u32>),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +76,9 @@ pub enum Output {
     Test(Ring, Vec<u32>),
     /// Pass this vote to the engine.
     Poll(Ring, bool),
-    /// Why the witness cannot be used; `None` once it can.
+    /// Keep this for [`Client::resume`], for as long as the engine runs.
+    Remember(Memory),
+    /// Why the witness does not serve this node; `None` once it does.
     Trouble(Option<String>),
 }
 
@@ -96,22 +102,34 @@ pub struct Client {
     quorum: Option<(bool, Vec<Node>)>,
     /// Whether the witness has the current membership.
     is_reported: bool,
-    heuristics: Option<Heuristics>,
+    /// The result of the tests for this ring, and the one that the witness has.
+    tested: Option<Heuristics>,
+    reported: Option<Heuristics>,
     next_test: Option<Time>,
-    /// The witness's vote; `None` while it decides.
-    vote: Option<bool>,
-    /// Since when the engine has the vote in this ring, and whether it ever had it.
-    held_since: Option<Time>,
-    has_held: bool,
-    /// No vote is cast before this time.
-    barred_until: Time,
+    revision: Revision,
+    /// Whether the witness has announced leases on the latest connection.
+    has_leases: bool,
+    /// Why the connection has failed, until the next one is ready.
+    failure: Option<String>,
+    ballot: Ballot,
+    /// What the shell has received last.
+    polled: Option<(Ring, bool)>,
+    remembered: Memory,
+    trouble: Option<String>,
     next_poll: Option<Time>,
     outputs: VecDeque<Output>,
 }
 
 impl Client {
+    /// The first client of an engine.
     pub fn new(settings: Settings) -> Client {
+        Client::resume(settings, Memory::default())
+    }
+
+    /// A client that follows another one on the same engine.
+    pub fn resume(settings: Settings, memory: Memory) -> Client {
         Client {
+            ballot: Ballot::new(&settings, memory.clone()),
             settings,
             link: Link::Down(Time::ZERO),
             number: 0,
@@ -119,12 +137,15 @@ impl Client {
             membership: None,
             quorum: None,
             is_reported: false,
-            heuristics: None,
+            tested: None,
+            reported: None,
             next_test: None,
-            vote: Some(false),
-            held_since: None,
-            has_held: false,
-            barred_until: Time::ZERO,
+            revision: Revision::default(),
+            has_leases: false,
+            failure: None,
+            polled: None,
+            remembered: memory,
+            trouble: None,
             next_poll: None,
             outputs: VecDeque::new(),
         }
@@ -164,9 +185,7 @@ impl Client {
         if self.next_test.take_if(|at| *at <= now).is_some() {
             self.test();
         }
-        if self.next_poll.is_some_and(|at| at <= now) {
-            self.poll(now);
-        }
+        self.publish(now);
     }
 
     pub fn handle_input(&mut self, now: Time, input: Input) {
@@ -189,14 +208,34 @@ impl Client {
                 self.send_quorum();
             }
             Input::Membership(ring, members) => {
+                self.ballot.on_ring(now, ring, &members);
                 self.membership = Some((ring, members));
-                (self.held_since, self.has_held, self.heuristics, self.is_reported) =
-                    (None, false, None, false);
-                // The engine completes the membership with the next poll.
-                self.set_vote(now, if self.is_ready() { None } else { Some(false) });
+                (self.tested, self.is_reported, self.polled) = (None, false, None);
                 self.report_membership();
             }
             Input::Tested(ring, result) => self.on_tested(now, ring, result),
+            Input::Revision(revision) => {
+                let has_changed = std::mem::replace(&mut self.revision, revision) != revision;
+                if has_changed && self.is_reported && self.has_leases {
+                    self.send(Message {
+                        revision: Some(revision),
+                        ..Message::new(Kind::Revision, None)
+                    });
+                }
+            }
+            Input::Force(confirmed) => self.force(confirmed),
+        }
+        self.publish(now);
+    }
+
+    fn force(&mut self, confirmed: Vec<u32>) {
+        let is_same =
+            |it: &[u32]| it.len() == confirmed.len() && it.iter().all(|id| confirmed.contains(id));
+        if self.membership.as_ref().is_some_and(|(_, members)| is_same(members)) {
+            self.ballot.force(confirmed, self.is_ready());
+            if self.is_reported {
+                self.send_membership();
+            }
         }
     }
 
@@ -215,15 +254,20 @@ impl Client {
     }
 
     fn fail(&mut self, now: Time, why: String) {
-        self.outputs.extend([Output::Close, Output::Trouble(Some(why))]);
-        (self.link, self.is_reported, self.next_test) =
-            (Link::Down(now + RECONNECT_DELAY), false, None);
-        let may_keep = self.settings.algorithm == Algorithm::Lms && self.settings.waits_for_all;
-        self.set_vote(now, Some(may_keep && self.vote == Some(true)));
+        self.outputs.push_back(Output::Close);
+        self.ballot.on_disconnected(match self.link {
+            Link::Ready { alive, .. } => Some(alive),
+            Link::Down(_) | Link::Greeting(_) => None,
+        });
+        (self.link, self.failure) = (Link::Down(now + RECONNECT_DELAY), Some(why));
+        (self.is_reported, self.next_test) = (false, None);
     }
 
     fn on_message(&mut self, now: Time, message: &Message) {
         if let Some(fault) = message.fault.filter(|fault| *fault != Fault::None) {
+            if fault == Fault::NotEnrolled {
+                self.ballot.end_lease();
+            }
             return self.fail(now, format!("it refuses: {}", fault.explanation()));
         }
         match (message.kind, self.link) {
@@ -235,7 +279,10 @@ impl Client {
                 let age = self.settings.timeout.saturating_sub(until.since(now));
                 let alive = Time::ZERO + now.since(Time::ZERO + age);
                 self.link = Link::Ready { alive, echo: None, next_echo: now };
-                self.outputs.push_back(Output::Trouble(None));
+                (self.has_leases, self.failure) = (message.has_leases == Some(true), None);
+                if !self.has_leases {
+                    self.ballot.end_lease();
+                }
                 if message
                     .options
                     .as_ref()
@@ -252,16 +299,18 @@ impl Client {
             }
             (_, Link::Ready { .. }) => {
                 match message.vote.filter(|_| message.ring == self.ring() && self.is_reported) {
-                    Some(vote @ (Vote::Ack | Vote::Nack)) => {
-                        self.set_vote(now, Some(vote == Vote::Ack))
-                    }
+                    Some(Vote::Ack) => self.ballot.on_granted(self.has_leases),
+                    Some(Vote::Nack) => self.ballot.on_denied(message.denial),
                     Some(Vote::AskLater | Vote::Wait | Vote::NoChange) | None => {}
                 }
+                // The engine must have lost the vote before the witness gets the confirmation.
+                self.publish(now);
                 if message.kind == Kind::Vote {
                     self.outputs.push_back(Output::Send(
                         Message::new(Kind::VoteReply, message.number).into(),
                     ));
                 }
+                self.send_heuristics();
             }
             _ => {}
         }
@@ -285,6 +334,7 @@ impl Client {
             heartbeat_ms: u32::try_from(settings.timeout.as_millis() * 4 / 5).ok(),
             tie_breaker: Some(settings.tie_breaker),
             ring: self.ring(),
+            has_leases: Some(true),
             ..Message::new(Kind::Init, None)
         });
     }
@@ -318,11 +368,19 @@ impl Client {
 
     /// Sends the membership, after the tests if they are needed.
     fn report_membership(&mut self) {
-        match (self.settings.tests, self.heuristics) {
-            // Only now does the CIB show where the services ran.
-            (Tests::Services, None) => self.test(),
+        match (self.settings.tests, self.tested) {
+            // Only now does the CIB show where the services ran. A test also renews the revision.
+            (Tests::Services | Tests::None, None) => self.test(),
             (Tests::Commands(_), _) if self.is_ready() => self.test(),
             _ => self.send_membership(),
+        }
+    }
+
+    fn heuristics(&self) -> Option<Heuristics> {
+        match self.settings.tests {
+            Tests::None => None,
+            Tests::Services => self.ballot.runs_services().or(self.tested),
+            Tests::Commands(_) => self.tested,
         }
     }
 
@@ -330,66 +388,66 @@ impl Client {
         let Some((ring, members)) = self.membership.as_ref().filter(|_| self.is_ready()) else {
             return;
         };
-        // A half that has had the vote runs the services by now.
-        let has_won = self.has_held && self.settings.tests == Tests::Services;
-        let heuristics = if has_won { Some(Heuristics::Pass) } else { self.heuristics };
+        self.reported = self.heuristics();
         self.send(Message {
             ring: Some(*ring),
-            heuristics,
+            heuristics: self.reported,
+            revision: self.has_leases.then_some(self.revision),
+            had_vote: self.has_leases.then_some(self.ballot.had_vote()),
+            is_forced: self.has_leases.then_some(self.ballot.is_forced()),
             ..Client::list(ListKind::Membership, members)
         });
         self.is_reported = true;
         self.send_quorum();
     }
 
+    fn send_heuristics(&mut self) {
+        let heuristics = self.heuristics();
+        if self.is_reported && std::mem::replace(&mut self.reported, heuristics) != heuristics {
+            self.send(Message { heuristics, ..Message::new(Kind::Heuristics, None) });
+        }
+    }
+
     fn on_tested(&mut self, now: Time, ring: Ring, result: Heuristics) {
         if Some(ring) != self.ring() {
             return;
         }
-        // A half that is without the witness at the split loses, and stops its services.
-        let has_lost = self.settings.tests == Tests::Services && !self.is_ready();
-        let result = Some(if has_lost { Heuristics::Fail } else { result });
-        let has_changed = std::mem::replace(&mut self.heuristics, result) != result;
-        if !self.is_reported {
+        self.tested = Some(result);
+        if self.is_reported {
+            self.send_heuristics();
+        } else {
             self.send_membership();
-        } else if has_changed {
-            self.send(Message { heuristics: result, ..Message::new(Kind::Heuristics, None) });
         }
         if let Tests::Commands(Some(interval)) = self.settings.tests {
             self.next_test = self.is_ready().then_some(now + interval);
         }
     }
 
-    fn set_vote(&mut self, now: Time, vote: Option<bool>) {
-        self.vote = vote;
-        let is_young = |since: Time| now.since(since) < self.settings.settled;
-        if vote == Some(false) && self.held_since.take().is_some_and(is_young) && self.needs_vote()
-        {
-            self.barred_until = now + self.settings.settled;
+    /// Passes on what has changed, and repeats the vote when that is due.
+    fn publish(&mut self, now: Time) {
+        let Some((ring, members)) = &self.membership else { return };
+        let is_needed =
+            self.settings.algorithm.needs_vote(members.len(), self.configuration.0.len());
+        let vote = self.ballot.cast(now, is_needed, self.failure.is_none()).map(|it| (*ring, it));
+        if self.remembered != *self.ballot.memory() {
+            self.remembered = self.ballot.memory().clone();
+            self.outputs.push_back(Output::Remember(self.remembered.clone()));
         }
-        if vote == Some(false) && self.settings.tests == Tests::Services && self.is_reported {
-            (self.heuristics, self.has_held) = (Some(Heuristics::Fail), false);
+        let has_changed = std::mem::replace(&mut self.polled, vote) != vote;
+        if has_changed || self.next_poll.is_none_or(|at| at <= now) {
+            self.outputs.extend(vote.map(|(ring, vote)| Output::Poll(ring, vote)));
+            // The engine keeps a vote for `timeout`. Most of that is left for a restart of the client.
+            self.next_poll = Some(now + self.settings.timeout / 6);
         }
-        self.poll(now);
-    }
-
-    fn needs_vote(&self) -> bool {
-        let members = self.membership.as_ref().map_or(0, |(_, members)| members.len());
-        match self.settings.algorithm {
-            Algorithm::Lms => members < self.configuration.0.len(),
-            _ => members * 2 <= self.configuration.0.len(),
+        let trouble = self.failure.as_deref().or(self.ballot.explanation());
+        if self.trouble.as_deref() != trouble {
+            self.trouble = trouble.map(str::to_owned);
+            self.outputs.push_back(Output::Trouble(self.trouble.clone()));
         }
-    }
-
-    fn poll(&mut self, now: Time) {
-        self.next_poll = None;
-        let Some((ring, vote)) = self.ring().zip(self.vote) else { return };
-        let casts = vote && (now >= self.barred_until || !self.needs_vote());
-        if casts {
-            self.held_since.get_or_insert(now);
-            self.has_held = true;
-        }
-        self.outputs.push_back(Output::Poll(ring, casts));
-        self.next_poll = Some(now + self.settings.timeout / 3);
+        debug_assert!(self.is_ready() || !self.is_reported, "a report outlives its connection");
+        debug_assert!(
+            self.is_reported || !self.ballot.has_answer(),
+            "an answer outlives its report"
+        );
     }
 }

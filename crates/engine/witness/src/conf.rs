@@ -40,7 +40,7 @@ fn parsed<T>(
 
 impl Device {
     /// `None` if the file has no quorum device. The defaults are those of corosync-qdevice(8).
-    /// `watchdog_s` is the time that sbd needs to reset a node.
+    /// `watchdog_s` is the time that sbd needs to reset a node, or 0 without sbd.
     pub fn read(conf: &Conf, watchdog_s: u32) -> Result<Option<Device>, String> {
         if parsed(conf, "model", "net", |it| (it == "net").then_some(()))?.is_none() {
             return Ok(None);
@@ -75,6 +75,7 @@ impl Device {
             parsed(conf, "net.keep_active_partition_tie_breaker", "on or off", switch)?;
         let pairs = conf.pairs(&["quorum", "device", "heuristics"]).into_iter();
         let port = parsed(conf, "net.port", "a port", |it| it.parse().ok().filter(|it| *it > 0))?;
+        let settled_ms = Timeouts::of_conf(conf).with_watchdog(watchdog_s).settled_ms();
         Ok(Some(Device {
             host: last(conf, "quorum.device.net.host")
                 .ok_or("quorum.device.net.host is not set")?,
@@ -87,9 +88,7 @@ impl Device {
                 tie_breaker: tie_breaker.unwrap_or_default(),
                 keeps_active: keeps_active.unwrap_or(true),
                 timeout,
-                settled: Duration::from_millis(
-                    Timeouts::of_conf(conf).with_watchdog(watchdog_s).settled_ms().into(),
-                ),
+                settled: Duration::from_millis(if watchdog_s == 0 { 0 } else { settled_ms.into() }),
                 tests: tests.unwrap_or(Tests::Services),
                 waits_for_all: last(conf, "quorum.wait_for_all").is_some_and(|it| it == "1"),
             },
@@ -115,6 +114,10 @@ pub struct Request {
 }
 
 impl Request {
+    fn tls(&self) -> &'static str {
+        if self.code.is_some() { "required" } else { "off" }
+    }
+
     /// Checks the values without a cluster.
     pub fn check(&self) -> Result<(), String> {
         with_witness(b"totem {\ncluster_name: any\n}\nquorum {\n}\n", self, 1000).map(drop)
@@ -130,7 +133,7 @@ pub fn with_witness(
     let mut conf = Conf::parse(old).map_err(|error| error.to_string())?;
     if is_configured(old) {
         return Err("the cluster has a quorum device already; `quorate cluster remove-witness` \
-                    removes it"
+                    removes it, and `quorate cluster replace-witness` replaces it"
             .into());
     }
     for key in ["expected_votes", "last_man_standing", "auto_tie_breaker", "allow_downscale"] {
@@ -159,7 +162,6 @@ pub fn with_witness(
 fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), EditError> {
     let algorithm = request.algorithm.as_deref().unwrap_or("ffsplit");
     let has_commands = !request.heuristics.is_empty();
-    let tls = if request.code.is_some() { "required" } else { "off" };
     let values = [
         ("model", Some("net")),
         // With lms, the engine derives the votes from the number of nodes.
@@ -168,7 +170,7 @@ fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), Ed
         ("sync_timeout", Some(&timeouts.witness_sync.to_string())),
         ("net.host", Some(&request.host)),
         ("net.port", request.port.as_deref()),
-        ("net.tls", Some(tls)),
+        ("net.tls", Some(request.tls())),
         ("net.algorithm", Some(algorithm)),
         ("net.tie_breaker", request.tie_breaker.as_deref()),
         ("heuristics.mode", request.heuristics_mode.as_deref().or(has_commands.then_some("sync"))),
@@ -183,6 +185,21 @@ fn edit(conf: &mut Conf, request: &Request, timeouts: Timeouts) -> Result<(), Ed
         conf.set(&format!("quorum.device.heuristics.exec_{number}"), command)?;
     }
     conf.update_two_node()
+}
+
+/// Returns the file with the request's host, port and TLS, and its device. The votes stay the same.
+pub fn with_other_witness(old: &[u8], request: &Request) -> Result<(Vec<u8>, Device), String> {
+    let edit = || {
+        let mut conf = Conf::parse(old)?;
+        conf.set_with_sections("quorum.device.net.host", &request.host)?;
+        conf.set("quorum.device.net.port", request.port.as_ref().unwrap_or(&PORT.to_string()))?;
+        conf.set("quorum.device.net.tls", request.tls())?;
+        Ok(conf)
+    };
+    let conf = edit().map_err(|error: EditError| error.to_string())?;
+    let device = Device::read(&conf, 0)?
+        .ok_or("the cluster has no witness; `quorate cluster add-witness` adds one")?;
+    Ok((conf.text(), device))
 }
 
 pub fn without_witness(old: &[u8]) -> Result<Vec<u8>, EditError> {
@@ -209,7 +226,7 @@ mod tests {
         let device = read(section).unwrap().unwrap();
         assert_eq!((device.port, &device.commands[..]), (5403, &["ping -c 1 gw".to_owned()][..]));
         let client = device.client;
-        assert_eq!(client.settled, Duration::from_secs(100));
+        assert_eq!(client.settled, Duration::from_secs(105));
         assert_eq!(
             (client.tie_breaker, client.tests),
             (TieBreaker::Node(2), Tests::Commands(None))

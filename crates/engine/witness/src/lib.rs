@@ -2,15 +2,18 @@
 //!
 //! A witness runs outside the cluster. On each node a [`client`] reports the membership to it, and
 //! passes its vote to the engine. The [`server`] gives the vote to one partition, which `choice`
-//! selects. Both are state machines without I/O.
+//! selects among those that the stored [`lease`] admits. Both are state machines without I/O.
 //!
 //! Source: `spec/witness.md`.
 
 mod choice;
 pub mod client;
 pub mod conf;
+pub mod lease;
 pub mod server;
+#[cfg(test)]
+mod tests;
 pub mod wire;
 
-/// The cmap key with the reason why this node cannot use the witness. It is empty while it can.
+/// The cmap key with the reason why the witness does not serve this node. It is empty otherwise.
 pub const TROUBLE_KEY: &str = "quorate.witness_trouble";

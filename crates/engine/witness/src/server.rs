@@ -1,7 +1,9 @@
 //! The witness: serves any number of clusters, and gives the vote to one partition of each.
 //!
 //! A cluster is its name together with the certificate that its clients show, so one cluster
-//! cannot speak for another. The vote is withdrawn before it is granted.
+//! cannot speak for another. This file serves the connections, and `decision` gives the votes.
+
+mod decision;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -9,17 +11,24 @@ use std::time::Duration;
 use base::Time;
 
 use crate::choice::{self, Report};
+use crate::lease::Lease;
 use crate::wire::{
-    self, Algorithm, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
+    self, Algorithm, Denial, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
 };
+use decision::Record;
 
 /// A connection must complete its `Init` within this time.
 const GREETING_TIME: Duration = Duration::from_secs(10);
 const HEARTBEATS_MS: std::ops::RangeInclusive<u32> = 1000..=120_000;
 const NAME_MAX: usize = 256;
+/// Without TLS, any host can invent clusters, and each takes room on the disk.
+const CLUSTERS_MAX: usize = 1024;
 
 /// Identifies a connection.
 pub type Id = u64;
+
+/// The name of a cluster, and the fingerprint of its certificate.
+pub type ClusterId = (String, Option<String>);
 
 #[derive(Debug)]
 pub enum Input {
@@ -28,6 +37,8 @@ pub enum Input {
     Authenticated(Id, String),
     Message(Id, Result<Box<Message>, Fault>),
     Closed(Id),
+    /// Answers [`Output::Store`]: whether the lease would now survive a power cut.
+    Stored(ClusterId, bool),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +47,10 @@ pub enum Output {
     /// The next bytes are a TLS handshake.
     StartTls(Id),
     Close(Id),
+    /// Replace the cluster's lease on the disk, sync it, and answer with [`Input::Stored`].
+    Store(ClusterId, Lease),
+    /// A line for the log. It contains the cluster's name as a client has sent it.
+    Log(String),
 }
 
 /// One client, for people.
@@ -46,6 +61,7 @@ pub struct Status {
     pub node: u32,
     pub members: Vec<u32>,
     pub has_vote: Option<bool>,
+    pub denial: Option<Denial>,
 }
 
 #[derive(Debug)]
@@ -59,28 +75,65 @@ struct Connection {
 
 #[derive(Debug)]
 struct Session {
-    cluster: (String, Option<String>),
+    cluster: ClusterId,
+    since: Time,
+    has_leases: bool,
     algorithm: Algorithm,
     tie_breaker: TieBreaker,
     heartbeat_ms: u32,
     report: Report,
     /// The vote that was sent for the reported ring.
-    vote: Option<bool>,
+    vote: Option<Result<(), Denial>>,
     votes_sent: u32,
     /// The number of a NACK that the client has not confirmed.
     unconfirmed: Option<u32>,
+}
+
+impl Session {
+    /// A client that is silent for this long is dropped.
+    fn silence_max(&self) -> Duration {
+        Duration::from_millis(self.heartbeat_ms.into()) * 3 / 2
+    }
+
+    fn log(&self, text: &str) -> Output {
+        Output::Log(format!("{}: node {} {text}", self.cluster.0, self.report.node))
+    }
 }
 
 #[derive(Debug)]
 pub struct Server {
     tls: Tls,
     connections: BTreeMap<Id, Connection>,
+    records: BTreeMap<ClusterId, Record>,
     outputs: VecDeque<Output>,
 }
 
 impl Server {
     pub fn new(tls: Tls) -> Server {
-        Server { tls, connections: BTreeMap::new(), outputs: VecDeque::new() }
+        Server {
+            tls,
+            connections: BTreeMap::new(),
+            records: BTreeMap::new(),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    /// Adds a lease that is on the disk. Call it before a client of the cluster connects.
+    pub fn restore(&mut self, cluster: ClusterId, lease: Lease) {
+        self.records.entry(cluster).or_default().lease = Some(lease);
+    }
+
+    /// Drops the lease and the clients of a cluster.
+    pub fn forget(&mut self, cluster: &ClusterId) {
+        let is_gone =
+            |it: &Connection| it.session.as_ref().is_some_and(|it| it.cluster == *cluster);
+        let gone = self.connections.extract_if(.., |_, it| is_gone(it));
+        self.outputs.extend(gone.map(|(id, _)| Output::Close(id)));
+        self.records.remove(cluster);
+    }
+
+    pub fn leases(&self) -> impl Iterator<Item = (&ClusterId, &Lease)> {
+        self.records.iter().filter_map(|(cluster, it)| Some((cluster, it.lease.as_ref()?)))
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -88,14 +141,24 @@ impl Server {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        self.connections.values().map(|it| it.deadline).min()
+        let decisions = self.records.values().filter_map(|it| it.deadline);
+        self.connections.values().map(|it| it.deadline).chain(decisions).min()
     }
 
     pub fn handle_timeout(&mut self, now: Time) {
-        while let Some((&id, _)) = self.connections.iter().find(|(_, it)| it.deadline <= now) {
+        // All silent clients go first, or the last of them would get the vote.
+        let mut due = Vec::new();
+        for (id, connection) in self.connections.extract_if(.., |_, it| it.deadline <= now) {
             self.outputs.push_back(Output::Close(id));
-            self.handle_input(now, Input::Closed(id));
+            if let Some(session) = connection.session {
+                let text = format!("is lost: it was silent for {:?}", session.silence_max());
+                self.outputs.push_back(session.log(&text));
+                due.push(session.cluster);
+            }
         }
+        let waiting = self.records.iter().filter(|(_, it)| it.deadline.is_some_and(|at| at <= now));
+        due.extend(waiting.map(|(cluster, _)| cluster.clone()));
+        due.iter().for_each(|cluster| self.decide(now, cluster));
     }
 
     /// The cluster name that a connection has announced.
@@ -114,7 +177,8 @@ impl Server {
             certificate: it.cluster.1.clone(),
             node: it.report.node,
             members: it.report.members.iter().copied().collect(),
-            has_vote: it.vote,
+            has_vote: it.vote.map(|vote| vote.is_ok()),
+            denial: it.vote.and_then(Result::err),
         };
         let mut all: Vec<Status> = self.sessions().map(status).collect();
         all.sort_by(|a, b| (&a.cluster, a.node).cmp(&(&b.cluster, b.node)));
@@ -143,7 +207,15 @@ impl Server {
             }
             Input::Closed(id) => {
                 if let Some(session) = self.connections.remove(&id).and_then(|it| it.session) {
-                    self.decide(&session.cluster);
+                    self.outputs.push_back(session.log("is lost: its connection was closed"));
+                    self.records.entry(session.cluster.clone()).or_default().last_closed = now;
+                    self.decide(now, &session.cluster);
+                }
+            }
+            Input::Stored(cluster, is_stored) => {
+                if let Some(record) = self.records.get_mut(&cluster) {
+                    record.on_stored(now, is_stored);
+                    self.decide(now, &cluster);
                 }
             }
             Input::Message(id, message) => self.on_message(now, id, message.map(|it| *it)),
@@ -154,23 +226,24 @@ impl Server {
         let Some(mut connection) = self.connections.remove(&id) else { return };
         let number = message.as_ref().ok().and_then(|it| it.number);
         let is_echo = message.as_ref().is_ok_and(|it| it.kind == Kind::Echo);
-        let reply = message.and_then(|message| self.answer(id, &mut connection, message));
+        let reply = message.and_then(|message| self.answer(now, id, &mut connection, message));
         let refusal =
             |fault| Some(Message { fault: Some(fault), ..Message::new(Kind::Error, number) });
         self.outputs.extend(reply.unwrap_or_else(refusal).map(|it| Output::Send(id, it.into())));
         let cluster = connection.session.as_ref().map(|session| {
-            connection.deadline = now + Duration::from_millis(session.heartbeat_ms.into()) * 3 / 2;
+            connection.deadline = now + session.silence_max();
             session.cluster.clone()
         });
         self.connections.insert(id, connection);
         if let Some(cluster) = cluster.filter(|_| !is_echo) {
-            self.decide(&cluster);
+            self.decide(now, &cluster);
         }
     }
 
     /// `connection` is not in `self.connections` meanwhile.
     fn answer(
         &mut self,
+        now: Time,
         id: Id,
         connection: &mut Connection,
         request: Message,
@@ -193,7 +266,9 @@ impl Server {
             (Kind::Init, Some(name), None) => {
                 let session = match connection.has_tls && connection.certificate.is_none() {
                     true => Err(Fault::NotEnrolled),
-                    false => self.admit((name.clone(), connection.certificate.clone()), &request),
+                    false => {
+                        self.admit(now, (name.clone(), connection.certificate.clone()), &request)
+                    }
                 };
                 let (messages, options) = wire::supported();
                 let reply = Message {
@@ -203,9 +278,11 @@ impl Server {
                     request_max: Some(MESSAGE_MAX as u32),
                     reply_max: Some(MESSAGE_MAX as u32),
                     algorithms: Some(vec![Algorithm::Ffsplit as u16, Algorithm::Lms as u16]),
+                    has_leases: request.has_leases,
                     ..reply(Kind::InitReply)
                 };
                 connection.session = session.ok();
+                self.outputs.extend(connection.session.as_ref().map(|it| it.log("has connected")));
                 Ok(Some(reply))
             }
             (_, _, None) => Err(Fault::InitRequired),
@@ -213,7 +290,7 @@ impl Server {
         }
     }
 
-    fn admit(&self, cluster: (String, Option<String>), init: &Message) -> Result<Session, Fault> {
+    fn admit(&self, now: Time, cluster: ClusterId, init: &Message) -> Result<Session, Fault> {
         let Message {
             node: Some(node),
             algorithm: Some(algorithm),
@@ -226,7 +303,9 @@ impl Server {
             return Err(Fault::MissingOption);
         };
         let others = || self.sessions().filter(|it| it.cluster == cluster);
+        let is_unknown = cluster.1.is_none() && !self.records.contains_key(&cluster);
         let faults = [
+            (is_unknown && self.records.len() >= CLUSTERS_MAX, Fault::Internal),
             (
                 !matches!(algorithm, Algorithm::Ffsplit | Algorithm::Lms),
                 Fault::UnsupportedAlgorithm,
@@ -242,6 +321,8 @@ impl Server {
         let report = Report { node, ring, ..Report::default() };
         Ok(Session {
             cluster,
+            since: now,
+            has_leases: init.has_leases == Some(true),
             algorithm,
             tie_breaker,
             heartbeat_ms,
@@ -270,6 +351,10 @@ impl Server {
                 session.unconfirmed.take_if(|number| Some(*number) == request.number);
                 return Ok(None);
             }
+            Kind::Revision => {
+                report.revision = Some(request.revision.ok_or(Fault::MissingOption)?);
+                return Ok(None);
+            }
             Kind::List => {
                 let nodes: choice::Nodes = request.nodes.iter().map(|node| node.id).collect();
                 let has_sender = nodes.contains(&report.node);
@@ -279,6 +364,9 @@ impl Server {
                     ListKind::Membership => {
                         report.ring = request.ring.ok_or(Fault::MissingOption)?;
                         (report.members, report.heuristics) = (nodes, request.heuristics);
+                        report.revision = request.revision;
+                        report.had_vote = request.had_vote.unwrap_or(report.had_vote);
+                        report.is_forced = request.is_forced == Some(true);
                         session.vote = None;
                         (Kind::ListReply, Vote::Wait)
                     }
@@ -314,38 +402,23 @@ impl Server {
         }))
     }
 
-    fn decide(&mut self, cluster: &(String, Option<String>)) {
+    fn decide(&mut self, now: Time, cluster: &ClusterId) {
+        // Some nodes of a renamed cluster may still get votes under its old name.
+        if cluster.1.is_some()
+            && !self.records.contains_key(cluster)
+            && self.leases().any(|(other, _)| other.1 == cluster.1)
+        {
+            self.restore(cluster.clone(), Lease::default());
+        }
         let all =
             self.connections.iter_mut().filter_map(|(id, it)| Some((*id, it.session.as_mut()?)));
         let mut sessions: Vec<(Id, &mut Session)> =
             all.filter(|(_, it)| it.cluster == *cluster).collect();
-        let Some((algorithm, tie_breaker)) =
-            sessions.first().map(|(_, it)| (it.algorithm, it.tie_breaker))
-        else {
-            return;
-        };
-        let reports: Vec<&Report> = sessions.iter().map(|(_, it)| &it.report).collect();
-        if !choice::agree(algorithm, &reports) {
-            return;
-        }
-        let winner = choice::choose(algorithm, tie_breaker, &reports);
-        for wins in [false, true] {
-            if wins && sessions.iter().any(|(_, it)| it.unconfirmed.is_some()) {
-                return;
-            }
-            let is_due =
-                |it: &Session| (Some(it.report.ring) == winner) == wins && it.vote != Some(wins);
-            for (id, session) in sessions.iter_mut().filter(|(_, it)| is_due(it)) {
-                session.votes_sent = session.votes_sent.wrapping_add(1);
-                (session.vote, session.report.was_winner) = (Some(wins), Some(wins));
-                session.report.has_won |= wins;
-                session.unconfirmed = (!wins).then_some(session.votes_sent);
-                let (vote, ring) =
-                    (Some(if wins { Vote::Ack } else { Vote::Nack }), Some(session.report.ring));
-                let message =
-                    Message { vote, ring, ..Message::new(Kind::Vote, Some(session.votes_sent)) };
-                self.outputs.push_back(Output::Send(*id, message.into()));
-            }
+        let record = self.records.entry(cluster.clone()).or_default();
+        record.decide(now, &mut sessions, &mut self.outputs);
+        record.check_invariants(&sessions);
+        if sessions.is_empty() && record.is_blank() {
+            self.records.remove(cluster);
         }
     }
 }

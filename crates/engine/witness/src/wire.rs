@@ -3,6 +3,8 @@
 //!
 //! Source: `spec/witness.md` §1, §2.
 
+use serde::{Deserialize, Serialize};
+
 pub const PORT: u16 = 5403;
 pub const MESSAGE_MAX: usize = 32_768;
 const HEADER: usize = 6;
@@ -29,11 +31,11 @@ macro_rules! numbered {
 }
 
 numbered! {
-    /// `Enrol` and `Enrolled` are ours.
+    /// `Enrol`, `Enrolled` and `Revision` are ours.
     Kind: u16 { Preinit = 0, PreinitReply = 1, StartTls = 2, Init = 3, InitReply = 4, Error = 5, SetOption = 6,
         SetOptionReply = 7, Echo = 8, EchoReply = 9, List = 10, ListReply = 11, AskVote = 12,
         AskVoteReply = 13, Vote = 14, VoteReply = 15, Heuristics = 16, HeuristicsReply = 17,
-        Enrol = 0x5100, Enrolled = 0x5101 }
+        Enrol = 0x5100, Enrolled = 0x5101, Revision = 0x5102 }
 }
 
 numbered! {
@@ -70,7 +72,21 @@ numbered! {
     Heuristics: u8 { Pass = 1, Fail = 2 }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+numbered! {
+    /// Ours: the reason for a NACK.
+    Denial: u8 { OtherPartition = 1, TooSmall = 2, Outdated = 3, NotStored = 4 }
+}
+
+/// How recent a node's CIB is. All numbers are 0 on a node without one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Revision {
+    /// `admin_epoch` and `epoch`.
+    pub version: (u64, u64),
+    /// The sequence number of the last quorate ring that had this CIB; 0 if it is unknown.
+    pub last_quorum: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct Ring {
     pub node: u32,
     pub seq: u64,
@@ -151,6 +167,18 @@ impl Value for Ring {
     fn write(&self, out: &mut Vec<u8>) {
         self.node.write(out);
         self.seq.write(out);
+    }
+}
+
+impl Value for Revision {
+    fn read(bytes: &[u8]) -> Option<Revision> {
+        let mut numbers = bytes.chunks(8).map(u64::read);
+        let version = (numbers.next()??, numbers.next()??);
+        Some(Revision { version, last_quorum: numbers.next()?? })
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        [self.version.0, self.version.1, self.last_quorum].iter().for_each(|it| it.write(out));
     }
 }
 
@@ -277,6 +305,14 @@ message! {
     23 keeps_active: bool,
     /// Ours: the secret of an enrolment code.
     0x5100 secret: u64,
+    /// Ours, in `Init` and its reply. The following options are sent only if both have it.
+    0x5101 has_leases: bool,
+    0x5102 revision: Revision,
+    /// The node's last vote was an ACK, and its engine has not restarted since.
+    0x5103 had_vote: bool,
+    /// An administrator has confirmed that all nodes outside the membership are off.
+    0x5104 is_forced: bool,
+    0x5105 denial: Denial,
 }
 
 /// The numbers of upstream's messages and options, all of which are supported.
@@ -300,6 +336,28 @@ impl Message {
         let message = kind.and_then(|kind| Message::read(kind, body).ok_or(Fault::Undecodable));
         buffer.drain(..HEADER + length);
         Some(message)
+    }
+}
+
+impl Algorithm {
+    /// Whether this many of the configured nodes have quorum only with the witness.
+    pub(crate) fn needs_vote(self, members: usize, configured: usize) -> bool {
+        match self {
+            Algorithm::Lms => members < configured,
+            _ => members * 2 <= configured + 1,
+        }
+    }
+}
+
+impl Denial {
+    /// The same words serve on the witness and on the node.
+    pub fn explanation(self) -> &'static str {
+        match self {
+            Denial::OtherPartition => "another partition has the vote",
+            Denial::TooSmall => "the partition has less than half of the nodes",
+            Denial::Outdated => "other nodes had the vote last, or have a newer configuration",
+            Denial::NotStored => "the witness cannot write to its disk",
+        }
     }
 }
 

@@ -26,6 +26,14 @@ pub(crate) fn command() -> Command {
         )
     };
     let yes = || flag("yes", 'y', "do not ask for confirmation; continue despite warnings");
+    let witness = || {
+        [
+            operand("ADDRESS", "the host on which `quorate witness setup` has run").required(true),
+            operands("CODE", "the code that it has printed (default: ask for it)"),
+            value("port", 'p', "PORT", "its TCP port (default 5403)"),
+            flag("no-tls", ' ', "use neither TLS nor a code, as for corosync-qnetd"),
+        ]
+    };
     let subcommands = [
         cli::command(
             "create",
@@ -87,16 +95,14 @@ pub(crate) fn command() -> Command {
             value("timeout", ' ', "SECONDS", "the limit for each call of a slow agent (default 60)"),
             value("watchdog", ' ', "DEVICE|DRIVER", "for `watchdog` and `sbd`, which restart one node at a time (default: a hardware watchdog)"),
         ]),
-        cli::command("add-witness", "get a deciding vote from a witness").args([
-            operand("ADDRESS", "the host on which `quorate witness setup` has run").required(true),
-            operands("CODE", "the code that it has printed (default: ask for it)"),
-            value("port", 'p', "PORT", "its TCP port (default 5403)"),
-            flag("no-tls", ' ', "use neither TLS nor a code, as for corosync-qnetd"),
+        cli::command("add-witness", "get a deciding vote from a witness").args(witness()).args([
             value("algorithm", ' ', "ffsplit|lms", "with lms, the last node continues alone (default: ffsplit)"),
             value("tie-breaker", ' ', "lowest|highest|ID", "the node whose half wins if nothing else decides"),
             value("heuristic", ' ', "COMMAND", "prefer the half where this succeeds, not the one that runs the services; repeatable"),
         ]),
+        cli::command("replace-witness", "use another witness, even if the old one is lost").args(witness()),
         cli::command("remove-witness", "stop using the witness"),
+        cli::command("force-quorum", "continue without the missing nodes, although the witness gives no vote").arg(yes()),
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("door", "").hide(true),
@@ -252,7 +258,7 @@ fn perform(args: &Args) -> Result<(), String> {
             Ok(())
         }
         "add-fence" => add_fence(args),
-        "add-witness" => {
+        "add-witness" | "replace-witness" => {
             let code = match (args.no_tls, args.words.get(1..).unwrap_or_default()) {
                 (true, []) => None,
                 (true, _) => return Err("a code needs TLS; omit --no-tls".into()),
@@ -260,9 +266,16 @@ fn perform(args: &Args) -> Result<(), String> {
                 (false, words) => Some(words.concat()),
             };
             let request = witness::Request { host: first.to_owned(), code, ..args.witness.clone() };
-            witness::add(&request).map(|done| println!("{done}"))
+            let change =
+                if args.command == "add-witness" { witness::add } else { witness::replace };
+            change(&request).map(|done| println!("{done}"))
         }
         "remove-witness" => witness::remove().map(|done| println!("{done}")),
+        "force-quorum" => witness::force_quorum(|checks| {
+            println!("{checks}");
+            if args.yes { Ok(()) } else { confirm("Have you verified all of this") }
+        })
+        .map(|done| println!("{done}")),
         "sbd-start" => sbd::restart::before_start(),
         "sbd-restart" => sbd::restart::perform(first),
         "member" => member::run(),

@@ -90,6 +90,12 @@ pub enum CommitMessage {
     NewKey(Vec<SealedKey>),
     /// As `NewKey`, with the credentials for the witness.
     NewWitness(Vec<SealedKey>),
+    /// Asks all nodes whether they have the vote of the witness that their files name.
+    InspectVote,
+    /// The reply to `InspectVote`.
+    HasVote(bool),
+    /// An administrator has confirmed that all nodes except these are off.
+    ForceVote(Vec<u32>),
     /// The sender has made the engines load the new key.
     KeyLoaded,
     /// Asks all nodes about their sbd.

@@ -147,6 +147,9 @@ fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> 
 
 /// Runs until the connection to corosync is lost.
 pub(crate) fn run() -> Result<(), String> {
+    // No process can join a group while a new ring waits for the vote.
+    let mut voter = Voter::default();
+    voter.update(true);
     let mut group = Group::listen()?;
     // The witness's client needs no key, and the node may depend on its vote.
     crate::group::check_key().unwrap_or_else(|why| eprintln!("{why}"));
@@ -157,12 +160,11 @@ pub(crate) fn run() -> Result<(), String> {
     let mut rotation: Option<Rotation> = None;
     let mut secrets: Vec<(Peer, Secret)> = Vec::new();
     let (failed, failures) = channel();
-    let mut voter = Voter::default();
     // The commands that have inspected sbd since the last restart began. Any other command does not
     // know of that restart, and must not start a second one.
     let mut informed: Vec<Peer> = Vec::new();
     loop {
-        voter.update();
+        voter.update(staged.0.is_none());
         let group_event = group.next(Some(Instant::now() + POLL_INTERVAL))?;
         report_failures(&mut group, &failures)?;
         match group_event {
@@ -182,6 +184,10 @@ pub(crate) fn run() -> Result<(), String> {
             Some(GroupEvent::Message(_, CommitMessage::RequestMeasurements)) => {
                 group.send(&CommitMessage::Measurements(doctor::measurements_keys()))?;
             }
+            Some(GroupEvent::Message(_, CommitMessage::InspectVote)) => {
+                group.send(&CommitMessage::HasVote(voter.has_vote()))?;
+            }
+            Some(GroupEvent::Message(_, CommitMessage::ForceVote(members))) => voter.force(members),
             Some(GroupEvent::Message(from, CommitMessage::InspectSbd(question))) => {
                 informed.push(from);
                 let report = Box::new(sbd::local::report(&question));

@@ -7,13 +7,16 @@
 mod change;
 pub(crate) mod command;
 mod daemon;
+mod force;
 mod heuristics;
+mod revision;
 mod settings;
 mod stream;
 pub(crate) mod voter;
 
 pub use change::{add, remove};
-pub(crate) use change::{fences_by_watchdog, with_timeouts};
+pub(crate) use change::{fences_by_watchdog, replace, with_timeouts};
+pub(crate) use force::force_quorum;
 pub use settings::is_ours;
 pub use witness::conf::Request;
 pub(crate) use witness::conf::is_configured;

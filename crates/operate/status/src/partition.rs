@@ -1,6 +1,15 @@
 //! What the witness's client reads from the CIB about its partition.
 
+use cib::CibVersion;
+use xml::Element;
+
 use crate::View;
+
+/// `admin_epoch` and `epoch`.
+pub fn configuration_version(cib: &Element) -> (u64, u64) {
+    let CibVersion { admin_epoch, epoch, .. } = CibVersion::of(cib);
+    (admin_epoch.try_into().unwrap_or(0), epoch.try_into().unwrap_or(0))
+}
 
 /// Whether the members run at least as much as the other nodes.
 /// Promoted instances count first, then all resources except fence devices.

@@ -21,8 +21,11 @@ pub(crate) fn command() -> Command {
                 .arg(quiet()),
             cli::command("status", "list the clusters, and the nodes that have the vote")
                 .arg(flag("json", ' ', "print JSON")),
-            cli::command("forget", "give no more votes to a cluster")
-                .arg(operand("CLUSTER", "its name or id").required(true)),
+            cli::command(
+                "forget",
+                "give no more votes to a cluster; without TLS, only forget who had the vote",
+            )
+            .arg(operand("CLUSTER", "its name or id").required(true)),
             cli::command("run", "run the witness in the foreground, as its unit does").args([
                 value("port", 'p', "PORT", "the TCP port (default 5403)"),
                 value(
@@ -79,6 +82,9 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), String> {
     match ask(&request)? {
         Reply::Failed(why) => return Err(why),
         Reply::Forgotten => println!("the cluster gets no more votes"),
+        Reply::LeaseForgotten => {
+            println!("the cluster has no TLS, so any of its partitions may get the vote next")
+        }
         Reply::Code { code, .. } if parsed.has("quiet") => println!("{}", code.unwrap_or_default()),
         Reply::Code { code, port } => {
             let links = machine::links(&[], false).unwrap_or_default();
@@ -127,7 +133,17 @@ fn print_cluster(cluster: &Cluster) {
             Some(false) => "does not have the vote",
             None => "waits for the decision",
         };
-        let members = Vec::from_iter(client.members.iter().map(u32::to_string)).join(", ");
-        println!("  node {} {vote}; its partition: {members}", client.node);
+        println!("  node {} {vote}; its partition: {}", client.node, list(&client.members));
+        client.reason.iter().for_each(|reason| println!("    because {reason}"));
     }
+    if !cluster.holders.is_empty() {
+        println!("  the vote went last to: {}", list(&cluster.holders));
+    }
+    if !cluster.newcomers.is_empty() {
+        println!("  still without the configuration: {}", list(&cluster.newcomers));
+    }
+}
+
+fn list(nodes: &[u32]) -> String {
+    Vec::from_iter(nodes.iter().map(u32::to_string)).join(", ")
 }

@@ -17,7 +17,8 @@ use qb::mainloop::now;
 use ring::rand::{SystemRandom, generate};
 use rustix::event::{PollFd, PollFlags};
 use serde::{Deserialize, Serialize};
-use witness::server::{Id, Input, Output, Server};
+use witness::lease::Lease;
+use witness::server::{ClusterId, Id, Input, Output, Server};
 use witness::wire::{Fault, Kind, Message, Tls};
 
 use super::stream::{self, Stream};
@@ -50,6 +51,7 @@ pub(super) enum Reply {
     },
     Status(Vec<Cluster>),
     Forgotten,
+    LeaseForgotten,
     Failed(String),
 }
 
@@ -59,6 +61,12 @@ pub(super) struct Cluster {
     /// `None` for a cluster without TLS.
     pub id: Option<String>,
     pub clients: Vec<ClientStatus>,
+    /// The members of the partition that got the vote last.
+    #[serde(default)]
+    pub holders: Vec<u32>,
+    /// Those of them that have not received the configuration yet.
+    #[serde(default)]
+    pub newcomers: Vec<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -67,6 +75,8 @@ pub(super) struct ClientStatus {
     pub members: Vec<u32>,
     /// `None` while the witness decides.
     pub has_vote: Option<bool>,
+    /// Why it does not have the vote.
+    pub reason: Option<String>,
 }
 
 /// Everything that survives a restart.
@@ -75,6 +85,8 @@ struct State {
     identity: Identity,
     /// The names of the enrolled clusters, by the fingerprint of their certificate.
     clusters: BTreeMap<String, String>,
+    #[serde(default)]
+    leases: Vec<(ClusterId, Lease)>,
 }
 
 impl State {
@@ -84,13 +96,23 @@ impl State {
 
     fn open() -> Result<State, String> {
         match fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                State { identity: Identity::generate()?, clusters: BTreeMap::new() }.saved()
+            Err(error) if error.kind() == io::ErrorKind::NotFound => State {
+                identity: Identity::generate()?,
+                clusters: BTreeMap::new(),
+                leases: Vec::new(),
             }
+            .saved(),
             read => read.map_err(|error| {
                 format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
             }),
         }
+    }
+
+    fn with_lease(&self, cluster: &ClusterId, lease: Option<Lease>) -> State {
+        let mut state = self.clone();
+        state.leases.retain(|(other, _)| other != cluster);
+        state.leases.extend(lease.map(|lease| (cluster.clone(), lease)));
+        state
     }
 
     fn saved(self) -> Result<State, String> {
@@ -130,8 +152,10 @@ pub(super) fn run(port: u16, tls: Tls) -> Result<(), String> {
     // An earlier run may have left it.
     let _ = fs::remove_file(control_socket());
     let control = UnixListener::bind(control_socket()).map_err(in_folder)?;
+    let mut server = Server::new(tls);
+    state.leases.iter().cloned().for_each(|(cluster, lease)| server.restore(cluster, lease));
     let mut daemon = Daemon {
-        server: Server::new(tls),
+        server,
         tls: (tls != Tls::Off).then(|| tls::server_for_any_client(&state.identity)).transpose()?,
         state,
         port,
@@ -234,6 +258,14 @@ impl Daemon {
             match output {
                 Output::Send(id, message) => self.send(id, &message),
                 Output::Close(id) => drop(self.connections.remove(&id)),
+                Output::Log(line) => eprintln!("{}", base::text::escape_for_terminal(&line)),
+                Output::Store(cluster, lease) => {
+                    let saved = self.state.with_lease(&cluster, Some(lease)).saved();
+                    let saved = saved.map(|state| self.state = state).inspect_err(|why| {
+                        eprintln!("{why}. No new partition gets the vote until that is repaired")
+                    });
+                    self.server.handle_input(now(), Input::Stored(cluster, saved.is_ok()));
+                }
                 Output::StartTls(id) => {
                     let tls =
                         self.tls.clone().and_then(|it| rustls::ServerConnection::new(it).ok());
@@ -253,13 +285,15 @@ impl Daemon {
         self.codes.retain(|(_, until)| now() < *until);
         let code = self.codes.iter().position(|(it, _)| it.matches(&secret));
         self.codes.remove(code.ok_or(Fault::InvalidCode)?);
-        let mut state = self.state.clone();
+        let cluster = (name.to_owned(), Some(peer.to_string()));
+        let mut state = self.state.with_lease(&cluster, Some(Lease::default()));
         state.clusters.insert(peer.to_string(), name.to_owned());
         self.state = state.saved().map_err(|why| {
             eprintln!("{why}");
             Fault::Internal
         })?;
         eprintln!("the cluster {} is enrolled", base::text::escape_for_terminal(name));
+        self.server.restore(cluster, Lease::default());
         Ok(())
     }
 
@@ -288,24 +322,46 @@ impl Daemon {
         let enrolled = self.state.clusters.iter();
         let mut all: BTreeMap<_, Vec<_>> =
             enrolled.map(|(id, name)| ((name.clone(), Some(id.clone())), Vec::new())).collect();
+        let leases = BTreeMap::from_iter(self.server.leases());
+        all.extend(leases.keys().map(|cluster| ((*cluster).clone(), Vec::new())));
         for it in self.server.status() {
-            let client = ClientStatus { node: it.node, members: it.members, has_vote: it.has_vote };
+            let reason = it.denial.map(|denial| denial.explanation().to_owned());
+            let client =
+                ClientStatus { node: it.node, members: it.members, has_vote: it.has_vote, reason };
             all.entry((it.cluster, it.certificate)).or_default().push(client);
         }
-        all.into_iter().map(|((name, id), clients)| Cluster { name, id, clients }).collect()
+        let cluster = |(key, clients): (ClusterId, _)| {
+            let lease = leases.get(&key).copied().cloned().unwrap_or_default();
+            let [holders, newcomers] = [lease.members, lease.newcomers].map(Vec::from_iter);
+            Cluster { name: key.0, id: key.1, clients, holders, newcomers }
+        };
+        all.into_iter().map(cluster).collect()
     }
 
+    /// A cluster without TLS is not enrolled, and loses only its lease.
     fn forget(&mut self, word: &str) -> Result<Reply, String> {
         let mut state = self.state.clone();
         let removed = state.clusters.extract_if(.., |id, name| id == word || name == word);
-        let [(gone, _)] = <[_; 1]>::try_from(Vec::from_iter(removed)).map_err(|all| {
+        let mut found = Vec::from_iter(removed.map(|(id, _)| Some(id)));
+        if found.is_empty() && state.leases.iter().any(|(it, _)| *it == (word.to_owned(), None)) {
+            found.push(None);
+        }
+        let [gone] = <[_; 1]>::try_from(found).map_err(|all| {
             format!(
                 "{} enrolled clusters have the name or id `{word}`; `quorate witness status` lists \
                  the ids",
                 all.len()
             )
         })?;
+        // A renamed cluster has a lease under each name.
+        let leases = Vec::from_iter(
+            state
+                .leases
+                .extract_if(.., |((name, id), _)| *id == gone && (id.is_some() || name == word)),
+        );
         self.state = state.saved()?;
+        leases.iter().for_each(|(cluster, _)| self.server.forget(cluster));
+        let Some(gone) = gone else { return Ok(Reply::LeaseForgotten) };
         let is_gone = |stream: &Stream| stream.peer().is_some_and(|it| it.to_string() == gone);
         let ids = self.connections.iter().filter(|(_, (_, it))| is_gone(it)).map(|(id, _)| *id);
         Vec::from_iter(ids).into_iter().for_each(|id| self.close(id));

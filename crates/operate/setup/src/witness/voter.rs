@@ -1,8 +1,8 @@
 //! The witness's client on a node. It has its own thread in `quorate-member`, which never waits for
 //! the disk, a name server or Pacemaker.
 
-use std::sync::LazyLock;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -16,17 +16,20 @@ use corosync_conf::text::Conf;
 use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
 use witness::TROUBLE_KEY;
-use witness::client::{Client, Input, Output, Settings, Tests};
+use witness::client::{Client, Input, Memory, Output, Settings, Tests};
 use witness::conf::{Device, last};
 use witness::wire::{Heuristics, Node, Ring, Tls};
 
 use super::heuristics;
+use super::revision::Watcher;
 use super::settings::{Credentials, Nodes};
 use super::stream::{self, Stream};
-use crate::tls;
+use crate::{sbd, tls};
 
 /// corosync-qdevice uses the same name, so one cluster can have both clients.
 const NAME: &str = "Qdevice";
+/// The cmap key with the client's [`Memory`], which must end with the engine.
+const MEMORY_KEY: &str = "quorate.witness_memory";
 /// How often the thread looks for the results of other threads, and for new settings.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
@@ -38,30 +41,69 @@ struct Wanted {
     nodes: Nodes,
 }
 
+impl Wanted {
+    fn witness(&self) -> (&str, u16, &Credentials) {
+        (&self.device.host, self.device.port, &self.credentials)
+    }
+}
+
+enum Update {
+    Settings(Option<Box<Wanted>>),
+    Force(Vec<u32>),
+}
+
+/// The settings with which the thread has the vote.
+type Voting = Arc<Mutex<Option<Wanted>>>;
+
 /// Starts the thread when the node gets a witness, and passes the settings to it.
 #[derive(Default)]
 pub(crate) struct Voter {
-    thread: Option<(JoinHandle<()>, Sender<Option<Wanted>>)>,
+    thread: Option<(JoinHandle<()>, Sender<Update>)>,
+    voting: Voting,
     known: Option<Result<Option<Wanted>, String>>,
 }
 
 impl Voter {
-    pub fn update(&mut self) {
+    /// Whether the engine has the vote of the witness that the files name.
+    pub fn has_vote(&self) -> bool {
+        let Some(Ok(Some(wanted))) = &self.known else { return false };
+        self.voting.lock().is_ok_and(|it| it.as_ref() == Some(wanted))
+    }
+
+    pub fn force(&self, members: Vec<u32>) {
+        if let Some((_, sender)) = &self.thread {
+            eprintln!("an administrator confirms that all nodes except {members:?} are off");
+            // If the thread has ended, the command reports that there is no quorum.
+            let _ = sender.send(Update::Force(members));
+        }
+    }
+
+    /// `is_final` is false while a change of the files may still be taken back.
+    pub fn update(&mut self, is_final: bool) {
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
         }
         let read = read_wanted();
+        // A new witness takes a connection as proof that this node has left the old one.
+        if let (Some(Ok(Some(old))), Ok(Some(new))) = (&self.known, &read)
+            && !is_final
+            && old.witness() != new.witness()
+        {
+            return;
+        }
         if self.known.replace(read.clone()).as_ref() == Some(&read) {
             return;
         }
         match (read, &self.thread) {
             (Err(why), _) => eprintln!("cannot read the settings of the witness: {why}"),
             // If the thread has just ended, the next call starts another.
-            (Ok(wanted), Some((_, sender))) => drop(sender.send(wanted)),
+            (Ok(wanted), Some((_, sender))) => {
+                drop(sender.send(Update::Settings(wanted.map(Box::new))))
+            }
             (Ok(Some(wanted)), None) => {
-                let (sender, updates) = channel();
+                let ((sender, updates), voting) = (channel(), self.voting.clone());
                 let thread = std::thread::spawn(move || {
-                    if let Err(error) = run(wanted, &updates) {
+                    if let Err(error) = run(wanted, &updates, &voting) {
                         eprintln!("cannot pass the witness's vote to corosync: {error}");
                     }
                 });
@@ -72,8 +114,11 @@ impl Voter {
     }
 }
 
-/// systemd is asked only once, because this service restarts whenever sbd does.
-static SBD_SETTINGS: LazyLock<String> = LazyLock::new(crate::sbd::settings_path);
+/// `None` without sbd. systemd is asked only once, because this service restarts whenever sbd does.
+static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
+    let is_used = pacemaker_client::sbd::pid().is_some() || sbd::local::is_enabled();
+    is_used.then(sbd::settings_path)
+});
 
 fn read_wanted() -> Result<Option<Wanted>, String> {
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
@@ -86,23 +131,32 @@ fn read_wanted() -> Result<Option<Wanted>, String> {
     let names = crate::nodes::from_conf(&text)?.into_iter().map(|(id, name)| (id.0, name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
-    let settings = std::fs::read(&*SBD_SETTINGS).unwrap_or_default();
-    let watchdog_s = crate::sbd::Settings::read(&settings).reset_s();
+    let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
+    let watchdog_s = settings.map_or(0, |it| sbd::Settings::read(&it).reset_s());
     Ok(Device::read(&conf, watchdog_s)?.map(|device| Wanted { device, credentials, nodes }))
 }
 
-fn run(first: Wanted, updates: &Receiver<Option<Wanted>>) -> Result<(), CsError> {
+fn run(first: Wanted, updates: &Receiver<Update>, voting: &Voting) -> Result<(), CsError> {
     let mut wanted = Some(first);
     while let Some(current) = wanted.clone() {
         let mut session = Session::start(current)?;
         loop {
             session.step()?;
-            wanted = updates.try_iter().last().unwrap_or(wanted);
+            if let Ok(mut voting) = voting.lock() {
+                *voting = session.has_vote.then(|| session.wanted.clone());
+            }
+            for update in updates.try_iter() {
+                match update {
+                    Update::Settings(next) => wanted = next.map(|it| *it),
+                    Update::Force(members) => session.handle(Input::Force(members))?,
+                }
+            }
             if session.is_replaced_by(wanted.as_ref())? {
                 break;
             }
         }
         patiently(|| session.engine.qdevice_unregister(NAME))?;
+        session.remember(&Memory::default())?;
         session.publish(None);
     }
     Ok(())
@@ -127,6 +181,8 @@ struct Session {
     engine: Votequorum,
     cmap: Cmap,
     members: usize,
+    has_vote: bool,
+    revision: Watcher,
     stream: Option<Stream>,
     connecting: Option<Receiver<std::io::Result<Stream>>>,
     /// The running test, and when it counts as failed.
@@ -142,12 +198,17 @@ impl Session {
         patiently(|| engine.qdevice_register(NAME))?;
         engine.track_start(0, TRACK_CURRENT | TRACK_CHANGES)?;
         let tls = if wanted.credentials.tls.is_some() { Tls::Required } else { Tls::Off };
+        let mut cmap = Cmap::connect()?;
+        let memory = cmap.get_str(MEMORY_KEY)?.and_then(|it| serde_json::from_str(&it).ok());
+        let settings = Settings { node, tls, ..wanted.device.client.clone() };
         let mut session = Session {
-            client: Client::new(Settings { node, tls, ..wanted.device.client.clone() }),
+            client: Client::resume(settings, memory.unwrap_or_default()),
             wanted,
             engine,
-            cmap: Cmap::connect()?,
+            cmap,
             members: 0,
+            has_vote: false,
+            revision: Watcher::start(),
             stream: None,
             connecting: None,
             testing: None,
@@ -226,7 +287,11 @@ impl Session {
                 input.map_or_else(|it| Input::Closed(it.to_string()), |()| Input::Connected),
             )?;
         }
-        let Some((ring, until, result)) = &self.testing else { return Ok(()) };
+        while let Some(revision) = self.revision.poll() {
+            self.handle(Input::Revision(revision))?;
+        }
+        let testing = self.testing.as_ref().filter(|_| !self.revision.is_renewing());
+        let Some((ring, until, result)) = testing else { return Ok(()) };
         let result = match result.try_recv() {
             Err(TryRecvError::Empty) if now() < *until => return Ok(()),
             Ok(true) => Heuristics::Pass,
@@ -268,7 +333,12 @@ impl Session {
                     self.test(ring, &members);
                     Ok(())
                 }
+                (Output::Remember(memory), _) => {
+                    self.remember(&memory)?;
+                    Ok(())
+                }
                 (Output::Poll(ring, vote), _) => {
+                    self.has_vote = vote;
                     let ring = RingId { node: NodeId(ring.node), seq: ring.seq };
                     match self.engine.qdevice_poll(NAME, vote, ring) {
                         // The engine has a newer ring, and reports it next.
@@ -300,9 +370,15 @@ impl Session {
         let is_whole = names.len() == all.len();
         let result = spawn(move || match client.tests {
             Tests::Commands(_) => heuristics::commands_pass(&commands, test_timeout),
-            Tests::Services | Tests::None => is_whole || heuristics::runs_the_services(&names),
+            Tests::None => true,
+            Tests::Services => is_whole || heuristics::runs_the_services(&names),
         });
+        self.revision.renew();
         self.testing = Some((ring, now() + test_timeout, result));
+    }
+
+    fn remember(&mut self, memory: &Memory) -> Result<(), CsError> {
+        self.cmap.set(MEMORY_KEY, &Value::Str(serde_json::json!(memory).to_string()))
     }
 
     /// Leaves the reason where `quorate status` finds it.

@@ -81,10 +81,11 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
             votes: votes.map(|votes| votes.total),
             expected: votes.map(|votes| votes.expected),
             needed: votes.map(|votes| votes.needed),
-            witness: context.observed.witness.as_ref().map(|it| super::cluster::Witness {
-                host: it.host.clone(),
-                votes: it.without_vote.is_empty(),
-            }),
+            witness: context
+                .observed
+                .witness
+                .as_ref()
+                .map(|it| super::cluster::Witness { host: it.host.clone(), votes: !it.is_lost() }),
         },
         dc: nodes.iter().find(|node| node.dc).map(|node| node.name.clone()),
         at_rest: cluster.is_some_and(|(_, plan)| is_at_rest(plan)),

@@ -24,7 +24,11 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     let sched = &view.sched;
     let lacks_quorum = !is_quorate(view, observed) && sched.options.no_quorum != NoQuorum::Ignore;
     let finding = if lacks_quorum && (sched.dc.is_some() || observed.votes.is_some()) {
-        Finding::NoQuorum { node: local_node(view, observed), votes: observed.votes }
+        Finding::NoQuorum {
+            node: local_node(view, observed),
+            votes: observed.votes,
+            witness: observed.witness.as_ref(),
+        }
     } else if sched.dc.is_none() {
         Finding::NoDc
     } else if sched.options.fencing && !sched.have_fencing {
@@ -41,7 +45,7 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
 
 fn quorum_at_risk(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {
     let is_at_risk = |it: &Votes| it.quorate && it.total < it.expected && it.total <= it.needed;
-    let witness = observed.witness.as_ref().filter(|it| !it.without_vote.is_empty());
+    let witness = observed.witness.as_ref().filter(|it| it.is_lost());
     let at_risk = observed.votes.filter(is_at_risk).map(Finding::QuorumAtRisk);
     witness.map(Finding::WitnessLost).into_iter().chain(at_risk)
 }
@@ -59,8 +63,11 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
         None => vec![Finding::ClusterDown { node }],
         Some(votes) => {
             let absent = observed.absent.iter().map(|node| Finding::NodeAbsent { node });
-            let no_quorum =
-                (!votes.quorate).then_some(Finding::NoQuorum { node, votes: Some(votes) });
+            let no_quorum = (!votes.quorate).then_some(Finding::NoQuorum {
+                node,
+                votes: Some(votes),
+                witness: observed.witness.as_ref(),
+            });
             no_quorum.into_iter().chain(absent).chain(quorum_at_risk(observed)).collect()
         }
     };

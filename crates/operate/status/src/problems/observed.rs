@@ -61,7 +61,7 @@ impl Observed {
     /// With a witness, how many more nodes may fail; `None` within means that quorum is lost.
     pub fn spare_nodes(&self, does_witness_fail: bool) -> Option<Option<u32>> {
         let (votes, witness) = self.votes.zip(self.witness.as_ref())?;
-        let is_lost = does_witness_fail || !witness.without_vote.is_empty();
+        let is_lost = does_witness_fail || witness.is_lost();
         let lost = if is_lost && witness.is_counted { witness.votes } else { 0 };
         Some(votes.total.saturating_sub(lost).checked_sub(votes.needed))
     }
@@ -78,6 +78,13 @@ pub struct Witness {
     pub without_vote: Vec<String>,
     /// Why this node cannot use it, if that is known.
     pub trouble: Option<String>,
+}
+
+impl Witness {
+    /// Whether the next ring may get no vote. The current one can keep its vote without the witness.
+    pub fn is_lost(&self) -> bool {
+        !self.without_vote.is_empty() || self.trouble.is_some()
+    }
 }
 
 /// A node that was lost and has not returned.

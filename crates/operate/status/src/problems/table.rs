@@ -31,7 +31,7 @@ pub(super) enum Fencing {
 /// `links_up` counts the links to the same peer that still work.
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
-    NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
+    NoQuorum { node: Option<&'a str>, votes: Option<Votes>, witness: Option<&'a super::Witness> },
     NoQuorumProvider { node: Option<&'a str> },
     QuorumIgnored,
     QuorumAtRisk(Votes),
@@ -103,7 +103,7 @@ impl Finding<'_> {
                     .command("crm cluster restart", None)
             }
             // Only `wait_for_all`, which `two_node` implies, withholds quorum despite enough votes.
-            Finding::NoQuorum { node, votes: Some(votes) } if votes.needed > 0 && votes.total >= votes.needed => {
+            Finding::NoQuorum { node, votes: Some(votes), .. } if votes.needed > 0 && votes.total >= votes.needed => {
                 row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
                     format!("{} has no quorum: after a start, it waits for all nodes (wait_for_all), \
                              and has {} of {} votes.", node.unwrap_or("The partition"), votes.total, votes.expected))
@@ -111,13 +111,15 @@ impl Finding<'_> {
                     .help("Start the missing nodes. Only if they are certainly powered off, end the wait.")
                     .command("corosync-cmapctl -s quorum.cancel_wait_for_all u8 1", None)
             }
-            Finding::NoQuorum { node, votes } => {
+            Finding::NoQuorum { node, votes, witness } => {
                 let count = votes.map(|votes| format!(": {}", votes_text(votes))).unwrap_or_default();
+                let last_resort = witness.map_or("", |_| " Only if they are certainly powered off, run \
+                                                          `quorate cluster force-quorum`.");
                 row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
                     format!("{} has no quorum{count}.", node.unwrap_or("The partition")))
                     .now("This partition starts no resource and fences no node.")
-                    .help("Check on another node whether the services run there. Then start the \
-                           missing nodes or repair the network.")
+                    .help(format!("Check on another node whether the services run there. Then start the \
+                                   missing nodes or repair the network.{last_resort}"))
                     .command("quorate doctor", None)
             }
             Finding::QuorumIgnored => {
@@ -133,10 +135,14 @@ impl Finding<'_> {
             }
             Finding::WitnessLost(witness) => {
                 let why = witness.trouble.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-                row(Watch, Kind::WitnessLost, cluster(),
-                    format!("The witness {} gives no vote to {}{why}.", witness.host, witness.without_vote.join(", ")))
+                let text = match witness.without_vote.join(", ").as_str() {
+                    "" => format!("The witness {} is lost{why}. Its vote counts only until the membership changes.", witness.host),
+                    names => format!("The witness {} gives no vote to {names}{why}.", witness.host),
+                };
+                row(Watch, Kind::WitnessLost, cluster(), text)
                     .help("Check that the witness runs, and that each node reaches its TCP port. \
-                           The command runs on the witness's host.")
+                           The command runs on the witness's host. If that host is gone, use \
+                           `quorate cluster replace-witness`.")
                     .command("quorate witness status", None)
             }
             Finding::NoDc => {

@@ -1,0 +1,89 @@
+//! `quorate cluster force-quorum`: an administrator's word replaces the witness's vote.
+//!
+//! No file changes, so nothing has to be undone when the others return.
+
+use std::collections::BTreeMap;
+
+use base::NodeId;
+use corosync_client::CsError;
+use corosync_client::cmap::Cmap;
+use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Votequorum};
+use corosync_conf::file;
+use corosync_conf::text::Conf;
+use witness::TROUBLE_KEY;
+use witness::conf::Device;
+use witness::wire::Denial;
+
+use super::change::{TIMEOUT, await_flag, without_vote};
+use super::settings::is_ours;
+use crate::conf_commit::CommitMessage;
+use crate::group::Group;
+use crate::nodes;
+
+/// `confirm` gets what the administrator must verify.
+pub(crate) fn force_quorum(
+    confirm: impl FnOnce(&str) -> Result<(), String>,
+) -> Result<String, String> {
+    let text = file::read()?;
+    let conf = Conf::parse(&text).map_err(|error| error.to_string())?;
+    let device = Device::read(&conf, 0)?.ok_or(
+        "the cluster has no witness. Only if the missing nodes are certainly powered off, lower \
+         the expected votes with `corosync-quorumtool -e VOTES`",
+    )?;
+    if !is_ours() {
+        return Err(
+            "corosync-qdevice is the witness's client here. Only if the missing nodes are \
+                    certainly powered off, give this node the missing votes with \
+                    `corosync-quorumtool -v VOTES`"
+                .into(),
+        );
+    }
+    let mut group = Group::join()?;
+    let failed = |error: CsError| {
+        format!("corosync rejects the request ({error}); see `corosync-quorumtool -s`")
+    };
+    let mut engine = Votequorum::connect().map_err(failed)?;
+    if engine.info(NodeId(0)).map_err(failed)?.flags & FLAG_QUORATE != 0 {
+        return Ok("this partition has quorum; nothing was changed".into());
+    }
+    check_no_holder()?;
+    let (members, missing): (BTreeMap<_, _>, _) =
+        nodes::from_conf(&text)?.into_iter().partition(|(id, _)| group.has_node(*id));
+    // Each member must understand the request.
+    without_vote(&mut group, &members).map_err(|why| format!("{why}. Nothing was changed"))?;
+    let missing = Vec::from_iter(missing.into_values()).join(", ");
+    confirm(&format!(
+        "This partition will start the services without the witness's consent. Verify first:\n  \
+         These nodes are powered off, not just unreachable: {missing}. Otherwise services can run twice.\n  \
+         They stay off until they can reach this node.\n  \
+         The configuration and the replicated data here are recent enough. Later changes on those nodes are missing."
+    ))?;
+    group.send(&CommitMessage::ForceVote(members.keys().map(|id| id.0).collect()))?;
+    let limit = TIMEOUT + device.client.timeout * 2;
+    if let Err(names) = await_flag(&members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
+        check_no_holder()?;
+        return Err(format!(
+            "{names} got no vote: the membership has changed, or the witness refuses. See \
+             `quorate status`, and repeat the command"
+        ));
+    }
+    // Less than half of the nodes lack quorum even with the vote.
+    let info = engine.info(NodeId(0)).map_err(failed)?;
+    if info.total_votes < info.quorum {
+        engine.set_expected(info.total_votes).map_err(failed)?;
+    }
+    await_flag(&members, FLAG_QUORATE, true, TIMEOUT)
+        .map_err(|_| "this partition has the vote, but no quorum; `quorate status` says why")?;
+    Ok("this partition has quorum. If it cannot fence a missing node, run `stonith_admin --confirm NODE`".into())
+}
+
+/// The witness would refuse, too. This check only spares the question and the wait.
+fn check_no_holder() -> Result<(), String> {
+    let trouble = Cmap::connect().and_then(|mut cmap| cmap.get_str(TROUBLE_KEY)).ok().flatten();
+    if trouble.as_deref() == Some(Denial::OtherPartition.explanation()) {
+        return Err("another partition is running, and has the witness's vote. Nothing was \
+                    changed; repair the network between the nodes"
+            .into());
+    }
+    Ok(())
+}
