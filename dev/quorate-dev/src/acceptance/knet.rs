@@ -143,10 +143,11 @@ fn on_all(
     }
     // The load begins when all have joined.
     let joined = format!("[ $(corosync-cpgtool | grep -c 192.168) -ge {} ]", running.len());
-    wait_for(|| {
+    let waited = wait_for(|| {
         runner.lab.sh(1, &joined).is_ok_and(|output| output.is_ok())
             || running.iter_mut().any(|child| !matches!(child.try_wait(), Ok(None)))
     });
+    waited.ok_or_else(|| io::Error::other("not all clients of the load joined their group"))?;
     meanwhile(runner)?;
     let outputs = running.into_iter().map(|child| {
         let output = child.wait_with_output()?;

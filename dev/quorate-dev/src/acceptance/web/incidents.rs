@@ -42,18 +42,20 @@ impl Client {
         Client(successes)
     }
 
-    fn await_success(&self) {
+    fn await_success(&self) -> io::Result<()> {
         let now = Instant::now();
-        wait_for(|| self.0.lock().is_ok_and(|all| all.last().is_some_and(|last| *last > now)));
+        wait_for(|| self.0.lock().is_ok_and(|all| all.last().is_some_and(|last| *last > now)))
+            .map(drop)
+            .ok_or_else(|| io::Error::other("the client did not reach the service"))
     }
 
     /// The longest time between two successes since the last call, in seconds.
-    fn downtime(&self) -> f64 {
-        self.await_success();
+    fn downtime(&self) -> io::Result<f64> {
+        self.await_success()?;
         let all = self.0.lock().map(|mut all| std::mem::take(&mut *all)).unwrap_or_default();
         // The next downtime needs a success before it.
-        self.await_success();
-        all.windows(2).map(|pair| (pair[1] - pair[0]).as_secs_f64()).fold(0.0, f64::max)
+        self.await_success()?;
+        Ok(all.windows(2).map(|pair| (pair[1] - pair[0]).as_secs_f64()).fold(0.0, f64::max))
     }
 }
 
@@ -110,7 +112,7 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
 
 impl Test<'_> {
     fn power_cut(&mut self) -> io::Result<()> {
-        self.client.await_success();
+        self.client.await_success()?;
         self.runner.lab.power_off(3)?;
         wait_for(|| fencing::serve_power_requests(self.runner).is_ok_and(|it| it == [3]));
         self.compare(
@@ -190,7 +192,7 @@ impl Test<'_> {
         let (id, summary, service) = (text("id"), text("summary"), &record["services"][0]);
         let [least, most] = ["at_least_s", "down_s"].map(|it| service[it].as_f64().unwrap_or(-9.0));
         wait_for(|| !self.alerts(&id).is_empty());
-        let seen = self.client.downtime();
+        let seen = self.client.downtime()?;
         let verdict = |name: &str, holds: bool, found: &dyn std::fmt::Debug| {
             let result = holds.then_some(()).ok_or_else(|| format!("{found:?}\nrecord: {record}"));
             (format!("  {name}"), result)
