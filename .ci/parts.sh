@@ -117,11 +117,12 @@ fixed_seeds() {
 }
 
 # The seeds stay until they pass, so that a second run cannot hide a fault.
-fresh_seeds() {
-    local file=target/first-seed
-    [ -s $file ] || date +%s00000 >$file
-    many_seeds "$(<$file)" && rm $file
+with_fresh_seed() { # FILE FUNCTION
+    [ -s "$1" ] || date +%s00000 >"$1"
+    "$2" "$(<"$1")" && rm "$1"
 }
+
+fresh_seeds() { with_fresh_seed target/first-seed many_seeds; }
 
 many_seeds() { # FIRST-SEED
     local first=$1
@@ -197,6 +198,11 @@ all_scenarios() {
     install_schemathesis && acceptance QUORATE_NOISE_SECONDS=600 QUORATE_SCHEMATHESIS_SECONDS=600 \
         QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=1000 QUORATE_CLIENTS_DEBIAN=0 --jobs 2 --except versions keepalived
 }
+
+random_faults() { with_fresh_seed target/first-lab-seed hour_of_faults; }
+
+# A round takes about a minute. A limit on time could end a second run before the seed that failed.
+hour_of_faults() { acceptance QUORATE_FAULT_SEEDS="$1..$(($1 + 60))" random-faults; }
 
 versions() { systems && acceptance --jobs 6 versions; }
 

@@ -123,20 +123,31 @@ impl Lab {
         let shared = state.join("shared");
         fs::create_dir_all(&shared)?;
         fs::set_permissions(&shared, std::fs::Permissions::from_mode(0o1777))?;
-        let mut hosts = Vec::new();
+        let mut lab = Lab { state, switch, hosts: Vec::new(), impairment: None };
+        lab.replace_hosts(n, tree, conf)?;
+        Ok(lab)
+    }
+
+    /// Replaces all hosts with `n` new ones, which are powered off.
+    pub fn replace_hosts(&mut self, n: usize, tree: &Path, conf: &str) -> io::Result<()> {
+        for number in (1..=self.hosts.len()).rev() {
+            self.power_off(number)?;
+            fs::remove_dir_all(self.host(number).disk())?;
+            self.hosts.pop();
+        }
         for number in 1..=n {
-            let disk = state.join(name(number));
+            let disk = self.state.join(name(number));
             let plan = Plan {
                 name: name(number),
                 disk,
                 tree: tree.to_owned(),
-                shared: shared.clone(),
+                shared: self.shared(),
                 hide: true,
             };
             populate_disk(&plan, n, conf)?;
-            hosts.push(Host { number, init: None, plan });
+            self.hosts.push(Host { number, init: None, plan });
         }
-        Ok(Lab { state, switch, hosts, impairment: None })
+        Ok(())
     }
 
     /// Whether the hosts are plain: they have no switch, network interfaces or separate users.

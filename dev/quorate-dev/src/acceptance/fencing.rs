@@ -45,7 +45,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 /// Installs the fence agents on the powered-off hosts.
 pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
     runner.lab.share("switch", SWITCH)?;
-    for n in 1..=3 {
+    for n in 1..=runner.lab.hosts().len() {
         for name in ["fence_lab_switch", "fence_lab_disk"] {
             runner.lab.add_to_usr(n, &format!("sbin/{name}"), AGENT)?;
         }

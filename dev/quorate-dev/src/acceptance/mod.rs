@@ -44,6 +44,7 @@ mod pages;
 mod planned;
 mod pload;
 mod progress;
+mod random_faults;
 mod remote;
 mod remote_admin;
 mod report;
@@ -93,6 +94,7 @@ const SCENARIOS: &[Scenario] = &[
     ("merges", "healing of partitions", merges::run),
     ("gray", "a node that pauses leaves and returns; a lossy link is named", gray::run),
     ("sick-dc", "a DC whose disk hangs, and one that does not respond", gray::sick_dc),
+    ("random-faults", "seeded layouts, faults and commands, judged from outside", random_faults::run),
     ("engine-only", "status, doctor and timeline without Pacemaker", gray::engine_only),
     ("doctor", "quorate doctor finds faults, and sets the token timeout", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
@@ -159,6 +161,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("merges", FAILING_NETWORK),
     ("gray", FAILING_NETWORK),
     ("sick-dc", FAILING_NETWORK),
+    ("random-faults", FAILING_NETWORK),
     ("engine-only", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
@@ -344,11 +347,15 @@ impl Runner {
         }
     }
 
+    /// The folder for the logs of this scenario's failed steps.
+    fn logs(&self) -> PathBuf {
+        self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder)
+    }
+
     /// Saves the hosts' logs next to the tree after a failed step. Also prints their last lines,
     /// since a CI machine's files may be gone when the output is read.
     fn keep_logs(&self, failed: &str) {
-        let folder =
-            self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder);
+        let folder = self.logs();
         let _ = fs_err::create_dir_all(&folder);
         for n in 1..=self.lab.hosts().len() {
             for log in ["pacemaker/pacemaker.log", "cluster/corosync.log"] {
