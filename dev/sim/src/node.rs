@@ -5,6 +5,8 @@
 use crate::engine::Services;
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
+use corosync::daemon::RING_SEQ_AHEAD;
+use corosync::health::{Host, check};
 use corosync_conf::cmap::Map;
 use health::{Local, Monitor, Verdict};
 use std::collections::BTreeSet;
@@ -108,6 +110,7 @@ pub struct Node {
     pub(crate) wakeup: Option<Time>,
     /// The ring sequence number on disk, which survives a crash.
     stored_seq: u64,
+    unstored_seq: Option<u64>,
     /// Messages that the ping-pong client has yet to send, each after the previous one is
     /// delivered.
     pub(crate) remaining_pings: u32,
@@ -139,6 +142,7 @@ impl Node {
             inbox: Vec::new(),
             wakeup: None,
             stored_seq: 0,
+            unstored_seq: None,
             remaining_pings: 0,
             is_ping_delivered: false,
             verbose: false,
@@ -173,7 +177,7 @@ impl Node {
             return;
         }
         (self.transport, self.monitor, self.services) = (None, None, None);
-        self.frozen = false;
+        (self.frozen, self.unstored_seq) = (false, None);
         self.inbox.clear();
         self.wakeup = None;
         self.remaining_pings = 0;
@@ -245,7 +249,10 @@ impl Node {
             match output {
                 Output::Multicast(packet) => self.post(now, None, &packet, &mut packets),
                 Output::Unicast { to, packet } => self.post(now, Some(to), &packet, &mut packets),
-                Output::Persist { ring_seq } if !self.disk_hangs => self.stored_seq = ring_seq,
+                Output::Persist { ring_seq } if self.services.is_none() => {
+                    self.stored_seq = ring_seq
+                }
+                Output::Persist { ring_seq } => self.unstored_seq = Some(ring_seq + RING_SEQ_AHEAD),
                 Output::Deliver(delivery) => self.deliver(now, &delivery),
                 Output::Config(change) => {
                     if change.kind == ConfigKind::Regular && self.services.is_none() {
@@ -261,6 +268,8 @@ impl Node {
                 _ => {}
             }
         }
+        self.stored_seq =
+            self.unstored_seq.take_if(|_| !self.disk_hangs).unwrap_or(self.stored_seq);
         packets
     }
 
@@ -343,17 +352,28 @@ impl Node {
 
     fn check_health(&mut self, now: Time) {
         let (Some(monitor), Some(srp)) = (&mut self.monitor, &mut self.srp) else { return };
-        let engine = self.services.as_ref().map(|it| &it.core);
-        let local = Local {
-            acts: self.policy == Policy::Exclude,
-            disk_hangs: self.disk_hangs,
-            is_quorate: engine.is_some_and(|it| it.is_quorate()),
-            has_resources: engine.is_some_and(|it| it.has_local_process(b"crmd")),
-            can_spare: &|node| engine.is_some_and(|it| it.keeps_quorum_without(node)),
+        if now < monitor.next_deadline() {
+            return;
+        }
+        let (acts, disk_hangs) = (self.policy == Policy::Exclude, self.disk_hangs);
+        let links = self.transport.as_mut().and_then(Transport::knet).map(|it| &*it);
+        let before = match &mut self.services {
+            Some(it) => check(now, monitor, &mut it.core, srp, links, Host { acts, disk_hangs }),
+            None => {
+                let never = &|_| false;
+                let local = Local {
+                    acts,
+                    disk_hangs,
+                    is_quorate: false,
+                    answer: None,
+                    has_manager: never,
+                    can_spare: never,
+                };
+                monitor.handle_timeout(now, srp, links, &local);
+                monitor.poll_output()
+            }
         };
-        let links = self.transport.as_mut().and_then(Transport::knet);
-        monitor.handle_timeout(now, srp, links.as_deref(), &local);
-        if monitor.poll_output().is_some() {
+        if before.is_some() {
             self.verdicts.extend(monitor.verdicts().iter().map(|it| (now, it.clone())));
             if self.verbose {
                 crate::log(now, format_args!("n{}: health: {:?}", self.id, monitor.verdicts()));

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::Time;
+use base::{NodeId, Time};
 use cib::fencing::watchdog::Sbd;
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Controller, Input, Setup};
@@ -38,6 +38,8 @@ pub(crate) struct ControldSide {
     retry: Option<Time>,
     /// Whether it has subscribed to quorum notifications.
     pub(crate) tracks_quorum: bool,
+    /// The sick node that the engine has last named to it.
+    pub(crate) suspect: Option<NodeId>,
 }
 
 impl ControldSide {
@@ -78,7 +80,7 @@ impl Host {
             n_configured: Some(hosts),
             have_watchdog: matches!(self.sbd, Some(Sbd::Runs(_))),
             sbd: self.sbd.clone(),
-            last_quorum: self.last_quorum,
+            last_quorum: self.last_quorum.clone(),
             start_state: None,
             node_action_limit: None,
             n_cores: 2,
@@ -96,6 +98,7 @@ impl Host {
                 updates: VecDeque::new(),
                 retry: None,
                 tracks_quorum: false,
+                suspect: None,
             });
         }
         self.controld_input(env, Input::Start);
@@ -141,7 +144,10 @@ impl Host {
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
         self.update_cpu_time(env);
         match output {
-            Output::SilentDc(_) | Output::FenceDc(_) => self.engine_requests.push(output),
+            Output::SilentDc(_)
+            | Output::FenceDc(_)
+            | Output::SilentNodes(_)
+            | Output::Drain(_) => self.engine_requests.push(output),
             Output::ReadLoad => {
                 self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
             }

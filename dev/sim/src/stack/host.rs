@@ -16,7 +16,7 @@ use cib::fencing::watchdog::Sbd;
 use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
 use pacemaker::controld::core::Input as ControldInput;
-use pacemaker::controld::output::{Output as ControldOutput, RemoteAction, Service};
+use pacemaker::controld::output::{LastQuorum, Output as ControldOutput, RemoteAction, Service};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::Core as Executor;
 use pacemaker::execd::fencer::Requests;
@@ -168,9 +168,9 @@ pub(crate) struct Host {
     /// The disk completes no write before this time.
     pub(crate) disk_busy_until: Time,
     /// The controller's file `last-quorum`.
-    pub(crate) last_quorum: Option<u64>,
+    pub(crate) last_quorum: Option<LastQuorum>,
     /// That file is not synced, so a power cut may leave this value.
-    pub(crate) synced_last_quorum: Option<u64>,
+    pub(crate) synced_last_quorum: Option<LastQuorum>,
     /// `None` if the run does not model sbd.
     pub(crate) sbd: Option<Sbd>,
     pub(crate) supervision: Supervision,
@@ -535,7 +535,7 @@ impl Host {
                 );
             }
             (Port::Disk, Queued::Document(document)) => {
-                (self.disk, self.synced_last_quorum) = (document, self.last_quorum);
+                (self.disk, self.synced_last_quorum) = (document, self.last_quorum.clone());
             }
             (Port::Job(job), Queued::Ended(call)) => self.job_ended(env, JobId(job), &call),
             (Port::Killed(job), Queued::Ended(call)) => self.job_killed(env, JobId(job), &call),

@@ -8,7 +8,7 @@ use corosync::engine::{Engine, ServiceId};
 use corosync_client::{cfg, votequorum};
 use corosync_conf::timeouts::Timeouts;
 use corosync_conf::timing::Timing;
-use health::Verdict;
+use health::{ANSWER_KEY, Verdict};
 use pacemaker::controld::output::Output as ControldOutput;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -56,6 +56,8 @@ pub(super) enum Event {
     /// An agent has done this action on this resource.
     Acted(String, String),
     StopFailed,
+    /// Its controller has exited with this status.
+    Exited(i32),
     Acknowledged(u64),
     Scheduled,
 }
@@ -118,7 +120,7 @@ impl Cluster {
             machines: (0..mix.nodes).map(machine).collect(),
             hosts: (0..mix.nodes).map(host).collect(),
             device: Device::read(&conf, watchdog_s).expect("the generated device is valid"),
-            witness: Witness::new(paths),
+            witness: Witness::new(paths, millis(pick(&mut random, &[2, 20, 400])), verbose),
             mix,
             timeouts,
             random,
@@ -320,6 +322,7 @@ impl Cluster {
         let acted =
             host.running.take_actions().into_iter().map(|(action, id)| Event::Acted(action, id));
         let events = acted
+            .chain(host.exit_code.map(Event::Exited))
             .chain(host.started.drain(..).map(Event::Starts))
             .chain(host.fenced_hosts.drain(..).map(Event::ReportsFenced))
             .chain(host.acknowledged.drain(..).map(Event::Acknowledged))
@@ -357,11 +360,18 @@ impl Cluster {
         }
     }
 
-    /// Mirrors `pacemaker::controld::shell::silent_dc`.
+    /// Mirrors the calls of `pacemaker::controld::shell` to the engine.
     fn ask_engine(&mut self, at: usize, request: ControldOutput) {
         let now = self.now();
         match request {
-            ControldOutput::SilentDc(dc) => self.machines[at].silent_dc = dc,
+            ControldOutput::SilentDc(dc) => self.machines[at].keys.silent_dc = dc,
+            ControldOutput::SilentNodes(names) => self.machines[at].keys.silent_nodes = names,
+            ControldOutput::Drain(answer) => {
+                self.world.with_services(at, |engine| match answer {
+                    Some(it) => engine.core.map_mut().put(ANSWER_KEY, it.format().as_str().into()),
+                    None => _ = engine.core.map_mut().delete(ANSWER_KEY),
+                });
+            }
             ControldOutput::FenceDc(dc) => {
                 let votes = host_of(&dc).and_then(|dc| self.votes(at, id_of(dc)));
                 if let Some(dc) =

@@ -44,6 +44,8 @@ pub(super) struct Judge {
     stopped: Nodes,
     /// The end of the last restart of the witness or a client.
     restarted: Time,
+    /// When a daemon was last killed or frozen.
+    daemon_failed: Option<Time>,
     idle: Option<(Nodes, Time)>,
     calm: Option<Nodes>,
     runs: Vec<Time>,
@@ -67,6 +69,7 @@ impl Judge {
             excused: Time::ZERO,
             stopped: Nodes::new(),
             restarted: Time::ZERO,
+            daemon_failed: None,
             idle: None,
             calm: None,
             runs: Vec::new(),
@@ -88,6 +91,10 @@ impl Judge {
         self.fencing.on_fault(&planned.fault);
         let is_harmless = match planned.fault {
             Fault::Change => true,
+            Fault::DaemonKilled(..) | Fault::Frozen(_) => {
+                self.daemon_failed = self.daemon_failed.max(Some(planned.until));
+                false
+            }
             Fault::Witness(WitnessState::Stopped)
             | Fault::VoterStopped(_)
             | Fault::ConnectionReset(_) => {
@@ -144,6 +151,15 @@ impl Judge {
                     cluster
                         .found
                         .report(Rule::TransitionStorm, format!("{name} schedules again and again"));
+                }
+                // It also exits when it has lost another daemon, or learns of its own fencing.
+                Event::Exited(1)
+                    if self.daemon_failed.is_none_or(|at| now.since(at) > FAILURE_TIME) =>
+                {
+                    cluster.found.report(
+                        Rule::DaemonCrashed,
+                        format!("the controller of {name} exits with an error"),
+                    );
                 }
                 Event::Acknowledged(client) => self.changes.on_acknowledged(cluster, at, client),
                 // A node that starts outside the calm ring is no cause for that ring to act.

@@ -1,6 +1,7 @@
 //! The power, the units and the processes of a node, apart from its engine and Pacemaker's daemons.
 
 use base::Time;
+use witness::client::Memory;
 
 use super::locks::Locks;
 use super::pacemakerd::Pacemakerd;
@@ -28,6 +29,14 @@ pub(super) struct Condition {
     pub lacks_voter: bool,
 }
 
+/// What the controller and the witness's client leave in cmap.
+#[derive(Default)]
+pub(super) struct Keys {
+    pub silent_dc: Option<String>,
+    pub silent_nodes: Vec<String>,
+    pub witness_memory: Memory,
+}
+
 pub(super) struct Machine {
     pub power: Power,
     pub condition: Condition,
@@ -39,7 +48,7 @@ pub(super) struct Machine {
     pub voter: Option<Voter>,
     pub locks: Option<Locks>,
     pub sbd: Option<Sbd>,
-    pub silent_dc: Option<String>,
+    pub keys: Keys,
 }
 
 impl Machine {
@@ -54,7 +63,7 @@ impl Machine {
             voter: None,
             locks: None,
             sbd: None,
-            silent_dc: None,
+            keys: Keys::default(),
         }
     }
 

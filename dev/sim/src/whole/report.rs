@@ -38,7 +38,8 @@ pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
         witness,
         fencing: cluster.with_host(at, fencing_history),
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),
-        silent_dc: cluster.machines[at].silent_dc.clone(),
+        silent_dc: cluster.machines[at].keys.silent_dc.clone(),
+        silent_nodes: cluster.machines[at].keys.silent_nodes.clone(),
         absent: cluster.all().filter(|it| !ring.contains(it)).map(name).collect(),
         ..Observed::default()
     };

@@ -6,10 +6,10 @@ use corosync_client::votequorum::{self, Event};
 use corosync_client::{RingId, TRACK_CHANGES, TRACK_CURRENT};
 use rand::RngExt;
 use status::View;
-use witness::client::{Client, Input, Output, Settings};
+use witness::client::{Client, Input, Memory, Output, Settings};
 use witness::conf::Device;
 use witness::server::Id;
-use witness::wire::{Heuristics, Message, Node, Ring};
+use witness::wire::{Heuristics, Message, Node, Revision, Ring};
 
 use super::mix::millis;
 use super::tcp::{Path, Segment};
@@ -21,6 +21,8 @@ const NAME: &str = "Qdevice";
 pub(super) struct Voter {
     core: Client,
     device: Device,
+    memory: Memory,
+    revision: Revision,
     pub engine: ConnId,
     /// When to look for the answer to the registration.
     registering: Option<Time>,
@@ -34,14 +36,17 @@ pub(super) struct Voter {
 }
 
 impl Voter {
-    pub fn start(world: &mut World, host: &Host, device: &Device) -> Option<Voter> {
+    pub fn start(world: &mut World, host: &Host, device: &Device, memory: Memory) -> Option<Voter> {
         let (now, request) = (world.now(), votequorum::register_request(NAME).ok()?);
         let engine = world.with_services(host.at, |it| {
             let conn = it.connect(now, ServiceId::Votequorum);
             it.request(now, conn, &request);
             conn
         })?;
-        let mut core = Client::new(Settings { node: host.at as u32 + 1, ..device.client.clone() });
+        let mut core = Client::resume(
+            Settings { node: host.at as u32 + 1, ..device.client.clone() },
+            memory.clone(),
+        );
         core.handle_input(now, Input::Configuration((1..=host.hosts as u32).collect(), None));
         let (device, registering) = (device.clone(), Some(now));
         Some(Voter {
@@ -53,13 +58,29 @@ impl Voter {
             connecting: None,
             testing: None,
             logged: None,
+            memory,
+            revision: Revision::default(),
         })
     }
 
     /// The process ends, and the kernel closes its connections.
-    pub fn end(mut self, world: &mut World, at: usize, path: &mut Path) {
+    pub fn end(mut self, world: &mut World, at: usize, path: &mut Path) -> Memory {
         self.close(world.now(), path);
         world.with_services(at, |it| it.disconnect(self.engine));
+        self.memory
+    }
+
+    /// Returns whether it has changed.
+    pub fn read_revision(&mut self, now: Time, host: &Host) -> bool {
+        let version =
+            status::partition::configuration_version(host.document().unwrap_or(&host.disk));
+        let revision =
+            Revision { version, last_quorum: host.last_quorum.as_ref().map_or(0, |it| it.ring) };
+        let has_changed = std::mem::replace(&mut self.revision, revision) != revision;
+        if has_changed {
+            self.core.handle_input(now, Input::Revision(revision));
+        }
+        has_changed
     }
 
     fn close(&mut self, now: Time, path: &mut Path) {
@@ -117,6 +138,7 @@ impl Voter {
         if let Some((_, ring, members)) = self.testing.take_if(|it| it.0 <= now) {
             let result =
                 if passes(env, host, &members) { Heuristics::Pass } else { Heuristics::Fail };
+            self.read_revision(now, host);
             self.core.handle_input(now, Input::Tested(ring, result));
         }
         if self.connecting.take_if(|at| *at <= now).is_some() {
@@ -185,6 +207,7 @@ impl Voter {
                     let request = votequorum::poll_request(NAME, vote, ring).unwrap_or_default();
                     world.with_services(host.at, |it| it.request(now, self.engine, &request));
                 }
+                Output::Remember(memory) => self.memory = memory,
                 Output::StartTls | Output::Trouble(_) => {}
             }
         }

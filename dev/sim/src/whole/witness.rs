@@ -1,9 +1,11 @@
 //! Runs the witness's core on a simulated host.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
 
 use base::Time;
-use witness::server::{Id, Input, Output, Server};
+use witness::lease::Lease;
+use witness::server::{ClusterId, Id, Input, Output, Server};
 use witness::wire::{Message, Tls};
 
 use super::tcp::{Path, Segment, host_of};
@@ -23,11 +25,29 @@ pub(super) struct Witness {
     state: State,
     core: Option<Server>,
     open: BTreeSet<Id>,
+    disk: Lease,
+    /// The writes that are not synced yet, and when they will be.
+    writes: VecDeque<(Time, Lease)>,
+    sync_time: Duration,
+    verbose: bool,
+}
+
+fn cluster() -> ClusterId {
+    ("simulated".into(), None)
 }
 
 impl Witness {
-    pub fn new(paths: Vec<Path>) -> Witness {
-        Witness { paths, state: State::Off, core: None, open: BTreeSet::new() }
+    pub fn new(paths: Vec<Path>, sync_time: Duration, verbose: bool) -> Witness {
+        Witness {
+            paths,
+            state: State::Off,
+            core: None,
+            open: BTreeSet::new(),
+            disk: Lease::default(),
+            writes: VecDeque::new(),
+            sync_time,
+            verbose,
+        }
     }
 
     pub fn is_reached_by(&self, at: usize) -> bool {
@@ -37,10 +57,18 @@ impl Witness {
     pub fn set_state(&mut self, now: Time, state: State) {
         self.state = state;
         if matches!(state, State::Running | State::Paused) {
-            self.core.get_or_insert_with(|| Server::new(Tls::Off));
+            self.core.get_or_insert_with(|| {
+                let mut core = Server::new(Tls::Off);
+                core.restore(cluster(), self.disk.clone());
+                core
+            });
             return;
         }
         self.core = None;
+        // The kernel keeps what a process has written, unless the power fails.
+        if let Some((_, lease)) = self.writes.drain(..).next().filter(|_| state != State::Off) {
+            self.disk = lease;
+        }
         for id in std::mem::take(&mut self.open) {
             self.paths[host_of(id)].to_node.push(now, id, Segment::Close);
         }
@@ -55,7 +83,10 @@ impl Witness {
         }
         let segments =
             self.paths.iter().filter(|it| !it.is_cut).filter_map(|it| it.to_witness.next());
-        segments.chain(self.core.as_ref().and_then(Server::next_deadline)).min()
+        segments
+            .chain(self.writes.front().map(|it| it.0))
+            .chain(self.core.as_ref().and_then(Server::next_deadline))
+            .min()
     }
 
     pub fn step(&mut self, now: Time) {
@@ -80,6 +111,10 @@ impl Witness {
             }
         }
         let Some(core) = &mut self.core else { return };
+        if let Some((_, lease)) = self.writes.pop_front_if(|it| it.0 <= now) {
+            self.disk = lease;
+            core.handle_input(now, Input::Stored(cluster(), true));
+        }
         core.handle_timeout(now);
         while let Some(output) = core.poll_output() {
             match output {
@@ -90,7 +125,11 @@ impl Witness {
                     self.open.remove(&id);
                     self.paths[host_of(id)].to_node.push(now, id, Segment::Close);
                 }
-                Output::StartTls(_) => {}
+                Output::Store(_, lease) => self.writes.push_back((now + self.sync_time, lease)),
+                Output::Log(line) if self.verbose => {
+                    crate::log(now, format_args!("witness: {line}"))
+                }
+                Output::StartTls(_) | Output::Log(_) => {}
             }
         }
     }

@@ -17,7 +17,7 @@ static HAS_LOST_RING_SEQ: AtomicBool = AtomicBool::new(false);
 
 /// The stored ring sequence number is ten rings ahead. So a node that crashes before a write is
 /// complete still does not use a ring id twice.
-pub(super) const RING_SEQ_AHEAD: u64 = 40;
+pub const RING_SEQ_AHEAD: u64 = 40;
 const PROBE_INTERVAL: Duration = Duration::from_secs(4);
 /// A write that takes this long hangs.
 const WRITE_TIME_MAX: Duration = Duration::from_secs(8);

@@ -29,6 +29,8 @@ mod tap;
 mod watchdog;
 mod zero_copy;
 
+pub use disk::RING_SEQ_AHEAD;
+
 use base::Applet;
 pub(crate) use process::go_to_background;
 

@@ -2,6 +2,7 @@
 
 use base::Time;
 use corosync_conf::timeouts;
+use pacemaker::controld::core::Input as ControldInput;
 use pacemaker::pacemakerd::core::Input;
 use rand::RngExt;
 
@@ -10,7 +11,7 @@ use crate::stack::document::REMOTE;
 use crate::stack::power::PowerAction;
 use crate::whole::coverage::Rare;
 use crate::whole::locks::Locks;
-use crate::whole::machine::{Condition, Machine, Power};
+use crate::whole::machine::{Condition, Keys, Machine, Power};
 use crate::whole::mix::{Fencing, millis, pick, seconds};
 use crate::whole::pacemakerd::Pacemakerd;
 use crate::whole::sbd::{LATE_MAX_MS, Sbd, Sight};
@@ -93,13 +94,25 @@ impl Cluster {
         if machine.condition.lacks_voter {
             self.end_voter(at);
         } else if let (None, Some(device)) = (&machine.voter, &self.device) {
-            machine.voter = Voter::start(&mut self.world, &self.hosts[at], device);
+            machine.voter = Voter::start(
+                &mut self.world,
+                &self.hosts[at],
+                device,
+                machine.keys.witness_memory.clone(),
+            );
+        } else if machine
+            .voter
+            .as_mut()
+            .is_some_and(|it| it.read_revision(self.world.now(), &self.hosts[at]))
+        {
+            self.step_voter(at);
         }
     }
 
     fn end_voter(&mut self, at: usize) {
         if let Some(voter) = self.machines[at].voter.take() {
-            voter.end(&mut self.world, at, &mut self.witness.paths[at]);
+            self.machines[at].keys.witness_memory =
+                voter.end(&mut self.world, at, &mut self.witness.paths[at]);
         }
     }
 
@@ -119,10 +132,9 @@ impl Cluster {
 
     fn run_pacemaker(&mut self, at: usize) {
         let now = self.now();
-        let is_leaving = self.verdicts(at).iter().any(|it| {
-            it.place.node as usize == at + 1
-                && matches!(it.state, health::State::Leaving | health::State::Excluded)
-        });
+        let monitor = self.world.nodes[at].monitor.as_ref();
+        let (is_leaving, suspect) =
+            (monitor.is_some_and(|it| it.stops_manager()), monitor.and_then(|it| it.suspect()));
         let machine = &mut self.machines[at];
         if now < machine.pacemaker_at || now < self.hosts[at].frozen_until {
             return;
@@ -136,6 +148,7 @@ impl Cluster {
                 self.mix.fencing == Fencing::SbdDisk,
             ));
         }
+        let stop = if machine.condition.is_stopped { Input::Stop } else { Input::Leave };
         match (&machine.pacemakerd, machine.condition.is_stopped || is_leaving) {
             (None, false) => {
                 machine.has_stopped_cleanly = false;
@@ -144,10 +157,18 @@ impl Cluster {
                 self.events.push((at, Event::PacemakerStarted));
             }
             (Some(it), true) if !it.is_stopping() => {
-                self.with_pacemakerd(at, |it, env, host| it.input(env, host, Input::Stop))
+                self.with_pacemakerd(at, |it, env, host| it.input(env, host, stop))
             }
             (Some(it), _) if it.is_due(now) => self.with_pacemakerd(at, Pacemakerd::handle_timeout),
             _ => {}
+        }
+        if self.hosts[at]
+            .controld()
+            .is_some_and(|it| std::mem::replace(&mut it.suspect, suspect) != suspect)
+        {
+            self.with_host(at, |host, env| {
+                host.controld_input(env, ControldInput::Suspect(suspect))
+            });
         }
     }
 
@@ -168,8 +189,8 @@ impl Cluster {
         self.end_voter(at);
         self.end_pacemaker(at, false);
         let (now, machine) = (self.now(), &mut self.machines[at]);
-        (machine.locks, machine.silent_dc, machine.engine_at) =
-            (None, None, now + seconds(REPAIR_S));
+        (machine.locks, machine.keys, machine.engine_at) =
+            (None, Keys::default(), now + seconds(REPAIR_S));
     }
 
     /// Cuts a node's power. It boots again by itself.
@@ -187,11 +208,12 @@ impl Cluster {
         host.crash();
         let kept = pick(
             &mut self.random,
-            &[host.last_quorum, host.last_quorum, host.synced_last_quorum, None],
-        );
+            &[&host.last_quorum, &host.last_quorum, &host.synced_last_quorum, &None],
+        )
+        .clone();
         if host.last_quorum != host.synced_last_quorum {
             self.found.reach(Rare::WriteLost, kept != host.last_quorum);
-            (host.last_quorum, host.synced_last_quorum) = (kept, kept);
+            (host.last_quorum, host.synced_last_quorum) = (kept.clone(), kept);
         }
         let boot_time = millis(pick(&mut self.random, &[500, 3000, 8000, 8000, 25_000]));
         self.machines[at] = Machine::off(self.now() + boot_time, self.machines[at].condition);
