@@ -249,7 +249,8 @@ impl Controller {
             peers.filter_map(|peer| Some((peer.id, peer.name.clone()?))).collect();
         for (id, name) in inactive {
             if self.is_own(&name) {
-                if self.flags.started {
+                // The group may report this controller's own join after the ring.
+                if self.flags.started && !members.contains(&id) {
                     self.out.log(Priority::Error, "We're not part of the cluster anymore");
                     self.fsm.queue_input(FsmInput::Error, Cause::Internal, "check_dead_member");
                 }

@@ -339,6 +339,23 @@ fn three_nodes_elect_the_oldest_and_are_idle_within_a_second() {
 }
 
 #[test]
+fn a_controller_survives_new_rings_before_it_has_joined_its_group() {
+    let mut cluster = Cluster::new(2);
+    let (now, all) = (cluster.now(), [NodeId(1), NodeId(2)]);
+    for at in 0..2 {
+        let ring = |ring, members| Input::Quorum { quorate: false, ring, members };
+        for input in [Input::Start, ring(1, &all[at..=at]), ring(2, &all)] {
+            cluster.nodes[at].core.handle_input(now, input);
+            cluster.drain(at);
+        }
+    }
+    assert_eq!(cluster.states(), [State::Pending; 2]);
+    cluster.membership(&[]);
+    cluster.wait(Duration::from_secs(2));
+    assert_eq!(cluster.states(), [State::Idle, State::NotDc]);
+}
+
+#[test]
 fn a_node_joins_once_its_attribute_manager_listens() {
     let mut cluster = Cluster::new(2);
     cluster.nodes[1].has_attributes = false;
