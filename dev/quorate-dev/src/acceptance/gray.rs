@@ -20,16 +20,30 @@ fn require(runner: &mut Runner, what: &str, holds: bool, found: impl std::fmt::D
     runner.verdict(what, if holds { Ok(()) } else { Err(format!("found {found:?}")) });
 }
 
-/// A node that pauses leaves without being fenced, and returns. Then its link loses packets.
+/// A node that pauses stays during maintenance. Afterwards it leaves without being fenced, and returns
+/// when it is needed. Then its link loses packets.
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let mut cluster = Cluster::boot(&mut runner.lab, 1)?;
     cluster.start(&runner.lab)?;
     // Two pauses, each of which costs the token.
     let two_pauses = gray::TOKEN.mul_f64(2.6) + seconds(4);
+    gray::must(&runner.lab, 1, "crm configure property maintenance-mode=true shutdown-lock=true")?;
+    let (dc, _) = gray::dc_and_other(&runner.lab)?;
     cluster.suffer(&mut runner.lab, (Fault::Pause(1.3), two_pauses), 1, |_| false)?;
     runner
-        .step("a node that has paused twice leaves", 1, "quorate status")
-        .has(&["pacemaker03 keeps pausing: 2 times in 30 s.", "pacemaker03 stays out of the ring"])
+        .step(
+            "a node that has paused twice stays in maintenance",
+            dc,
+            "grep -rh 'sick node' /var/log",
+        )
+        .has(&["Not excluding the sick node with ID 3: it is in maintenance"])
+        .eventually()
+        .check();
+    gray::must(&runner.lab, 1, "crm configure property maintenance-mode=false")?;
+    cluster.suffer(&mut runner.lab, (Fault::Pause(1.3), gray::TOKEN.mul_f64(1.3)), 1, |_| false)?;
+    runner
+        .step("  it leaves after the next pause", 1, "quorate status")
+        .has(&["pacemaker03 keeps pausing: * times in 30 s.", "pacemaker03 stays out of the ring"])
         .fails()
         .eventually()
         .check();
@@ -39,15 +53,21 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner.step("  it knows why", SICK, "quorate status").has(&["keeps pausing"]).fails().check();
+    // With this loss, it would never return by itself.
+    cluster.set(&runner.lab, Fault::Loss(100), true)?;
+    gray::must(
+        &runner.lab,
+        1,
+        "crm configure location only r3 rule -inf: '#uname' ne pacemaker03",
+    )?;
     runner
-        .step("  and returns by itself", 1, "crm_mon -1")
+        .step("  and returns when a resource needs it", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "r3*Started pacemaker03"])
         .eventually()
         .check();
     cluster.serve_fencing(&mut runner.lab)?;
     require(runner, "  no node was fenced", cluster.fenced.is_empty(), &cluster.fenced);
 
-    cluster.set(&runner.lab, Fault::Loss(100), true)?;
     runner
         .step("a lossy link is named", 1, "crm status problems")
         .has(&[LOSSY])
@@ -103,6 +123,11 @@ pub(super) fn sick_dc(runner: &mut Runner) -> io::Result<()> {
         .step("a DC that does not respond is named", other, "crm status problems")
         .has(&[&format!("The DC {} does not respond.", name(dc))])
         .any_status()
+        .eventually()
+        .check();
+    runner
+        .step("  its heartbeats are missed", other, "corosync-cmapctl -g quorate.silent_nodes")
+        .has(&[&name(dc)])
         .eventually()
         .check();
     cluster.suffer(&mut runner.lab, (Fault::None, seconds(DEADLINE)), other, &has_recovered)?;
