@@ -131,13 +131,14 @@ impl Facts {
         !nodes.is_empty() && nodes.iter().all(agrees)
     }
 
-    /// Whether the network rules quorum out for a node, whatever its engine reports.
+    /// Whether the network rules quorum out for a node, whatever its engine reports. A ring may
+    /// keep the vote of a witness that it no longer reaches.
     pub(super) fn is_cut_off(&self, node: usize) -> bool {
         let reaches = |host: &usize| {
             self.hosts.contains_key(host)
                 && self.loss(node, *host).min(self.loss(*host, node)) < 100
         };
         let peers = self.layout.nodes().into_iter().filter(reaches).collect();
-        !self.layout.has_votes(&peers, self.layout.witness().as_ref().is_some_and(reaches))
+        !self.layout.has_votes(&peers, true)
     }
 }

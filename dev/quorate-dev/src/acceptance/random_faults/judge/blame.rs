@@ -15,7 +15,7 @@ pub(super) struct Blame {
     at_risk: Nodes,
     /// Nodes that were fenced and have not rejoined, each with the nodes that survived it.
     fenced: BTreeMap<usize, Nodes>,
-    /// Nodes that a quorate ring has lacked. The witness may refuse them its vote.
+    /// Nodes that may have missed a quorate ring or a change. The witness may refuse them its vote.
     outdated: Nodes,
 }
 
@@ -52,6 +52,15 @@ impl Blame {
     }
 
     fn handle_step(&mut self, facts: &Facts, step: &Step) {
+        // The others in its ring may store a change that it misses.
+        if let Step::PowerCut(n)
+        | Step::Reboot(n)
+        | Step::Hang(n)
+        | Step::Kill(n, Daemon::Engine | Daemon::Based) = step
+            && facts.members(*n).len() > 1
+        {
+            self.outdated.insert(*n);
+        }
         match step {
             // A short restart at either end of the witness's connection must change nothing.
             Step::Kill(_, Daemon::Member | Daemon::Witness) => {}

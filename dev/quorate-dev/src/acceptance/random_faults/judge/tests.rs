@@ -124,6 +124,7 @@ fn a_node_without_quorum_stops_its_services_except_in_maintenance() {
     // Its engine still reports quorum.
     start(&three).split(1).wait(LIMIT).breaks(&[]).lasts().breaks(&[Rule::RunsWithoutQuorum]);
     start(&two).split(1).ring(&[1], false).lasts().breaks(&[Rule::RunsWithoutQuorum]);
+    survivor(&two).step(Step::PowerCut(3)).lasts().breaks(&[]);
     start(&Plan { is_in_maintenance: true, ..three }).split(1).lasts().breaks(&[]);
 }
 
@@ -220,7 +221,13 @@ fn services_run_during_a_fault_if_they_can() {
     lost(&two).lasts().breaks(&[Rule::ServiceDown]);
     lost(&two).step(Step::PowerCut(3)).lasts().breaks(&[]);
     lost(&two).step(Step::Change(2, Change::Standby(2))).lasts().breaks(&[]);
-    // Node 2 is outdated.
+    // Node 2 may be outdated.
+    start(&two)
+        .step(Step::PowerCut(2))
+        .step(Step::PowerCut(1))
+        .step(Step::Boot(2))
+        .lasts()
+        .breaks(&[]);
     survivor(&two).step(Step::PowerCut(1)).lasts().breaks(&[]);
 }
 
