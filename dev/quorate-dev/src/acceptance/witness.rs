@@ -9,6 +9,8 @@ use super::Runner;
 use crate::gray::must;
 
 const WITNESS: usize = 3;
+const DAEMON: [&str; 3] = ["quorate", "witness", "run"];
+const FORCE: &str = "quorate cluster force-quorum --yes";
 const HAS_VOTE: [&str; 2] = ["Quorate:*Yes", "Total votes:*2"];
 const LACKS_VOTE: [&str; 2] = ["Quorate:*No", "Total votes:*1"];
 
@@ -81,8 +83,7 @@ fn heal(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn ours(runner: &mut Runner) -> io::Result<()> {
-    let daemon = ["quorate", "witness", "run"];
-    boot(runner, &daemon)?;
+    boot(runner, &DAEMON)?;
     (1..=2).try_for_each(|n| runner.lab.start_cluster(n))?;
     start_members(runner)?;
     runner.await_port("the witness", WITNESS, 5403);
@@ -124,6 +125,7 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
     cut(runner)?;
     votes(runner, "after a cut, the node with the service wins", 2, &HAS_VOTE);
     votes(runner, "  the node with the lowest id loses", 1, &LACKS_VOTE);
+    restart_both_ends(runner)?;
     heal(runner)?;
     let count = format!("test $(grep -c non-primary /var/log/corosync.out) = {}", before.trim());
     runner.step("  the winner has never lost quorum", 2, &count).check();
@@ -137,13 +139,25 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.step("  no node may fail now", 1, "quorate survive").fails().has(&["quorum"]).check();
     runner.lab.power_on(WITNESS)?;
-    runner.lab.start(WITNESS, &daemon, "/var/log/witness.log")?;
+    runner.lab.start(WITNESS, &DAEMON, "/var/log/witness.log")?;
     votes(runner, "it knows the cluster after a restart", 1, &["Total votes:*3"]);
+    start_outdated(runner)?;
     must(&runner.lab, WITNESS, "quorate witness forget two")?;
     runner
         .step("a certificate that is not enrolled gets no vote", 1, status)
         .any_status()
         .has(&["not enrolled"])
+        .eventually()
+        .check();
+    let replace = format!("quorate cluster replace-witness {}", address(WITNESS));
+    let code = must(&runner.lab, WITNESS, "quorate witness code -q")?;
+    runner
+        .step("the witness is replaced", 2, &format!("{replace} {}", code.trim()))
+        .has(&["all nodes have the vote"])
+        .check();
+    runner
+        .step("  it has stored both nodes", WITNESS, "quorate witness status")
+        .has(&["the vote went last to: 1, 2"])
         .eventually()
         .check();
     runner
@@ -156,6 +170,71 @@ fn ours(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner.step("a code works only once", 1, line).fails().has(&["wrong, used or expired"]).check();
+    Ok(())
+}
+
+/// Node 2 has the vote, and node 1 waits for its chance.
+fn restart_both_ends(runner: &mut Runner) -> io::Result<()> {
+    runner
+        .step("  it cannot be forced", 1, FORCE)
+        .fails()
+        .has(&["another partition is running"])
+        .check();
+    must(&runner.lab, 2, "pkill -f '^quorate cluster member'")?;
+    runner.start_member(2)?;
+    runner
+        .step("the winner's client restarts", WITNESS, "cat /var/log/witness.log")
+        .has(&["node 2 is lost", "node 1 gets no vote: other nodes had the vote last"])
+        .eventually()
+        .check();
+    runner.lab.power_off(WITNESS)?;
+    runner
+        .step("the vote outlasts the witness", 2, "quorate status")
+        .any_status()
+        .has(&["counts only until the membership changes"])
+        .eventually()
+        .check();
+    runner.lab.power_on(WITNESS)?;
+    runner.lab.start(WITNESS, &DAEMON, "/var/log/witness.log")?;
+    runner
+        .step("  which remembers it", WITNESS, "quorate witness status")
+        .has(&["node 1 does not have the vote", "node 2 has the vote"])
+        .eventually()
+        .check();
+    Ok(())
+}
+
+/// Node 1 misses a change, and then starts first.
+fn start_outdated(runner: &mut Runner) -> io::Result<()> {
+    let start = |runner: &mut Runner, n| {
+        runner.lab.power_on(n)?;
+        runner.lab.start_cluster(n)?;
+        votes(runner, "  a node boots", n, &["Quorate:"]);
+        runner.start_member(n)
+    };
+    runner.lab.power_off(1)?;
+    votes(runner, "one node continues", 2, &[HAS_VOTE[0], "Nodes:*1"]);
+    let has_dc = "Current DC: * with quorum";
+    runner.step("  it is the DC", 2, "crm_mon -1").has(&[has_dc, "OFFLINE"]).eventually().check();
+    must(&runner.lab, 2, "crm configure primitive later ocf:pacemaker:Dummy")?;
+    let is_saved = "grep -q later /var/lib/pacemaker/cib/cib.xml";
+    runner.step("  it saves a change", 2, is_saved).eventually().check();
+    runner.lab.power_off(2)?;
+    start(runner, 1)?;
+    runner
+        .step("an outdated node gets no vote", 1, "quorate status")
+        .any_status()
+        .has(&["other nodes had the vote last", "force-quorum"])
+        .eventually()
+        .check();
+    let unconfirmed =
+        runner.step("  forcing needs a confirmation", 1, "quorate cluster force-quorum");
+    unconfirmed.fails().has(&["are powered off*02", "--yes"]).check();
+    runner.step("  it is forced", 1, FORCE).has(&["this partition has quorum. If"]).check();
+    runner.step("  it is the DC", 1, "crm_mon -1").has(&[has_dc]).eventually().check();
+    start(runner, 2)?;
+    runner.step("  the newer configuration still wins", 1, is_saved).eventually().check();
+    runner.step("  both are online", 2, "crm_mon -1").has(&["Online:*01*02"]).eventually().check();
     Ok(())
 }
 
@@ -184,6 +263,14 @@ fn mixed(runner: &mut Runner, which: &str, witness: &[&str]) -> io::Result<()> {
     votes(runner, "  the tie breaker gives it the vote", 2, &HAS_VOTE);
     votes(runner, "  our client has none", 1, &LACKS_VOTE);
     runner.lab.power_off(2)?;
+    if witness.starts_with(&DAEMON) {
+        runner
+            .step("  the witness remembers Debian's client", WITNESS, "quorate witness status")
+            .has(&["other nodes had the vote last", "the vote went last to: 2"])
+            .eventually()
+            .check();
+        must(&runner.lab, WITNESS, "quorate witness forget two")?;
+    }
     votes(runner, "  it gets the vote when the other node is dead", 1, &HAS_VOTE);
     Ok(())
 }
