@@ -75,7 +75,10 @@ impl Votequorum {
         };
         let before = self.nodes[at].clone();
         let node = &mut self.nodes[at];
-        node.flags = info.flags;
+        // This node's own message may be from an earlier ring, and must not restore a lost vote.
+        let device = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE | flag::QDEVICE_CAST_VOTE;
+        let kept = if is_us { device } else { 0 };
+        node.flags = info.flags & !kept | node.flags & kept;
         node.votes = info.votes;
         node.state = NodeState::Member;
         let (mut allow_decrease, mut by_current_nodes) = (false, false);

@@ -250,6 +250,15 @@ fn a_quorum_device_brings_a_vote() {
     wait(&mut cluster, 1, 10_000);
     let lost = info_flag::QDEVICE_REGISTERED | QUORATE;
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
+    // The node's own message from the time with the vote arrives late.
+    let had =
+        wire::flag::QDEVICE_REGISTERED | wire::flag::QDEVICE_ALIVE | wire::flag::QDEVICE_CAST_VOTE;
+    let (now, payload, group) =
+        (cluster.now, &wire::nodeinfo(1, 1, 3, had), crate::engine::GROUP_SERVICES);
+    cluster
+        .engine(1)
+        .handle_input(now, Input::Delivery { from: NodeId(1), group, payload, swapped: false });
+    assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
 }
 
 /// Registers the device `name` on a node. Returns the status and the node's log lines.
