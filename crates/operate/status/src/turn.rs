@@ -71,12 +71,35 @@ impl Turn {
         match self.stage {
             Stage::Drained => false,
             Stage::Failed { .. } => true,
-            _ => now.s() - self.stage_since.s() > i64::from(self.timeout_s),
+            // After a clock has stepped back, the age is unknown.
+            _ => now.s().abs_diff(self.stage_since.s()) > u64::from(self.timeout_s),
         }
     }
 
     #[must_use]
     pub fn at(self, stage: Stage, now: Time) -> Turn {
         Turn { stage, stage_since: now, ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_of_the_clock_does_not_hide_a_stuck_turn() {
+        let (node, since, stage) = ("n1".into(), Time::from_s(50_000), Stage::Working);
+        let turn = Turn {
+            node,
+            since,
+            stage,
+            stage_since: since,
+            timeout_s: 60,
+            keeps_standby: false,
+            replicas: Vec::new(),
+        };
+        let are_stuck =
+            [14_000, 49_990, 50_010, 50_061].map(|now| turn.is_stuck(Time::from_s(now)));
+        assert_eq!(are_stuck, [true, false, false, true]);
     }
 }
