@@ -78,9 +78,10 @@ impl Host {
             version: "2.1.5-simulated".into(),
             cluster_name: Some("simulated".into()),
             n_configured: Some(hosts),
+            minority_may_have_quorum: self.minority_may_have_quorum,
             have_watchdog: matches!(self.sbd, Some(Sbd::Runs(_))),
             sbd: self.sbd.clone(),
-            last_quorum: self.last_quorum.clone(),
+            last_quorum: self.last_quorum,
             start_state: None,
             node_action_limit: None,
             n_cores: 2,
@@ -221,7 +222,12 @@ impl Host {
                 self.log(env, format!("controld: panic: {reason}"));
                 self.panicked = true;
             }
-            Output::StoreLastQuorum(ring) => self.last_quorum = ring,
+            Output::StoreLastQuorum(ring) => {
+                self.last_quorum = ring;
+                if self.supervision != Supervision::Fixed {
+                    self.write(env, Queued::LastQuorum(ring));
+                }
+            }
             Output::Exit(code) => {
                 self.log(env, format!("the controller exits with status {code}"));
                 // 100 is `CrmExit::Fatal`, after which the real pacemakerd does not respawn it.

@@ -96,6 +96,7 @@ pub(crate) enum Queued {
     Engine(EngineEvent),
     Xml(Element),
     Document(Arc<Element>),
+    LastQuorum(Option<LastQuorum>),
     /// The resource agent call that ended.
     Ended(Box<Call>),
     /// Identifies the agent whose metadata was requested.
@@ -169,10 +170,11 @@ pub(crate) struct Host {
     pub(crate) disk_busy_until: Time,
     /// The controller's file `last-quorum`.
     pub(crate) last_quorum: Option<LastQuorum>,
-    /// That file is not synced, so a power cut may leave this value.
+    /// What a power cut leaves of that file.
     pub(crate) synced_last_quorum: Option<LastQuorum>,
     /// `None` if the run does not model sbd.
     pub(crate) sbd: Option<Sbd>,
+    pub(crate) minority_may_have_quorum: bool,
     pub(crate) supervision: Supervision,
     /// `None` while Pacemaker is not running.
     pub(crate) daemons: Option<Daemons>,
@@ -226,6 +228,7 @@ impl Host {
             disk_busy_until: Time::ZERO,
             synced_last_quorum: None,
             sbd: None,
+            minority_may_have_quorum: false,
             supervision: Supervision::Fixed,
             exit_code: None,
             engine_requests: Vec::new(),
@@ -275,6 +278,17 @@ impl Host {
         let queue = self.queues.entry(port).or_default();
         let ready = queue.back().map_or(ready, |(last, _)| ready.max(*last));
         queue.push_back((ready, entry));
+    }
+
+    pub(crate) fn write(&mut self, env: &mut Env<'_>, entry: Queued) {
+        match env.now < self.disk_busy_until {
+            true => self.put_after(self.disk_busy_until, Port::Disk, entry),
+            false => self.put(env, Port::Disk, entry),
+        }
+    }
+
+    pub(crate) fn has_unsynced_data(&self) -> bool {
+        self.queues.contains_key(&Port::Disk)
     }
 
     /// Discards the contents of these queues.
@@ -363,6 +377,9 @@ impl Host {
     /// The resources keep running.
     pub(crate) fn end_daemons(&mut self) {
         (self.daemons, self.deadline) = (None, None);
+        if self.supervision != Supervision::Fixed {
+            self.last_quorum = self.synced_last_quorum;
+        }
         self.queues.clear();
         self.cpg_requests.clear();
         self.deaths.clear();
@@ -534,9 +551,8 @@ impl Host {
                     ControldInput::Metadata { key: &key, text: Some(METADATA) },
                 );
             }
-            (Port::Disk, Queued::Document(document)) => {
-                (self.disk, self.synced_last_quorum) = (document, self.last_quorum.clone());
-            }
+            (Port::Disk, Queued::Document(document)) => self.disk = document,
+            (Port::Disk, Queued::LastQuorum(last)) => self.synced_last_quorum = last,
             (Port::Job(job), Queued::Ended(call)) => self.job_ended(env, JobId(job), &call),
             (Port::Killed(job), Queued::Ended(call)) => self.job_killed(env, JobId(job), &call),
             (Port::FenceAgent(_), Queued::PowerAction(begun, power_action)) => {
@@ -690,14 +706,9 @@ impl Host {
                         self.put(env, Port::FromCib(client), Queued::Xml(xml.clone()));
                     }
                 }
-                BasedOutput::Persist(document) if env.now < self.disk_busy_until => {
-                    self.put_after(self.disk_busy_until, Port::Disk, Queued::Document(document));
-                }
-                BasedOutput::Persist(document) => {
-                    self.put(env, Port::Disk, Queued::Document(document));
-                }
+                BasedOutput::Persist(document) => self.write(env, Queued::Document(document)),
                 BasedOutput::Exit(code) => {
-                    while self.queues.contains_key(&Port::Disk) {
+                    while self.has_unsynced_data() {
                         self.handle(env, Port::Disk);
                     }
                     self.log(env, format!("the CIB manager exits with status {code}"));

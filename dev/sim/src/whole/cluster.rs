@@ -18,7 +18,7 @@ use super::coverage::Rare;
 use super::findings::Findings;
 use super::groups::Groups;
 use super::machine::{Condition, Machine};
-use super::mix::{Mix, millis, pick};
+use super::mix::{Mix, Votes, millis, pick};
 use super::pacemakerd::Pacemakerd;
 use super::tcp::Path;
 use super::witness::Witness;
@@ -106,6 +106,7 @@ impl Cluster {
         let document = mix.document(&timeouts);
         let host = |at| {
             let mut host = Host::new(at, mix.nodes, document.clone(), true);
+            host.minority_may_have_quorum = mix.votes == Votes::Lms;
             let runs = Sbd::Runs(SbdTimeout::Ms(i64::from(timeouts.watchdog_s) * 1000));
             host.sbd = Some(if mix.has_sbd() { runs } else { Sbd::Absent });
             host

@@ -36,6 +36,8 @@ pub struct NodeList {
     pub names: BTreeMap<NodeId, String>,
     /// How many nodes are configured: by the list, or by `quorum.expected_votes`.
     pub n_configured: Option<usize>,
+    /// `last_man_standing`, or a quorum device with `lms`.
+    pub minority_may_have_quorum: bool,
     /// `totem.cluster_name`.
     pub cluster_name: Option<String>,
 }
@@ -55,6 +57,9 @@ impl NodeList {
             };
             list.n_configured = votes.and_then(|votes| usize::try_from(votes).ok());
         }
+        list.minority_may_have_quorum =
+            cmap.get("quorum.last_man_standing").is_ok_and(|it| it.as_i128() == Some(1))
+                || cmap.get_str("quorum.device.net.algorithm")?.is_some_and(|it| it == "lms");
         list.cluster_name = cmap.get_str("totem.cluster_name")?.filter(|name| !name.is_empty());
         Ok(list)
     }

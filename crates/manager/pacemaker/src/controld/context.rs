@@ -33,6 +33,8 @@ pub struct Setup {
     pub cluster_name: Option<String>,
     /// The number of nodes in Corosync's configuration, if known.
     pub n_configured: Option<usize>,
+    /// As with a witness and `lms`. Even a majority may then have missed changes.
+    pub minority_may_have_quorum: bool,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,
     /// The state of sbd that this node publishes, if it is known.

@@ -125,7 +125,7 @@ impl Controller {
             engine: Engine::new(&setup),
             operations: Operations::new(own_uuid, own_name),
             fencing: Fencing::default(),
-            join: Join::new(setup.last_quorum.clone()),
+            join: Join::new(setup.last_quorum),
             group,
             now: Now::default(),
             setup,
@@ -237,6 +237,7 @@ impl Controller {
                 if let Some(dc) = self.dc_name.as_ref().filter(|_| self.state() == State::NotDc) {
                     self.dc_watch.expect_message(now.mono, dc);
                 }
+                self.join().on_cib_changed(patch);
                 self.on_cib_changed(patch);
             }
             Input::CibReplaced(sections) => self.on_cib_replaced(sections),

@@ -10,11 +10,11 @@ use xml::Element;
 use crate::alerts;
 
 /// The last quorate ring that had the local CIB.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LastQuorum {
     pub ring: u64,
-    /// Empty if they are unknown.
-    pub members: Vec<u32>,
+    /// The CIB's epoch in that ring. Earlier releases store none.
+    pub epoch: Option<u64>,
 }
 
 /// CIB call options (`spec/pacemaker-ipc.md` §4.2).

@@ -123,6 +123,7 @@ fn setup() -> Setup {
         version: format!("{}-{}", base::options::VERSION, daemon::BUILD),
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
+        minority_may_have_quorum: list.minority_may_have_quorum,
         have_watchdog: watchdog::sbd_pid().is_some(),
         sbd: Some(watchdog::local_sbd()),
         last_quorum: last_quorum::read(),

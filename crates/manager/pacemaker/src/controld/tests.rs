@@ -81,6 +81,7 @@ impl Node {
             version: "2.1.5-test".into(),
             cluster_name: Some("c".into()),
             n_configured: Some(n as usize),
+            minority_may_have_quorum: false,
             have_watchdog: false,
             sbd: None,
             last_quorum: None,

@@ -201,20 +201,11 @@ impl Cluster {
         } else if cause == Cause::Fault {
             return;
         }
+        self.found.reach(Rare::WriteLost, self.hosts[at].has_unsynced_data());
         self.world.crash(at);
         self.end_pacemaker(at, false);
         self.witness.paths[at].to_witness.clear();
-        let host = &mut self.hosts[at];
-        host.crash();
-        let kept = pick(
-            &mut self.random,
-            &[&host.last_quorum, &host.last_quorum, &host.synced_last_quorum, &None],
-        )
-        .clone();
-        if host.last_quorum != host.synced_last_quorum {
-            self.found.reach(Rare::WriteLost, kept != host.last_quorum);
-            (host.last_quorum, host.synced_last_quorum) = (kept.clone(), kept);
-        }
+        self.hosts[at].crash();
         let boot_time = millis(pick(&mut self.random, &[500, 3000, 8000, 8000, 25_000]));
         self.machines[at] = Machine::off(self.now() + boot_time, self.machines[at].condition);
     }

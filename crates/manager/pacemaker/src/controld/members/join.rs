@@ -8,6 +8,7 @@
 
 mod candidates;
 mod client;
+mod history;
 
 use base::NodeId;
 use base::log::Priority;
@@ -23,7 +24,8 @@ use crate::controld::nodes::{JoinStep, Nodes, Phase};
 use crate::controld::operations::{Operations, OperationsHandler};
 use crate::controld::outbox::CibCall;
 use crate::controld::output::{CibRequest, LastQuorum, Output, cib_option};
-use candidates::{CibCandidates, QuorumHistory, Winner};
+use candidates::{CibCandidates, Winner};
+use history::{QuorumHistory, QuorumRank};
 
 /// The state of the join protocol.
 #[derive(Debug, Default)]
@@ -99,11 +101,29 @@ impl JoinHandler<'_> {
         self.change_quorum_history(|history| history.update(ring, quorate, &members));
     }
 
+    pub fn on_cib_changed(&mut self, patch: &Element) {
+        if let Some((_, version)) = cib::patch::versions(patch) {
+            self.change_quorum_history(|history| history.on_epoch(version.epoch.unsigned_abs()));
+        }
+    }
+
+    /// The nodes of this round, unless they prove that the winner has all acknowledged changes.
+    fn compared_nodes(&self, winner: &Winner) -> Option<Vec<u32>> {
+        let has_joined = |id: &NodeId| {
+            matches!(self.nodes.phase(*id), Phase::Integrated | Phase::Finalized | Phase::Confirmed)
+        };
+        let ids = self.cx.group.peers().iter().map(|peer| peer.id).filter(has_joined);
+        let ids = Vec::from_iter(ids.map(|id| id.0));
+        let all = self.cx.setup.n_configured.unwrap_or(0);
+        let enough = if self.cx.setup.minority_may_have_quorum { all } else { all / 2 + 1 };
+        (!winner.is_proven && ids.len() < enough).then_some(ids)
+    }
+
     /// Changes the quorum history and keeps its file up to date.
     fn change_quorum_history(&mut self, change: impl FnOnce(&mut QuorumHistory)) {
-        let before = self.join.quorum_history.ring_to_store();
+        let before = self.join.quorum_history.to_store();
         change(&mut self.join.quorum_history);
-        let ring = self.join.quorum_history.ring_to_store();
+        let ring = self.join.quorum_history.to_store();
         if ring != before {
             self.cx.out.push(Output::StoreLastQuorum(ring));
         }
@@ -302,6 +322,18 @@ impl JoinHandler<'_> {
             self.cx.stall(Action::DcJoinFinalize);
             return;
         }
+        // Only an acknowledgement tells a node that its CIB is current. Those that have joined
+        // before that was known need another.
+        if self.nodes.count(Phase::Confirmed) > 0
+            && self.cx.quorum.is_quorate
+            && self.join.quorum_history.quorum_rank() != QuorumRank::Member
+        {
+            return self.cx.fsm.queue_input_first(
+                FsmInput::Election,
+                Cause::Internal,
+                "do_dc_join_finalize",
+            );
+        }
         if self.join.is_own_outdated {
             self.cx.out.cib(CibCall::JoinCompare { join_id: self.join.id }, CibRequest::whole());
             return;
@@ -461,7 +493,7 @@ impl JoinHandler<'_> {
             ack.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
             ack.set("join_ack_nack", "true");
             if let Some(winner) = &self.join.winner {
-                winner.write_to(&mut ack);
+                winner.record.write_ack(&mut ack, self.compared_nodes(winner).as_deref());
             }
             self.operations().add_remote_hosts(&mut ack);
             self.cx

@@ -3,22 +3,26 @@
 //! moved or deleted together with the CIB.
 
 use std::fs;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use qb::background::Background;
 
 use crate::controld::output::LastQuorum;
 
-static WRITER: Background = Background::new("last-quorum", 1024);
+static WRITER: Background = Background::new("last-quorum", 1);
+/// The value that waits for the disk. A newer one replaces it.
+static UNWRITTEN: Mutex<Option<LastQuorum>> = Mutex::new(None);
 
 fn path() -> PathBuf {
     base::paths::CIB.path().join("last-quorum")
 }
 
-/// Has the ring and then its members. Earlier releases accept only the ring in the other file.
-fn members_path() -> PathBuf {
-    path().with_extension("members")
+/// Has the ring and then the epoch. Earlier releases accept only the ring in the other file.
+fn epoch_path() -> PathBuf {
+    path().with_extension("epoch")
 }
 
 fn numbers(path: &Path) -> Option<Vec<u64>> {
@@ -32,20 +36,21 @@ fn numbers(path: &Path) -> Option<Vec<u64>> {
 
 pub(super) fn read() -> Option<LastQuorum> {
     let ring = *numbers(&path())?.first()?;
-    let line = numbers(&members_path()).unwrap_or_default();
-    let members = line.strip_prefix(&[ring]).unwrap_or_default().iter();
-    Some(LastQuorum { ring, members: members.filter_map(|id| u32::try_from(*id).ok()).collect() })
+    let line = numbers(&epoch_path()).unwrap_or_default();
+    // A lower ring means that an earlier release has run since.
+    let epoch = line.get(1).filter(|_| line.first() >= Some(&ring)).copied();
+    Some(LastQuorum { ring, epoch })
 }
 
-/// Does not wait for the disk, since this runs during a failover. The CIB manager syncs the folder
-/// with the next change, and an incomplete file is read as unknown.
+/// Does not wait for the disk, since this runs during a failover.
 pub(super) fn write(last: Option<LastQuorum>) {
-    WRITER.run(move || {
-        let with_members = |it: &LastQuorum| {
-            it.members.iter().fold(it.ring.to_string(), |line, id| format!("{line} {id}"))
-        };
-        store(&members_path(), last.as_ref().map(with_members));
-        store(&path(), last.map(|it| it.ring.to_string()));
+    if let Ok(mut unwritten) = UNWRITTEN.lock() {
+        *unwritten = last;
+    }
+    WRITER.run(|| {
+        let Ok(last) = UNWRITTEN.lock().map(|it| *it) else { return };
+        store(&epoch_path(), last.and_then(|it| Some(format!("{} {}\n", it.ring, it.epoch?))));
+        store(&path(), last.map(|it| format!("{}\n", it.ring)));
     });
 }
 
@@ -54,11 +59,22 @@ pub(super) fn flush() {
     WRITER.flush(Duration::from_secs(1));
 }
 
+fn replace(path: &Path, line: &str) -> io::Result<()> {
+    let new = path.with_extension("new");
+    let mut file = fs::File::create(&new)?;
+    file.write_all(line.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(new, path)?;
+    fs::File::open(base::paths::CIB.path())?.sync_all()
+}
+
 fn store(path: &Path, line: Option<String>) {
-    let _ = fs::remove_file(path);
-    if let Some(line) = line
-        && let Err(error) = fs::write(path, format!("{line}\n"))
+    let Some(line) = line else { return drop(fs::remove_file(path)) };
+    if fs::read_to_string(path).ok().as_ref() != Some(&line)
+        && let Err(error) = replace(path, &line)
     {
+        // An old value would count against a CIB that is current.
+        let _ = fs::remove_file(path);
         base::warning!(
             "Cannot write {}: {error}. The file helps to detect an outdated CIB after a restart. \
              Check that the disk has free space and that hacluster owns the directory",
