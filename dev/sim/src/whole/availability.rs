@@ -15,6 +15,7 @@ use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_w
 use super::mix::{BOUND, Fencing, SERVICE, seconds};
 use super::report::status;
 use crate::rule::Rule;
+use crate::stack::power::host_of;
 
 /// `dc-deadtime`, the monitor's interval, and 5 s for the join and the agents.
 const MANAGER_TIME: Duration = seconds(35);
@@ -63,6 +64,24 @@ fn places(cluster: &Cluster, nodes: &Nodes, service: &str) -> Nodes {
             && machine.pacemaker_at <= cluster.now()
     });
     places
+}
+
+/// Whether the configuration forbids the partition to go on without some node, as in Pacemaker. The
+/// status must still say so.
+fn must_wait(cluster: &Cluster, nodes: &Nodes) -> bool {
+    // Without `node-pending-timeout`, the DC waits for the probes of a member that it has never seen.
+    let is_pending = |state: &Element| {
+        let at = state.get("uname").and_then(host_of).filter(|at| nodes.contains(at));
+        !state.has("expected") && at.is_some_and(|at| cluster.machines[at].condition.is_stopped)
+    };
+    let mut states = nodes
+        .iter()
+        .filter_map(|at| cluster.hosts[*at].document()?.child("status"))
+        .flat_map(Element::children);
+    // `shutdown-lock` keeps the history of absent nodes, and only fencing ends it.
+    let mix = &cluster.mix;
+    let is_locked = mix.shutdown_lock && mix.fencing == Fencing::None && nodes.len() < mix.nodes;
+    is_locked || states.any(is_pending)
 }
 
 impl Availability {
@@ -140,6 +159,7 @@ impl Availability {
         let deserving = facts.partitions.iter().filter(|it| self.deserves_quorum(cluster, it));
         let can_run = |nodes: &&Nodes| {
             !places(cluster, nodes, service).is_empty()
+                && !must_wait(cluster, nodes)
                 && nodes.iter().all(|at| cluster.hosts[*at].frozen_until <= cluster.now())
         };
         let Some(nodes) = deserving.chain(facts.quorate_rings(cluster)).find(can_run).cloned()

@@ -1,7 +1,8 @@
 //! The rule that an acknowledged change is kept.
 //!
 //! The CIB manager answers before the disks have the change. So a change counts once the only
-//! partition with quorum has stored it: on all its nodes, or on a majority of the cluster's.
+//! partition with quorum has stored it: on all its nodes, or on a majority of the cluster's. With `lms`, a
+//! majority does not suffice, because one node can go on without it.
 
 use super::cluster::Cluster;
 use super::coverage::Rare;
@@ -36,7 +37,10 @@ impl Changes {
             let copies =
                 ring.iter().filter(|at| has_change(&cluster.hosts[**at].disk, &id)).count();
             let has_rival = cluster.all().any(|at| !ring.contains(&at) && cluster.is_quorate(at));
-            if !has_rival && (copies == ring.len() || copies * 2 > cluster.mix.nodes) {
+            if !has_rival
+                && (copies == ring.len()
+                    || cluster.mix.votes != Votes::Lms && copies * 2 > cluster.mix.nodes)
+            {
                 cluster.log(format_args!("{} has stored {id}", names(&ring)));
                 cluster.found.reach(Rare::ChangeWithoutAll, ring.len() < cluster.mix.nodes);
                 self.stored.push(id);

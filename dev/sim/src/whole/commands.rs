@@ -130,6 +130,13 @@ pub(super) fn terminal(cluster: &mut Cluster) -> Option<usize> {
 
 /// `crm resource refresh`, which also erases the history of absent nodes.
 pub(super) fn refresh(cluster: &mut Cluster) {
+    // An administrator who has stopped Pacemaker beside a running service knows not to do that.
+    if cluster
+        .all()
+        .any(|at| cluster.machines[at].condition.is_stopped && cluster.runs(at, SERVICE))
+    {
+        return;
+    }
     let Some(at) = terminal(cluster) else { return };
     cluster.log(format_args!("n{}: the administrator refreshes {SERVICE}", at + 1));
     cluster.with_host(at, |host, env| {

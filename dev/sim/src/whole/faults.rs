@@ -58,6 +58,20 @@ pub(super) struct Planned {
     pub fault: Fault,
     pub from: Time,
     pub until: Time,
+    /// The judge decides this at its start.
+    pub may_harm: bool,
+}
+
+impl Planned {
+    pub fn new(fault: Fault, from: Time, span: Duration) -> Planned {
+        Planned { fault, from, until: from + span, may_harm: true }
+    }
+
+    /// Whether the run may move its end.
+    pub fn is_open_ended(&self) -> bool {
+        self.until.since(self.from) > seconds(10)
+            && !matches!(self.fault, Fault::Frozen(_) | Fault::DiskHangs(_))
+    }
 }
 
 /// The families of faults. Each run uses only some, so that they meet more often.
@@ -81,14 +95,16 @@ pub(super) fn families(mix: &Mix) -> Vec<Family> {
     let mut all = vec![Power, Daemon, Host, Service, Maintenance, Standby, Command];
     all.extend([Split, Split, Sick, Sick].iter().filter(|_| mix.nodes > 1));
     all.extend(
-        [Power, Restart, Restart, WitnessLost, WitnessLost].iter().filter(|_| mix.has_witness()),
+        [Power, Split, Restart, Restart, WitnessLost, WitnessLost]
+            .iter()
+            .filter(|_| mix.has_witness()),
     );
     all
 }
 
 /// Faults hit the DC and the service's node more often than the others.
 fn draw_node(cluster: &mut Cluster) -> usize {
-    let special = match cluster.random.random_range(0..4) {
+    let special = match cluster.random.random_range(0..3) {
         0 => cluster.all().find(|at| cluster.hosts[*at].is_dc()),
         1 => cluster.all().find(|at| cluster.runs(*at, SERVICE)),
         _ => None,
@@ -106,8 +122,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
         millis(random.random_range(least..most))
     };
     let spans: Vec<Duration> = all.clone().map(|_| span()).collect();
-    let planned =
-        |fault, after, span| Planned { fault, from: now + after, until: now + after + span };
+    let planned = |fault, after, span| Planned::new(fault, now + after, span);
     let during = |fault, span| vec![planned(fault, Duration::ZERO, span)];
     let (lasting, once) = (|fault| during(fault, spans[0]), |fault| during(fault, Duration::ZERO));
     let each = |fault: &dyn Fn(usize) -> Fault| -> Vec<Planned> {
@@ -185,13 +200,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
                     Setting::NodeMaintenance(at),
                 ],
             );
-            // The manual advises a refresh before the end.
-            let refresh =
-                random.random_bool(0.5).then(|| planned(Fault::Refresh, spans[0], Duration::ZERO));
-            during(Fault::Setting(setting), spans[0] + seconds(2))
-                .into_iter()
-                .chain(refresh)
-                .collect()
+            lasting(Fault::Setting(setting))
         }
         (Family::Standby, 0..3) => all
             .clone()
@@ -226,11 +235,6 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
         }
         Fault::RemoteCrash => cluster.remotes.power_off(now, REMOTE),
         Fault::Setting(setting) => setting.set(cluster, true),
-        // The manual warns against it while a node that was stopped by hand runs the service.
-        Fault::Refresh
-            if cluster.all().any(|at| {
-                cluster.machines[at].condition.is_stopped && cluster.runs(at, SERVICE)
-            }) => {}
         Fault::Refresh => commands::refresh(cluster),
         Fault::Fence(target) => {
             if let Some(at) = commands::terminal(cluster).filter(|at| cluster.is_quorate(*at)) {
@@ -249,7 +253,17 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
 pub(super) fn end(cluster: &mut Cluster, fault: &Fault) {
     match *fault {
         Fault::RemoteCrash => cluster.remotes.power_on(REMOTE),
-        Fault::Setting(setting) => setting.set(cluster, false),
+        Fault::Setting(setting) => {
+            // The manual advises a refresh before the end of maintenance.
+            let is_maintenance = matches!(
+                setting,
+                Setting::Maintenance | Setting::NodeMaintenance(_) | Setting::Unmanaged
+            );
+            if is_maintenance && cluster.random.random() {
+                commands::refresh(cluster);
+            }
+            setting.set(cluster, false);
+        }
         _ => {}
     }
 }

@@ -6,7 +6,6 @@ use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;
 use super::facts::{Claim, Facts, Nodes, claim, names, reaches_witness, ring_of};
 use super::faults::Fault;
-use super::machine::Power;
 use super::mix::NoQuorum;
 use crate::rule::Rule;
 
@@ -123,10 +122,8 @@ impl FencingRules {
     }
 
     fn check_result(&mut self, cluster: &mut Cluster, at: usize, target: usize) {
-        let was_reset = match cluster.machines[target].power {
-            Power::On { since } => since >= self.idle_at[at],
-            Power::Off { .. } => true,
-        };
+        // A node can run nothing from its reset to the start of Pacemaker.
+        let was_reset = cluster.machines[target].pacemaker_at >= self.idle_at[at];
         let running = cluster.hosts[target].running.resources();
         if !was_reset && !running.is_empty() {
             let what = format!(

@@ -27,6 +27,8 @@ use crate::stack::document::{CLONED, FAR};
 const SHORT_RESTART: Duration = millis(1100);
 /// An action's timeout, and `failure-timeout`.
 const FAILURE_TIME: Duration = seconds(55);
+/// A DC that has gained quorum waits 5 s before it schedules.
+const IDLE_TIME: Duration = seconds(6);
 /// Limits on the scheduler's runs and on the starts within [`RATE_WINDOW`].
 const RUNS_MAX: usize = 60;
 const STARTS_MAX: usize = 30;
@@ -240,7 +242,7 @@ impl Judge {
             self.idle = ring.map(|it| (it.clone(), now));
         }
         let is_late = now.since(self.disturbed) > membership_time(cluster);
-        let Some((ring, _)) = self.idle.take_if(|it| is_late && now.since(it.1) >= seconds(3))
+        let Some((ring, _)) = self.idle.take_if(|it| is_late && now.since(it.1) >= IDLE_TIME)
         else {
             return;
         };

@@ -10,9 +10,7 @@ use super::voter::Voter;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Power {
-    On {
-        since: Time,
-    },
+    On,
     /// It boots at this time, unless a fault keeps it off.
     Off {
         until: Time,
@@ -68,7 +66,7 @@ impl Machine {
     }
 
     pub fn is_on(&self) -> bool {
-        matches!(self.power, Power::On { .. })
+        matches!(self.power, Power::On)
     }
 
     pub fn is_awake(&self) -> bool {

@@ -39,8 +39,6 @@ struct Run {
     judge: Judge,
     planned: Vec<Planned>,
     active: Vec<Planned>,
-    /// The ends of the active faults that may do harm.
-    harmful_ends: Vec<Time>,
     next_round: Time,
 }
 
@@ -56,7 +54,6 @@ pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
         judge: Judge::new(mix.nodes),
         planned: Vec::new(),
         active: Vec::new(),
-        harmful_ends: Vec::new(),
         next_round: Time::ZERO,
     };
     if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
@@ -85,31 +82,58 @@ impl Run {
         for _ in 0..faults {
             let family = pick(&mut self.cluster.random, families);
             self.planned.extend(faults::draw(&mut self.cluster, family));
-            let most = pick(&mut self.cluster.random, &[300, 3000, 15_000, 30_000]);
-            let pause = millis(self.cluster.random.random_range(20..most));
-            self.run_for(pause);
-            if self.cluster.random.random_bool(0.4) {
-                self.await_calm();
-            }
-            if self.cluster.random.random_bool(0.4) {
-                let now = self.cluster.now();
-                self.planned.push(Planned { fault: Fault::Change, from: now, until: now });
-                self.run_for(pause.min(seconds(2)));
+            self.pause();
+            match self.cluster.random.random_range(0..8) {
+                0 => self.end_all_faults(),
+                1 | 2 => self.end_one_fault(),
+                _ => {}
             }
         }
+        self.end_all_faults();
         let last = self.planned.iter().chain(&self.active).map(|it| it.until).max();
         self.run_for(last.unwrap_or_default().since(self.cluster.now()) + ROUND);
         self.recover();
+    }
+
+    /// Lets some time pass, in which the administrator may change the configuration.
+    fn pause(&mut self) {
+        let most = pick(&mut self.cluster.random, &[300, 3000, 15_000, 30_000]);
+        let pause = millis(self.cluster.random.random_range(20..most));
+        self.run_for(pause);
+        if self.cluster.random.random_bool(0.4) {
+            self.await_calm();
+        }
+        if self.cluster.random.random_bool(0.3) {
+            self.planned.push(Planned::new(Fault::Change, self.cluster.now(), Duration::ZERO));
+            self.run_for(pause.min(seconds(2)));
+        }
+    }
+
+    fn end_one_fault(&mut self) {
+        let open: Vec<usize> =
+            (0..self.active.len()).filter(|it| self.active[*it].is_open_ended()).collect();
+        if !open.is_empty() {
+            self.active[pick(&mut self.cluster.random, &open)].until = self.cluster.now();
+            self.pause();
+        }
+    }
+
+    fn end_all_faults(&mut self) {
+        (0..self.active.len()).for_each(|_| self.end_one_fault());
     }
 
     fn has_failed(&self) -> bool {
         self.cluster.found.violation.is_some()
     }
 
-    /// Gives up once the judge has had the time to find that a service stays down.
+    /// The faults last meanwhile. Gives up once the judge has had the time to find that a service stays down.
     fn await_calm(&mut self) {
         let end = self.cluster.now() + recovery_time(&self.cluster) + seconds(5);
         while !self.judge.is_calm() && self.cluster.now() < end && !self.has_failed() {
+            self.active
+                .iter_mut()
+                .filter(|it| it.is_open_ended())
+                .for_each(|it| it.until = it.until + ROUND);
             self.run_for(ROUND);
         }
     }
@@ -172,14 +196,13 @@ impl Run {
     fn change_faults(&mut self) -> bool {
         let (now, cluster) = (self.cluster.now(), &mut self.cluster);
         let mut has_changed = false;
-        for planned in self.planned.extract_if(.., |it| it.from <= now) {
+        for mut planned in self.planned.extract_if(.., |it| it.from <= now) {
             cluster.log(format_args!(
                 "FAULT {:?} for {:?}",
                 planned.fault,
                 planned.until.since(now)
             ));
-            self.harmful_ends
-                .extend(self.judge.on_fault(cluster, &planned).then_some(planned.until));
+            planned.may_harm = self.judge.on_fault(cluster, &planned);
             faults::begin(cluster, &planned);
             self.active.push(planned);
             has_changed = true;
@@ -188,10 +211,12 @@ impl Run {
             if planned.until > planned.from {
                 cluster.log(format_args!("END of {:?}", planned.fault));
             }
+            if planned.may_harm {
+                self.judge.disturb(now);
+            }
             faults::end(cluster, &planned.fault);
             has_changed = true;
         }
-        self.harmful_ends.extract_if(.., |at| *at <= now).for_each(|_| self.judge.disturb(now));
         if has_changed {
             faults::apply(cluster, &self.active);
         }

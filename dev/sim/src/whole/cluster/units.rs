@@ -48,7 +48,7 @@ impl Cluster {
             _ if machine.condition.is_unplugged || machine.condition.is_paused => return,
             Power::Off { until } if until > now => return,
             Power::Off { .. } => self.boot(at),
-            Power::On { .. } => {}
+            Power::On => {}
         }
         if self.machines[at].engine_at <= now {
             self.world.start(at);
@@ -67,8 +67,7 @@ impl Cluster {
             true => seconds(timeouts::rejoin_s(self.timeouts.watchdog_s)),
             false => millis(self.random.random_range(0..1500)),
         };
-        (self.machines[at].power, self.machines[at].pacemaker_at) =
-            (Power::On { since: now }, now + delay);
+        (self.machines[at].power, self.machines[at].pacemaker_at) = (Power::On, now + delay);
         self.events.push((at, Event::Booted));
     }
 
