@@ -5,6 +5,10 @@ use crate::whatif::{Events, apply};
 
 const SERVICE: &str = "<primitive id='it' class='ocf' provider='x' type='y'/>";
 
+fn input() -> Input {
+    Input { now: 1000, ..Input::default() }
+}
+
 fn set(tag: &str, id: &str, pairs: &str) -> String {
     let pairs = pairs.split(' ').filter_map(|it| it.split_once('='));
     let pair = |(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>");
@@ -33,25 +37,25 @@ fn configuration(options: &str, attributes: [&str; 3], resources: &str) -> Arc<E
 }
 
 fn settled(cib: &Arc<Element>) -> Arc<Element> {
-    settle(cib, SettleOptions::default()).cib
+    settle(cib, SettleOptions { input: input(), ..SettleOptions::default() }).cib
 }
 
 fn after(cib: &Arc<Element>, events: &Events) -> Arc<Element> {
     let mut changed = cib.clone();
-    apply(&mut changed, events, &status(cib, Input::default()), 0).unwrap();
+    apply(&mut changed, events, &status(cib, input()), input().now).unwrap();
     changed
 }
 
 fn outcome(cib: &Arc<Element>) -> Outcome {
-    let mut input = cib.clone();
-    let outcome = drain(&mut input, "3", Input::default());
-    assert!(matches!(outcome, Outcome::Empty | Outcome::Moving) || input == *cib);
+    let mut planned = cib.clone();
+    let outcome = drain(&mut planned, "3", input());
+    assert!(matches!(outcome, Outcome::Empty | Outcome::Moving) || planned == *cib);
     outcome
 }
 
 fn drained(cib: &Arc<Element>) -> Arc<Element> {
     let mut cib = settled(cib);
-    assert_eq!(drain(&mut cib, "3", Input::default()), Outcome::Moving);
+    assert_eq!(drain(&mut cib, "3", input()), Outcome::Moving);
     settled(&cib)
 }
 
@@ -62,7 +66,8 @@ fn clone(meta: &str) -> String {
 
 #[test]
 fn what_can_run_elsewhere_moves_in_spite_of_a_shutdown_lock() {
-    let remote = "<primitive id='it' class='ocf' provider='pacemaker' type='remote'/>";
+    let remote = "<primitive id='it' class='ocf' provider='pacemaker' type='remote'/>\
+                  <primitive id='other' class='ocf' provider='x' type='y'/>";
     let device = "<primitive id='it' class='stonith' type='fence_x'/>";
     for resource in [SERVICE, remote, device, &clone(""), &clone("promotable=true")] {
         let cib = configuration("shutdown-lock=true", ["master-db=1", "", "master-db=9"], resource);
