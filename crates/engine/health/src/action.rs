@@ -244,7 +244,7 @@ impl Action {
         self.answer = drain.map(|drain| (drain, now)).or(earlier);
     }
 
-    /// Renews this member's vote. It stands while a new ring settles.
+    /// Renews this member's vote. It is kept while a new ring settles.
     fn accuse(&mut self, facts: &Facts<'_>) {
         if facts.is_settled {
             let mut guilty = facts.guilty().map(|it| it.place.node);

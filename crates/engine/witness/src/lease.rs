@@ -41,7 +41,7 @@ impl Lease {
     /// Whether the partition may have the vote next.
     pub(crate) fn admits(&self, algorithm: Algorithm, partition: &Partition<'_>) -> bool {
         // A paused node reports a ring that has ended long ago. The numbers are not needed if all
-        // holders report, so a cluster whose numbers have started anew recovers.
+        // holders report, so a cluster whose numbers have started again recovers.
         let is_later = partition.ring.seq > self.ring.seq
             || self.members.iter().all(|node| partition.client(*node).is_some());
         let has_heir = self.is_within(partition)

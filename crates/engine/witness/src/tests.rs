@@ -204,7 +204,7 @@ impl Cluster {
     }
 }
 
-const NOBODY: [u32; 0] = [];
+const NO_NODE: [u32; 0] = [];
 
 #[test]
 fn an_outdated_node_gets_no_vote_alone() {
@@ -213,7 +213,7 @@ fn an_outdated_node_gets_no_vote_alone() {
         (1..=2).for_each(|id| it.power_off(id));
         it.start_witness();
         it.rings(&[&[1]]);
-        assert_eq!(it.run(60), NOBODY);
+        assert_eq!(it.run(60), NO_NODE);
         assert_eq!(
             it.node(1).trouble.as_deref(),
             has_leases.then(|| Denial::Outdated.explanation())
@@ -236,7 +236,7 @@ fn the_survivor_keeps_the_vote_while_either_end_restarts() {
     assert_eq!(it.run(60), [2]);
     assert!(!it.node(2).has_lost && it.node(2).trouble.is_some());
     it.rings(&[&[2]]);
-    assert_eq!(it.run(0), NOBODY, "the lease ends with its ring");
+    assert_eq!(it.run(0), NO_NODE, "the lease ends with its ring");
 }
 
 #[test]
@@ -258,7 +258,7 @@ fn the_first_node_to_reconnect_does_not_win_against_a_majority() {
     it.rings(&[&[2], &[1, 3]]);
     (it.node(1).is_cut, it.node(3).is_cut) = (true, true);
     it.start_witness();
-    assert_eq!(it.run(2), NOBODY);
+    assert_eq!(it.run(2), NO_NODE);
     (it.node(1).is_cut, it.node(3).is_cut) = (false, false);
     assert_eq!(it.run(1), [1, 3]);
 }
@@ -321,7 +321,7 @@ fn no_vote_is_granted_before_it_is_stored() {
     let mut it = Cluster::new(Ffsplit, 2);
     it.is_disk_full = true;
     it.rings(&[&[1], &[2]]);
-    assert_eq!(it.run(5), NOBODY);
+    assert_eq!(it.run(5), NO_NODE);
     it.is_disk_full = false;
     assert_eq!(it.run(2), [2]);
 }
@@ -345,7 +345,7 @@ fn an_administrator_overrules_only_a_holder_that_is_gone() {
     assert_eq!(it.run(1), [2]);
     it.power_off(2);
     it.input(1, client::Input::Force(vec![1, 2]));
-    assert_eq!(it.run(10), NOBODY);
+    assert_eq!(it.run(10), NO_NODE);
     it.input(1, client::Input::Force(vec![1]));
     assert_eq!(it.run(0), [1]);
     it.rings(&[&[2]]);
@@ -375,7 +375,7 @@ fn a_forced_vote_ends_when_a_node_leaves() {
     it.rings(&[&[1, 2]]);
     assert_eq!(it.run(5), [1]);
     it.rings(&[&[1], &[2]]);
-    assert_eq!(it.run(5), NOBODY);
+    assert_eq!(it.run(5), NO_NODE);
 }
 
 #[test]
@@ -385,7 +385,7 @@ fn without_leases_only_a_watchdog_bars_a_node_and_a_restart_keeps_the_bar() {
             Cluster::with(Ffsplit, 2, |it| (it.has_leases, it.settings.settled) = (false, settled))
                 .split();
         it.stop_witness();
-        assert_eq!(it.run(0), NOBODY);
+        assert_eq!(it.run(0), NO_NODE);
         it.start_witness();
         assert_eq!(it.run(2) == [2], settled.is_zero());
         it.restart_client(2);

@@ -130,7 +130,7 @@ pub(super) fn terminal(cluster: &mut Cluster) -> Option<usize> {
 
 /// `crm resource refresh`, which also erases the history of absent nodes.
 pub(super) fn refresh(cluster: &mut Cluster) {
-    // An administrator who has stopped Pacemaker beside a running service knows not to do that.
+    // The manual forbids that while a service runs on a node whose Pacemaker was stopped.
     if cluster
         .all()
         .any(|at| cluster.machines[at].condition.is_stopped && cluster.runs(at, SERVICE))

@@ -164,7 +164,7 @@ impl Judge {
                     );
                 }
                 Event::Acknowledged(client) => self.changes.on_acknowledged(cluster, at, client),
-                // A node that starts outside the calm ring is no cause for that ring to act.
+                // The start of a node outside the calm ring justifies no action in that ring.
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
                 }

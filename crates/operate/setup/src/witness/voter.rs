@@ -169,7 +169,7 @@ fn patiently(call: impl FnMut() -> Result<(), CsError>) -> Result<(), CsError> {
 /// The result of another thread.
 fn spawn<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Receiver<T> {
     let (sender, result) = channel();
-    // Nobody receives a result that comes too late.
+    // A result that comes too late is dropped.
     std::thread::spawn(move || drop(sender.send(work())));
     result
 }

@@ -24,7 +24,7 @@ impl SickNode {
         has_changed
     }
 
-    /// A refusal stands until the next ring, so that services do not move back and forth. Returns
+    /// A refusal lasts until the next ring, so that services do not move back and forth. Returns
     /// whether the scheduler has to run.
     pub fn on_new_ring(&mut self) -> bool {
         self.drain.take_if(|it| *it == Drain::Needed).is_some()

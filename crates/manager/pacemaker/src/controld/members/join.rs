@@ -322,7 +322,7 @@ impl JoinHandler<'_> {
             self.cx.stall(Action::DcJoinFinalize);
             return;
         }
-        // Only an acknowledgement tells a node that its CIB is current. Those that have joined
+        // Only an acknowledgement shows a node that its CIB is current. Those that have joined
         // before that was known need another.
         if self.nodes.count(Phase::Confirmed) > 0
             && self.cx.quorum.is_quorate
