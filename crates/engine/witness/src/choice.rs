@@ -1,82 +1,23 @@
 //! Chooses the partition that gets the vote. Source: `spec/witness.md` §4, §5, §8.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::lease::Lease;
-use crate::wire::{Algorithm, Denial, Heuristics, Revision, Ring, TieBreaker};
+use crate::partition::{Partition, Report};
+use crate::wire::{Algorithm, Denial, Heuristics, TieBreaker};
 
-pub(crate) type Nodes = BTreeSet<u32>;
-
-/// What a client has reported.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Report {
-    pub node: u32,
-    pub configured: Nodes,
-    pub ring: Ring,
-    /// Empty before the first membership.
-    pub members: Nodes,
-    pub heuristics: Option<Heuristics>,
-    pub keeps_active: bool,
-    /// Whether its last vote was an ACK.
-    pub had_vote: bool,
-    pub is_forced: bool,
-    pub revision: Option<Revision>,
-}
-
-/// The clients that report one ring.
-#[derive(Debug)]
-pub(crate) struct Partition<'a> {
-    pub ring: Ring,
-    pub members: &'a Nodes,
-    pub configured: &'a Nodes,
-    pub clients: Vec<&'a Report>,
-}
-
-impl<'a> Partition<'a> {
-    pub fn all(reports: &'a [Report]) -> Vec<Partition<'a>> {
-        let mut all = BTreeMap::new();
-        for report @ Report { ring, members, configured, .. } in reports {
-            let new = Partition { ring: *ring, members, configured, clients: Vec::new() };
-            all.entry((ring, members)).or_insert(new).clients.push(report);
-        }
-        all.into_values().collect()
-    }
-
-    pub fn client(&self, node: u32) -> Option<&Report> {
-        self.clients.iter().copied().find(|it| it.node == node)
-    }
-
-    pub fn size(&self) -> usize {
-        self.members.intersection(self.configured).count()
-    }
-
-    pub fn is_majority(&self) -> bool {
-        self.size() * 2 > self.configured.len()
-    }
-
-    /// Whether every configured node reports this ring.
-    pub fn is_whole(&self) -> bool {
-        self.configured.iter().all(|node| self.client(*node).is_some())
-    }
-
-    pub fn had_vote(&self) -> bool {
-        self.clients.iter().any(|it| it.had_vote)
-    }
-
-    pub fn is_forced(&self) -> bool {
-        self.clients.iter().any(|it| it.is_forced)
-    }
-
-    /// Why it cannot have the vote even without a rival.
-    pub fn obstacle(&self, algorithm: Algorithm, lease: Option<&Lease>) -> Option<Denial> {
-        let is_small = algorithm == Algorithm::Ffsplit && self.size() * 2 < self.configured.len();
-        if self.is_forced() {
-            None
-        } else if is_small && !lease.is_some_and(|it| it.is_within(self)) {
-            Some(Denial::TooSmall)
-        } else {
-            lease.is_some_and(|it| !it.admits(algorithm, self)).then_some(Denial::Outdated)
-        }
+/// Why a partition cannot have the vote even without a rival.
+pub(crate) fn obstacle(
+    algorithm: Algorithm,
+    lease: Option<&Lease>,
+    partition: &Partition<'_>,
+) -> Option<Denial> {
+    let is_small =
+        algorithm == Algorithm::Ffsplit && partition.size() * 2 < partition.configured.len();
+    if partition.is_forced() {
+        None
+    } else if is_small && !lease.is_some_and(|it| it.is_within(partition)) {
+        Some(Denial::TooSmall)
+    } else {
+        lease.is_some_and(|it| !it.admits(algorithm, partition)).then_some(Denial::Outdated)
     }
 }
 
@@ -128,12 +69,13 @@ pub(crate) fn choose<'a>(
             std::cmp::Reverse(distance),
         )
     };
-    all.iter().filter(|it| it.obstacle(algorithm, lease).is_none()).max_by_key(rank)
+    all.iter().filter(|it| obstacle(algorithm, lease, it).is_none()).max_by_key(rank)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::Ring;
 
     /// Each partition lists its members. `change` edits the reports; one without members is
     /// not connected.

@@ -53,7 +53,7 @@ pub enum Input {
     Connected,
     /// The connection has failed or ended, for this reason.
     Closed(String),
-    Message(Result<Message, Fault>),
+    Message(Result<Box<Message>, Fault>),
     /// The configured nodes, and `config_version`.
     Configuration(Vec<u32>, Option<u64>),
     Membership(Ring, Vec<u32>),

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::choice::{Partition, Report};
+use crate::partition::{Partition, Report};
 use crate::wire::{Algorithm, Revision, Ring};
 
 /// The default is the lease of a cluster that has just enrolled.

@@ -10,6 +10,7 @@ mod choice;
 pub mod client;
 pub mod conf;
 pub mod lease;
+mod partition;
 pub mod server;
 #[cfg(test)]
 mod tests;

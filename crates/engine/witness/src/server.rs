@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use base::Time;
 
-use crate::choice::{self, Report};
 use crate::lease::Lease;
+use crate::partition::{Nodes, Report};
 use crate::wire::{
     self, Algorithm, Denial, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
 };
@@ -356,7 +356,7 @@ impl Server {
                 return Ok(None);
             }
             Kind::List => {
-                let nodes: choice::Nodes = request.nodes.iter().map(|node| node.id).collect();
+                let nodes: Nodes = request.nodes.iter().map(|node| node.id).collect();
                 let has_sender = nodes.contains(&report.node);
                 match request.list.ok_or(Fault::MissingOption)? {
                     ListKind::Quorum => (Kind::ListReply, Vote::NoChange),

@@ -151,9 +151,10 @@ impl Cluster {
 
     fn step_witness(&mut self) -> Option<()> {
         match self.server.as_mut()?.poll_output()? {
-            server::Output::Send(id, it) => {
-                self.input(id as u32, client::Input::Message(Message::take(&mut it.encode())?))
-            }
+            server::Output::Send(id, it) => self.input(
+                id as u32,
+                client::Input::Message(Message::take(&mut it.encode())?.map(Box::new)),
+            ),
             server::Output::Store(cluster, lease) => {
                 if !self.is_disk_full {
                     self.disk = Some(lease);

@@ -154,9 +154,9 @@ impl Voter {
                     self.core.handle_input(now, Input::Connected);
                 }
                 (Segment::Data(mut bytes), true) => {
-                    Message::take(&mut bytes)
-                        .into_iter()
-                        .for_each(|it| self.core.handle_input(now, Input::Message(it)));
+                    Message::take(&mut bytes).into_iter().for_each(|it| {
+                        self.core.handle_input(now, Input::Message(it.map(Box::new)))
+                    });
                 }
                 (Segment::Close, true) => {
                     self.core.handle_input(now, Input::Closed("closed".into()))

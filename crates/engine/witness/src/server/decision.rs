@@ -8,8 +8,9 @@ use std::time::Duration;
 use base::Time;
 
 use super::{Id, Output, Session};
-use crate::choice::{self, Partition};
+use crate::choice;
 use crate::lease::Lease;
+use crate::partition::Partition;
 use crate::wire::{Denial, Kind, Message, Vote};
 
 const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -55,7 +56,7 @@ impl Record {
             return;
         }
         for loser in partitions.iter().filter(|it| winner.is_none_or(|w| !std::ptr::eq(w, *it))) {
-            let obstacle = loser.obstacle(algorithm, lease).filter(|_| winner.is_none());
+            let obstacle = choice::obstacle(algorithm, lease, loser).filter(|_| winner.is_none());
             send_vote(loser, Err(obstacle.unwrap_or(Denial::OtherPartition)), sessions, out);
         }
         let is_withdrawn = sessions.iter().all(|(_, it)| it.unconfirmed.is_none());

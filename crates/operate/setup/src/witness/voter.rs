@@ -262,7 +262,7 @@ impl Session {
             self.handle(Input::Closed(error.to_string()))?;
         }
         while let Some(message) = self.stream.as_mut().and_then(Stream::next_message) {
-            self.handle(Input::Message(message))?;
+            self.handle(Input::Message(message.map(Box::new)))?;
         }
         self.client.handle_timeout(now());
         self.perform()?;
