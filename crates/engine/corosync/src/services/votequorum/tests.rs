@@ -251,8 +251,7 @@ fn a_quorum_device_brings_a_vote() {
     let lost = info_flag::QDEVICE_REGISTERED | QUORATE;
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
     // The node's own message from the time with the vote arrives late.
-    let had =
-        wire::flag::QDEVICE_REGISTERED | wire::flag::QDEVICE_ALIVE | wire::flag::QDEVICE_CAST_VOTE;
+    let had = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE | flag::QDEVICE_CAST_VOTE;
     let (now, payload, group) =
         (cluster.now, &wire::nodeinfo(1, 1, 3, had), crate::engine::GROUP_SERVICES);
     cluster

@@ -212,7 +212,7 @@ impl Net {
         let others: BTreeMap<String, u32> = self
             .ids
             .iter()
-            .filter(|(_, id)| **id != apart)
+            .filter(|(name, id)| **id != apart && self.nodes.contains_key(*name))
             .map(|(n, id)| (n.clone(), *id))
             .collect();
         for name in others.keys() {
