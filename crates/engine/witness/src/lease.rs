@@ -44,9 +44,17 @@ impl Lease {
         // holders report, so a cluster whose numbers have started again recovers.
         let is_later = partition.ring.seq > self.ring.seq
             || self.members.iter().all(|node| partition.client(*node).is_some());
+        // A change at the moment of a split may have reached only a minority. Without a witness, the
+        // majority would go on, too.
+        let is_heir = |it: &&Report| {
+            self.is_current(it)
+                || partition.is_majority()
+                    && self.members.contains(&it.node)
+                    && !self.newcomers.contains(&it.node)
+        };
         let has_heir = self.is_within(partition)
             || !algorithm.needs_vote(partition.size(), partition.configured.len())
-            || partition.clients.iter().any(|it| self.is_current(it));
+            || partition.clients.iter().any(is_heir);
         self.is_held_by(partition) || partition.is_whole() || (is_later && has_heir)
     }
 

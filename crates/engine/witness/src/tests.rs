@@ -265,6 +265,15 @@ fn the_first_node_to_reconnect_does_not_win_against_a_majority() {
 }
 
 #[test]
+fn a_change_at_the_moment_of_a_split_does_not_let_one_node_win_against_two() {
+    let mut it = Cluster::new(Lms, 3);
+    it.set_cib(2, 7, 4);
+    it.run(0);
+    it.rings(&[&[2], &[1, 3]]);
+    assert_eq!(it.run(1), [1, 3]);
+}
+
+#[test]
 fn a_node_that_has_booted_does_not_win_by_its_services() {
     let mut it = Cluster::with(Ffsplit, 2, |it| it.settings.tie_breaker = TieBreaker::Highest);
     it.power_off(2);
