@@ -10,6 +10,7 @@ mod drain;
 mod judge;
 mod monitor;
 mod report;
+mod stalls;
 mod verdict;
 
 pub use drain::{ANSWER_KEY, Answer, Drain, SUSPECT_KEY};

@@ -1,6 +1,6 @@
 //! Connects the rules to one node's ring and links.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::{NodeId, Time};
@@ -12,6 +12,7 @@ use crate::action::{Action, Facts};
 use crate::drain::Answer;
 use crate::judge::{self, Finding, Reports};
 use crate::report::{Path, Report};
+use crate::stalls::Stalls;
 use crate::verdict::{Place, State, Symptom, Verdict};
 
 /// The Totem group of the reports.
@@ -34,7 +35,8 @@ const PAUSE_MIN: Duration = Duration::from_millis(450);
 /// A link counts as doubtful for this long after a fault, and as silent after this time.
 const DOUBT_TIME: Duration = Duration::from_secs(10);
 const SILENCE_MIN: Duration = Duration::from_millis(500);
-const STALL_MEMORY: Duration = Duration::from_secs(60);
+/// A fault may have caused a lost token if it is at most this old.
+const CAUSE_TIME: Duration = Duration::from_secs(2);
 /// See [`Srp::set_receive_grace`]. Upstream's nodes measure the MTU every 30 s, for up to as long.
 const RECEIVE_GRACE: Duration = Duration::from_secs(90);
 
@@ -64,9 +66,7 @@ pub struct Monitor {
     sent: Option<(Time, Report)>,
     /// From when on `reports` is complete.
     settled_at: Option<Time>,
-    /// The lost tokens, each with the members that it removed.
-    stalls: VecDeque<(Time, Vec<u32>)>,
-    is_stalled: bool,
+    stalls: Stalls,
     /// Since when each finding has lasted.
     unconfirmed: BTreeMap<(Place, &'static str), Time>,
     verdicts: Vec<Verdict>,
@@ -118,14 +118,12 @@ impl Monitor {
                     links.suspect_mtu(now);
                 }
             }
-            (totem::Output::Stalled, _) => self.is_stalled = true,
+            (totem::Output::Stalled, _) => self.stalls.begin(),
             (totem::Output::Config(change), _) if change.kind == ConfigKind::Regular => {
                 let members: Vec<u32> = change.members.iter().map(|node| node.0).collect();
                 let mut left = std::mem::replace(&mut self.members, members);
                 left.retain(|node| !self.members.contains(node));
-                if std::mem::take(&mut self.is_stalled) {
-                    self.stalls.push_back((now, left));
-                }
+                self.stalls.end(now, left);
                 (self.reports, self.sent, self.settled_at) = (Reports::new(), None, None);
                 self.busy_until = now + REPORT_INTERVAL;
                 self.next_check = self.next_check.min(now + BUSY_INTERVAL);
@@ -164,8 +162,9 @@ impl Monitor {
             self.pauses.push_back(now);
         }
         self.pauses.retain(|at| now.since(*at) < WINDOW);
-        self.stalls.retain(|(at, _)| now.since(*at) < STALL_MEMORY);
         let paths = Paths::read(now, links, pause_min);
+        let has_paused = self.pauses.back().is_some_and(|at| now.since(*at) < CAUSE_TIME);
+        self.stalls.update(now, || paths.causes(now, me, &self.members, has_paused));
         if self.reports.contains_key(&me) {
             self.settled_at.get_or_insert(now + SETTLE_TIME);
         }
@@ -174,7 +173,9 @@ impl Monitor {
         if is_settled {
             self.judge(now, me, &paths, links.is_some());
         }
-        self.count_stalls();
+        for verdict in &mut self.verdicts {
+            verdict.stalls = self.stalls.count(verdict.place.node);
+        }
         let facts = Facts {
             me,
             members: &self.members,
@@ -290,15 +291,6 @@ impl Monitor {
         self.verdicts.sort_by_key(|it| it.place);
     }
 
-    /// A stall that removed another node is not the culprit's.
-    fn count_stalls(&mut self) {
-        for verdict in &mut self.verdicts {
-            let own =
-                |(_, left): &&(Time, Vec<u32>)| left.iter().all(|it| *it == verdict.place.node);
-            verdict.stalls = self.stalls.iter().filter(own).count() as u32;
-        }
-    }
-
     fn set_states(&mut self, me: u32) {
         for verdict in &mut self.verdicts {
             let node = verdict.place.node;
@@ -356,13 +348,32 @@ impl Paths {
         self.of(node).map(|it| it.silent_for).min().unwrap_or_default()
     }
 
-    /// Whether no link to the node works without fault.
     fn is_doubted(&self, now: Time, node: u32) -> bool {
+        self.was_faulty(now, node, DOUBT_TIME)
+    }
+
+    /// Whether no link to the node has worked without fault for this time.
+    fn was_faulty(&self, now: Time, node: u32, time: Duration) -> bool {
         let is_faulty = |it: &Evidence| {
-            it.silent_for >= SILENCE_MIN
-                || it.faulty_at.is_some_and(|at| now.since(at) < DOUBT_TIME)
+            it.silent_for >= SILENCE_MIN || it.faulty_at.is_some_and(|at| now.since(at) < time)
         };
         self.unreachable.contains(&node)
             || (self.links.contains_key(&node) && self.of(node).all(is_faulty))
+    }
+
+    /// The nodes that could make the ring lose its token now. Without pings, any member could.
+    fn causes(&self, now: Time, me: u32, members: &[u32], has_paused: bool) -> BTreeSet<u32> {
+        if self.links.is_empty() {
+            return members.iter().copied().collect();
+        }
+        let is_bad = |node: &u32| {
+            self.was_faulty(now, *node, CAUSE_TIME)
+                || self.of(*node).any(|it| it.mtu_limit.is_some())
+        };
+        let mut bad: BTreeSet<u32> = self.links.keys().copied().filter(is_bad).collect();
+        if has_paused || bad.len() * 2 > self.links.len() {
+            bad.insert(me);
+        }
+        bad
     }
 }
