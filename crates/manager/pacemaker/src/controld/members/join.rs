@@ -338,6 +338,7 @@ impl JoinHandler<'_> {
             self.cx.out.cib(CibCall::JoinCompare { join_id: self.join.id }, CibRequest::whole());
             return;
         }
+        self.join.candidates.retain(|node| self.cx.group.peers().is_active(node));
         let own = self.cx.own_name().to_owned();
         let winner = self.join.candidates.winner(&own, &self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));

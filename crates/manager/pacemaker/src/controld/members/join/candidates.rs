@@ -137,6 +137,11 @@ impl CibCandidates {
         });
     }
 
+    /// Forgets the nodes that have left. They cannot send their CIB, and the join would wait for it.
+    pub(super) fn retain(&mut self, is_active: impl Fn(&str) -> bool) {
+        self.all.retain(|candidate| is_active(&candidate.node));
+    }
+
     /// Picks the CIB to distribute. `own` is the DC, which wins ties. Its request may be much older
     /// than the others, so its rank is capped by its current quorum history.
     pub(super) fn winner(&self, own: &str, quorum_history: &QuorumHistory) -> Option<Winner> {
@@ -387,5 +392,15 @@ mod tests {
                 "{ring} {quorate_epoch} {epoch}"
             );
         }
+    }
+
+    #[test]
+    fn a_node_that_has_left_does_not_win() {
+        let mut all = CibCandidates::default();
+        for (node, epoch) in [("n1", "9"), ("n2", "5")] {
+            all.add(node, &Element::new("join_request"), &Element::new("cib").with("epoch", epoch));
+        }
+        all.retain(|node| node == "n2");
+        assert_eq!(all.winner("n2", &QuorumHistory::default()).unwrap().node, "n2");
     }
 }
