@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 
-use crate::cluster::peers::{PeerCache, State as PeerState};
+use crate::cluster::peers::{Peer, PeerCache, State as PeerState};
 use state::{FencingEffect, FencingResult, LATE_RESULT_WINDOW, NodeState};
 use timestamps::MembershipTimes;
 
@@ -75,6 +75,8 @@ struct Node {
     state: NodeState,
     phase: Phase,
     expected: Option<Expected>,
+    /// It left the ring before this controller was DC.
+    left_unwatched: bool,
     /// Its CIB could not be fetched, so its join requests are rejected until it leaves.
     sync_failed: bool,
     /// When the latest fencing result arrived.
@@ -172,11 +174,22 @@ impl Nodes {
 
     // --- joins --------------------------------------------------------------------------------
 
-    /// The DC starts a new round. Lost nodes without an expected state become expected down.
+    /// Whether a node has left, and this controller has never seen the resource manager there. It may
+    /// run resources, so the CIB's record must stay, or `startup-fencing` must apply.
+    fn is_unknown(&self, peer: &Peer) -> bool {
+        let node = self.nodes.get(&peer.id);
+        peer.state == Some(PeerState::Lost)
+            && node.is_some_and(|it| it.left_unwatched && it.expected.is_none())
+    }
+
+    /// The DC starts a new round. Nodes that it has seen leave without a controller become expected
+    /// down.
     pub fn round_started(&mut self, peers: &PeerCache) {
         self.nodes.values_mut().for_each(|node| node.phase = Phase::None);
         for peer in peers.iter().filter(|peer| peer.state == Some(PeerState::Lost)) {
-            self.node(peer.id).expected.get_or_insert(Expected::Down);
+            if !self.is_unknown(peer) {
+                self.node(peer.id).expected.get_or_insert(Expected::Down);
+            }
         }
     }
 

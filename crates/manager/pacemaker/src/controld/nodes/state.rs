@@ -107,6 +107,8 @@ impl NodeState {
             NodeState::Member { lost: Some(lost) } if now.since(lost) < LATE_RESULT_WINDOW => {
                 (NodeState::Member { lost: None }, FencingEffect::AlreadyRejoined)
             }
+            // Its controller has started during the fencing, so no loss needs to follow.
+            NodeState::Member { .. } if result.is_old => (self, FencingEffect::AlreadyRejoined),
             NodeState::Member { .. } | NodeState::BeingFenced => {
                 (NodeState::BeingFenced, FencingEffect::Down)
             }

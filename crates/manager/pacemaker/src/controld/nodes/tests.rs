@@ -91,6 +91,14 @@ fn a_reboot_unnoticed_by_the_ring_does_not_cover_a_later_loss() {
 }
 
 #[test]
+fn a_node_whose_controller_has_started_during_its_fencing_is_not_down() {
+    let mut nodes = Nodes::default();
+    nodes.rejoined(at(10), N);
+    assert_eq!(nodes.fenced(at(20), N, Some(true)), FencingEffect::AlreadyRejoined);
+    assert!(!lose(&mut nodes, 21));
+}
+
+#[test]
 fn phases_advance_one_by_one() {
     let mut nodes = Nodes::default();
     nodes.join_step(N, JoinStep::Accepted);
