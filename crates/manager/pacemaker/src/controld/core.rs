@@ -307,7 +307,8 @@ impl Controller {
         }
         if self.heartbeats.is_due(now) && !self.flags.left_group {
             let noop = self.cx().request("noop", None, "crmd", "crmd", None);
-            self.cx().send_peer(None, &noop.with(heartbeat::ATTRIBUTE, "1"));
+            let heartbeat = self.heartbeats.mark(noop);
+            self.cx().send_peer(None, &heartbeat);
         }
         self.engine().on_planning_timeout();
         if due(&mut self.timers.shutdown, now) {
@@ -536,6 +537,16 @@ impl Controller {
         self.timers.shutdown = Some(self.now.mono + self.options.shutdown_escalation);
     }
 
+    fn on_own_message(&mut self, message: &Element) {
+        if message.get("crm_task") == Some("vote") {
+            let peers = self.group.peers().iter().filter(|peer| peer.is_active());
+            self.heartbeats.on_vote(peers.map(|it| it.id).filter(|id| *id != self.group.own_id()));
+        }
+        if self.quorum.barrier.take_if(|it| message.get("reference") == Some(it)).is_some() {
+            self.engine().on_restarts_ended();
+        }
+    }
+
     fn on_group(&mut self, event: &GroupEvent) {
         match event {
             // Corosync reports this controller's own departure like a failure.
@@ -544,11 +555,18 @@ impl Controller {
                 self.watch_dc(name, xml);
                 match self.is_own(name) {
                     true => self.heartbeats.on_own(self.now.mono),
-                    false => self.heartbeats.on_peer(*from),
+                    false => self.heartbeats.on_peer(*from, xml, |id| {
+                        id != self.group.own_id()
+                            && self.group.peers().get(id).is_some_and(|it| it.online)
+                    }),
                 }
             }
             GroupEvent::Message { name, xml, from } => {
                 self.watch_dc(name, xml);
+                match self.is_own(name) {
+                    true => self.on_own_message(xml),
+                    false => self.heartbeats.on_message(*from),
+                }
                 self.on_peer_message(*from, name, xml);
             }
             GroupEvent::Peer(change) => self.peer_changed(change),

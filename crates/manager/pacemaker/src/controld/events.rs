@@ -109,7 +109,8 @@ impl Controller {
                     self.correct_members(&mut cib);
                     self.date_pending_nodes(&mut cib);
                     self.correct_future_times(&cib);
-                    self.engine().send_input(cib);
+                    let must_stop = self.fencing.must_stop_instead();
+                    self.engine().send_input(cib, must_stop);
                 }
             }
             CibCall::Takeover => {
@@ -146,7 +147,8 @@ impl Controller {
     }
 
     pub(super) fn readiness(&self) -> Readiness {
-        Readiness { have_cib: self.join.have_cib(), any_restarting: self.nodes.any_restarting() }
+        let awaits_controller = self.nodes.any_restarting() || self.quorum.barrier.is_some();
+        Readiness { have_cib: self.join.have_cib(), awaits_controller }
     }
 
     pub(super) fn on_disconnected(&mut self, service: Service) {

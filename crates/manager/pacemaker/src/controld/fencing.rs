@@ -126,6 +126,9 @@ pub(super) struct Fencing {
     /// The operation id in the fencer's latest notification. Requests carry it as `st_heard`, so
     /// that the fencer can determine which results this controller had not read yet.
     last_notified_op: String,
+    /// With `no-quorum-policy=suicide`, the partition has failed to fence itself, as when each device
+    /// is banned from its target. It stops its resources instead.
+    has_failed_without_quorum: bool,
 }
 
 impl Fencing {
@@ -148,6 +151,14 @@ impl Fencing {
     /// retried without an administrator's help.
     pub fn retry_delay(&self) -> Option<Duration> {
         self.given_up.values().copied().min()
+    }
+
+    pub fn must_stop_instead(&self) -> bool {
+        self.has_failed_without_quorum
+    }
+
+    pub fn on_quorum_gained(&mut self) {
+        self.has_failed_without_quorum = false;
     }
 
     /// Call when the node has been fenced or has rejoined.
@@ -446,7 +457,8 @@ impl FencingHandler<'_> {
             reason => reason,
         };
         let no_device = reply.status == status::NO_FENCE_DEVICE;
-        let completion = if no_device || too_many { Completion::Wait } else { Completion::Restart };
+        let mut completion =
+            if no_device || too_many { Completion::Wait } else { Completion::Restart };
         self.cx.log(
             Priority::Warning,
             format!(
@@ -456,6 +468,15 @@ impl FencingHandler<'_> {
         );
         if completion == Completion::Wait {
             self.fencing.give_up(&target);
+            if self.cx.options.suicide_without_quorum
+                && !self.cx.quorum.is_quorate
+                && !std::mem::replace(&mut self.fencing.has_failed_without_quorum, true)
+            {
+                let text = "Stopping all resources: this partition has no quorum, and cannot fence \
+                            itself as no-quorum-policy demands";
+                self.cx.log(Priority::Error, text);
+                completion = Completion::Restart;
+            }
         }
         if !current {
             return;

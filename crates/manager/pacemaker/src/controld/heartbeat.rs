@@ -2,15 +2,19 @@
 //! the CIB looks healthy.
 //!
 //! Time is counted in this controller's own heartbeats that have come back through the group, so a
-//! node whose messages are stuck accuses no peer. Controllers that never send one are not watched.
+//! node whose messages are stuck accuses no peer. A controller that has never sent one is watched
+//! only from a vote, which it must answer, to its next message.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base::{NodeId, Time};
+use xml::Element;
 
 /// Marks the `noop` requests of a controller that repeats them. Other implementations ignore it.
 pub(super) const ATTRIBUTE: &str = "quorate-heartbeat";
+/// Lists the peers whose heartbeats have stopped, for controllers that have started since.
+const SILENT: &str = "quorate-silent";
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A controller may wait 10 s for another daemon.
 const MISSED_TO_REPORT: u32 = 4;
@@ -22,12 +26,15 @@ pub(super) struct Heartbeats {
     /// Earlier heartbeats were caused by changes of the group, and do not count.
     count_at: Time,
     missed: BTreeMap<NodeId, u32>,
+    /// The peers in `missed` that have sent no heartbeat.
+    asked: BTreeSet<NodeId>,
 }
 
 impl Heartbeats {
     /// Call when the group has changed, so that a new member watches this controller at once.
     pub(super) fn on_membership(&mut self, now: Time, is_member: impl Fn(NodeId) -> bool) {
         self.missed.retain(|node, _| is_member(*node));
+        self.asked.retain(|node| is_member(*node));
         self.send_at = Some(now);
     }
 
@@ -47,8 +54,39 @@ impl Heartbeats {
         }
     }
 
-    pub(super) fn on_peer(&mut self, node: NodeId) {
+    /// Turns a `noop` into a heartbeat.
+    pub(super) fn mark(&self, noop: Element) -> Element {
+        let silent = self.silent().filter(|it| !self.asked.contains(it));
+        let silent = Vec::from_iter(silent.map(|it| it.to_string()));
+        let heartbeat = noop.with(ATTRIBUTE, "1");
+        if silent.is_empty() { heartbeat } else { heartbeat.with(SILENT, silent.join(" ")) }
+    }
+
+    pub(super) fn on_peer(
+        &mut self,
+        node: NodeId,
+        heartbeat: &Element,
+        is_peer: impl Fn(NodeId) -> bool,
+    ) {
         self.missed.insert(node, 0);
+        self.asked.remove(&node);
+        let silent = heartbeat.get(SILENT).unwrap_or_default().split(' ');
+        for node in silent.filter_map(|id| id.parse().ok()).filter(|it| is_peer(*it)) {
+            self.missed.entry(node).or_default();
+        }
+    }
+
+    /// Call when the group has delivered this controller's vote.
+    pub(super) fn on_vote(&mut self, peers: impl Iterator<Item = NodeId>) {
+        self.asked.extend(peers.filter(|node| !self.missed.contains_key(node)));
+        self.asked.iter().for_each(|node| _ = self.missed.entry(*node).or_default());
+    }
+
+    /// Call for each message that is not a heartbeat.
+    pub(super) fn on_message(&mut self, from: NodeId) {
+        if self.asked.remove(&from) {
+            self.missed.remove(&from);
+        }
     }
 
     pub(super) fn silent(&self) -> impl Iterator<Item = NodeId> {

@@ -190,6 +190,10 @@ impl Controller {
                     self.out.log(Priority::Notice, format!("Shutdown of {name} is complete"));
                     self.engine.confirm_action(action);
                 }
+                // In maintenance, the shutdown does not wait for the cancellation of monitors.
+                if !peer.online {
+                    self.engine().fail_incompletable(&uuid, name);
+                }
             }
             Verdict::Fenced => {
                 self.out.log(Priority::Info, format!("{name} left because it was fenced"));
@@ -225,12 +229,19 @@ impl Controller {
         let was = self.quorum.is_quorate;
         self.quorum.is_quorate = quorate;
         self.join().on_quorum(ring_id, quorate, members);
+        if quorate {
+            self.fencing.on_quorum_gained();
+        }
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };
             let text = format!("{text} | membership={ring_id} members={}", members.len());
             self.out.log(priority, text);
         }
+        let is_new = |id: &NodeId| {
+            self.group.peers().get(*id).is_none_or(|peer| peer.state != Some(PeerState::Member))
+        };
+        let has_grown = members.iter().any(is_new);
         let names = self.group.names().clone();
         for id in members {
             let name = names.get(id).cloned();
@@ -273,6 +284,9 @@ impl Controller {
         self.fsm.queue_actions(Actions::of(&[Action::ElectionCheck]), None);
         let from = if self.flags.is_dc { "dc" } else { "crmd" };
         let noop = self.cx().request("noop", None, "crmd", from, None);
+        if has_grown && self.flags.is_dc {
+            self.quorum.barrier = noop.get("reference").map(str::to_owned);
+        }
         self.cx().send_peer(None, &noop);
     }
 

@@ -394,6 +394,43 @@ fn a_missing_node_is_waited_for() {
 }
 
 #[test]
+fn a_node_that_left_before_its_controller_was_seen_is_not_recorded_as_down() {
+    let mut cluster = Cluster::new(2);
+    cluster.nodes[1].up = false;
+    let (now, members) = (cluster.now(), &[NodeId(1), NodeId(2)]);
+    for input in [Input::Start, Input::Quorum { quorate: true, ring: 1, members }] {
+        cluster.nodes[0].core.handle_input(now, input);
+        cluster.drain(0);
+    }
+    cluster.membership(&[]);
+    cluster.wait(Duration::from_secs(25));
+    assert_eq!(cluster.dcs(), [0]);
+    let written = cluster.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
+    let states = written.flat_map(Element::descendants).filter(|it| it.name() == "node_state");
+    let names = Vec::from_iter(states.filter_map(|it| it.get("uname")));
+    assert!(names.contains(&"n1") && !names.contains(&"n2"), "{names:?}");
+}
+
+#[test]
+fn the_dc_plans_only_after_the_group_has_caught_up_with_a_merge() {
+    let mut cluster = Cluster::new(3);
+    cluster.nodes[2].up = false;
+    cluster.start();
+    cluster.wait(Duration::from_secs(25));
+    let (now, planned) = (cluster.now(), cluster.next_graph);
+    let members = &[NodeId(1), NodeId(2), NodeId(3)];
+    for input in
+        [Input::Quorum { quorate: true, ring: 100, members }, Input::Suspect(Some(NodeId(2)))]
+    {
+        cluster.nodes[0].core.handle_input(now, input);
+        cluster.drain(0);
+    }
+    assert_eq!(cluster.next_graph, planned);
+    cluster.run();
+    assert_eq!(cluster.next_graph, planned + 1);
+}
+
+#[test]
 fn the_next_node_takes_over_from_a_dead_dc() {
     let mut cluster = Cluster::new(3);
     cluster.start();
@@ -540,6 +577,24 @@ fn a_dead_nodes_actions_fail() {
     cluster.wait(Duration::from_millis(100));
     assert_eq!(cluster.states()[0], State::Idle, "{:#?}", cluster.nodes[0].log);
     assert!(cluster.nodes[0].log.join("\n").contains("Node failure"));
+}
+
+#[test]
+fn the_dc_does_not_wait_for_the_actions_of_a_node_that_has_shut_down() {
+    let mut cluster = Cluster::new(3);
+    cluster.graph = format!(
+        "{START_D}<synapse id='9'><action_set><crm_event id='9' operation='do_shutdown' \
+         operation_key='do_shutdown-n2' on_node='n2' on_node_uuid='2'><attributes \
+         CRM_meta_on_node='n2' CRM_meta_op_no_wait='true'/><downed><node id='2'/></downed>\
+         </crm_event></action_set><inputs/></synapse>"
+    );
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.states()[0], State::TransitionEngine);
+    cluster.graph.clear();
+    cluster.kill_controller(1);
+    cluster.wait(Duration::from_millis(100));
+    assert_eq!(cluster.states()[0], State::Idle, "{:#?}", cluster.nodes[0].log);
 }
 
 #[test]

@@ -13,8 +13,8 @@ pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Readiness {
     /// The join protocol has distributed the CIB.
     pub have_cib: bool,
-    /// A peer's controller is restarting.
-    pub any_restarting: bool,
+    /// A peer's controller is restarting, or the group may be about to report one.
+    pub awaits_controller: bool,
 }
 
 impl EngineHandler<'_> {
@@ -43,7 +43,7 @@ impl EngineHandler<'_> {
             return;
         }
         self.engine.backoff.plan_requested(self.cx.now.mono);
-        let blocker = if readiness.any_restarting {
+        let blocker = if readiness.awaits_controller {
             Some(Blocker::Controller)
         } else {
             // Our pending CIB updates would invalidate the result at once. The reply to the last
@@ -89,7 +89,11 @@ impl EngineHandler<'_> {
         Some(cib.clone())
     }
 
-    pub fn send_input(&mut self, mut cib: Element) {
+    /// `must_stop` replaces `no-quorum-policy` by `stop`.
+    pub fn send_input(&mut self, mut cib: Element, must_stop: bool) {
+        if must_stop {
+            force_option(&mut cib, ::cib::settings::NO_QUORUM_POLICY.name(), "stop");
+        }
         cib.set("dc-uuid", self.cx.own_uuid());
         cib.set("have-quorum", if self.cx.quorum.is_quorate { "1" } else { "0" });
         force_option(
@@ -129,7 +133,7 @@ impl EngineHandler<'_> {
     pub fn on_scheduler_message(&mut self, message: &Element, readiness: Readiness) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
             match self.engine.planning.handle_reply(message.get("reference")) {
-                Reply::Plan if !readiness.any_restarting => {
+                Reply::Plan if !readiness.awaits_controller => {
                     self.cx.fsm.queue_message_input(
                         FsmInput::PeSuccess,
                         message,
@@ -140,7 +144,7 @@ impl EngineHandler<'_> {
                     // Actions sent to the restarting controller would be lost.
                     self.cx.log(
                         Priority::Info,
-                        "Ignoring scheduler reply: a peer's controller exited",
+                        "Ignoring scheduler reply: waiting for a peer's controller",
                     );
                     self.engine.planning.request_plan(Some(Blocker::Controller));
                 }
@@ -162,7 +166,7 @@ impl EngineHandler<'_> {
         self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
     }
 
-    /// Call when no peer's controller is restarting any more.
+    /// Call when a reason for [`Readiness::awaits_controller`] has ended.
     pub fn on_restarts_ended(&mut self) {
         if self.engine.planning.unblock(Blocker::Controller) {
             self.plan_again();

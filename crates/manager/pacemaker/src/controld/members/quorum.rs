@@ -10,4 +10,7 @@ pub(in crate::controld) struct Quorum {
     pub written: Option<bool>,
     /// The sequence number of the current ring.
     pub ring: u64,
+    /// The reference of the `noop` that the DC has sent when nodes entered the ring. Until it returns,
+    /// the group may not have reported their controllers, and a plan could fence them.
+    pub barrier: Option<String>,
 }

@@ -1,6 +1,8 @@
 //! Tests of joins, clock steps and shutdowns that must lose no failure and no change.
 
 use super::*;
+use crate::controld::executor::history::status;
+use crate::controld::fencing::FencerReply;
 
 fn started(n: u32, prepare: impl FnOnce(&mut Cluster)) -> Cluster {
     let mut cluster = Cluster::new(n);
@@ -140,6 +142,35 @@ fn a_step_of_the_clock_causes_a_transition() {
         cluster.wait(Duration::from_secs(60));
         assert_eq!(cluster.n_scheduled() - before, expected, "{step}");
     }
+}
+
+#[test]
+fn a_partition_that_cannot_fence_itself_stops_its_resources() {
+    let mut cluster = started(3, |cluster| {
+        cluster.nodes[0].configuration = option("no-quorum-policy", "suicide");
+        cluster.device.on = true;
+    });
+    let policy = |cluster: &Cluster| {
+        let mut all = cluster.planned.descendants();
+        let pair = all.find(|it| it.get("name") == Some("no-quorum-policy")).unwrap();
+        pair.get("value").unwrap().to_owned()
+    };
+    cluster.crash(1);
+    cluster.crash(2);
+    assert_eq!(policy(&cluster), "suicide");
+    let (at, tag) = cluster.device.waiting.remove(0);
+    let reply = &FencerReply::failure(status::NO_FENCE_DEVICE, "");
+    cluster.input(at, Input::FencerReply { tag, reply });
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(policy(&cluster), "stop");
+    cluster.add_to_ring(&[1, 2]);
+    cluster.boot(1);
+    cluster.device.on = false;
+    for (at, tag) in std::mem::take(&mut cluster.device.waiting) {
+        cluster.input(at, Input::FencerReply { tag, reply: &fencing::success(None) });
+    }
+    cluster.wait(Duration::from_secs(10));
+    assert_eq!(policy(&cluster), "suicide");
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn each_dc_answers_until_the_suspicion_ends() {
 }
 
 #[test]
-fn a_refusal_stands_until_the_next_ring() {
+fn a_refusal_lasts_until_the_next_ring() {
     let mut cluster = asked(Drain::Needed);
     let planned = cluster.next_graph;
     cluster.answer = Drain::Empty;
@@ -60,4 +60,19 @@ fn a_frozen_controller_is_reported_and_calls_the_sick_node_back() {
     assert_eq!(cluster.answers(), [Some(Drain::Needed); 2]);
     cluster.crash(1);
     assert!(cluster.nodes[0].silent.is_empty());
+}
+
+#[test]
+fn a_controller_that_was_frozen_from_the_start_is_reported_for_not_voting() {
+    let mut cluster = Cluster::new(3);
+    for at in 0..3 {
+        let now = cluster.now();
+        cluster.nodes[at].core.handle_input(now, Input::Start);
+        cluster.drain(at);
+    }
+    cluster.membership(&[]);
+    cluster.nodes[2].up = false;
+    cluster.wire.retain(|(from, _)| *from != 2);
+    cluster.wait(Duration::from_secs(25));
+    assert!(cluster.nodes[0].silent == ["n3"] && cluster.nodes[1].silent == ["n3"]);
 }
