@@ -11,7 +11,7 @@ use xml::Element;
 use super::cluster::Cluster;
 use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
 use super::coverage::Rare;
-use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness};
+use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
 use super::mix::{BOUND, Fencing, SERVICE, seconds};
 use super::report::status;
 use crate::rule::Rule;
@@ -25,6 +25,8 @@ const STATUS_INTERVAL: Duration = seconds(10);
 pub(super) struct Availability {
     /// The nodes that have been in every partition with quorum since it was last calm.
     current: Nodes,
+    /// The sequence number of the ring that the witness has stored.
+    leased_ring: u64,
     /// When each service last ran, or was not meant to.
     content_at: BTreeMap<&'static str, Time>,
     /// The problems that each node's status has last shown, and when.
@@ -68,11 +70,13 @@ fn places(cluster: &Cluster, nodes: &Nodes, service: &str) -> Nodes {
 
 /// Whether the configuration forbids the partition to go on without some node, as in Pacemaker. The
 /// status must still say so.
-fn must_wait(cluster: &Cluster, nodes: &Nodes) -> bool {
-    // Without `node-pending-timeout`, the DC waits for the probes of a member that it has never seen.
+fn must_wait(cluster: &Cluster, nodes: &Nodes, service: &str) -> bool {
+    // Without `node-pending-timeout`, the DC waits for the probes of a member without Pacemaker.
     let is_pending = |state: &Element| {
         let at = state.get("uname").and_then(host_of).filter(|at| nodes.contains(at));
-        !state.has("expected") && at.is_some_and(|at| cluster.machines[at].condition.is_stopped)
+        let is_probed =
+            state.descendants().any(|it| it.name() == "lrm_resource" && it.id() == Some(service));
+        !is_probed && at.is_some_and(|at| cluster.machines[at].condition.is_stopped)
     };
     let mut states = nodes
         .iter()
@@ -100,7 +104,24 @@ impl Availability {
         }
     }
 
+    /// The witness cannot know whether its vote has reached nodes that fail at that moment.
+    fn follow_lease(&mut self, cluster: &Cluster) {
+        let lease = cluster.witness.lease();
+        let holders: Nodes = lease.members.iter().map(|id| *id as usize - 1).collect();
+        let has_failed = |at: &usize| {
+            !cluster.machines[*at].is_awake()
+                || !reaches_witness(cluster, *at)
+                || ring_of(cluster, *at) != holders
+        };
+        if std::mem::replace(&mut self.leased_ring, lease.ring.seq) != lease.ring.seq
+            && holders.iter().all(has_failed)
+        {
+            self.current.retain(|at| holders.contains(at));
+        }
+    }
+
     fn follow_quorum(&mut self, cluster: &mut Cluster, facts: &Facts) {
+        self.follow_lease(cluster);
         for ring in &facts.rings {
             let quorate = ring.iter().filter(|at| cluster.is_quorate(**at)).count();
             // A partition that can use the vote must not lose it to one that cannot.
@@ -159,7 +180,7 @@ impl Availability {
         let deserving = facts.partitions.iter().filter(|it| self.deserves_quorum(cluster, it));
         let can_run = |nodes: &&Nodes| {
             !places(cluster, nodes, service).is_empty()
-                && !must_wait(cluster, nodes)
+                && !must_wait(cluster, nodes, service)
                 && nodes.iter().all(|at| cluster.hosts[*at].frozen_until <= cluster.now())
         };
         let Some(nodes) = deserving.chain(facts.quorate_rings(cluster)).find(can_run).cloned()

@@ -6,13 +6,15 @@
 
 use super::cluster::Cluster;
 use super::coverage::Rare;
-use super::facts::{Facts, Nodes, names, ring_of};
+use super::facts::{Facts, Nodes, has_joined, names, ring_of};
 use super::mix::{Fencing, NoQuorum, Votes};
 use crate::rule::Rule;
 use crate::stack::admin::has_change;
 
 #[derive(Default)]
 pub(super) struct Changes {
+    /// All changes that had quorum, each with the nodes that had joined then.
+    acknowledged: Vec<(String, Nodes)>,
     /// With the ring that has acknowledged each.
     unstored: Vec<(String, Nodes)>,
     stored: Vec<String>,
@@ -24,8 +26,25 @@ impl Changes {
         // These let two partitions go on, and only one configuration can remain.
         let may_fork = mix.no_quorum == NoQuorum::Ignore
             || (mix.votes, mix.fencing) == (Votes::TwoNode, Fencing::None);
-        if cluster.is_quorate(at) && !may_fork {
-            self.unstored.push((format!("change-{client}"), ring_of(cluster, at)));
+        let Some(cib) =
+            cluster.hosts[at].document().filter(|_| cluster.is_quorate(at) && !may_fork)
+        else {
+            return;
+        };
+        // So does a change on a node that has quorum, but has missed an earlier change.
+        let has_missed = self.acknowledged.iter().any(|(id, present)| {
+            !has_change(cib, id) && !present.contains(&at) && exists(cluster, id)
+        });
+        let (id, ring) = (format!("change-{client}"), ring_of(cluster, at));
+        let present = ring.iter().copied().filter(|it| has_joined(cluster, *it));
+        self.acknowledged.push((id.clone(), present.collect()));
+        if self.stored.iter().any(|id| !has_change(cib, id)) {
+            self.stored.retain(|id| has_change(cib, id));
+        } else if !has_missed
+            || ring.iter().filter(|it| has_joined(cluster, **it)).count() * 2 > mix.nodes
+                && mix.votes != Votes::Lms
+        {
+            self.unstored.push((id, ring));
         }
     }
 
@@ -48,14 +67,17 @@ impl Changes {
                 self.unstored.push((id, ring));
             }
         }
-        if let Some(id) = self.stored.iter().find(|id| {
-            !cluster.hosts.iter().any(|it| {
-                has_change(&it.disk, id) || it.document().is_some_and(|cib| has_change(cib, id))
-            })
-        }) {
+        if let Some(id) = self.stored.iter().find(|id| !exists(cluster, id)) {
             cluster
                 .found
                 .report(Rule::ChangeLost, format!("the acknowledged {id} is gone from every node"));
         }
     }
+}
+
+fn exists(cluster: &Cluster, id: &str) -> bool {
+    cluster
+        .hosts
+        .iter()
+        .any(|it| has_change(&it.disk, id) || it.document().is_some_and(|cib| has_change(cib, id)))
 }

@@ -66,7 +66,11 @@ impl FencingRules {
                 .report(Rule::HealthyFenced, format!("the healthy n{} is excluded", at + 1));
         }
         for at in cluster.all() {
-            if !cluster.hosts[at].is_fencing() {
+            // A frozen fencer reports results late.
+            if !cluster.hosts[at].is_fencing()
+                && cluster.hosts[at].frozen_until <= cluster.now()
+                && !cluster.machines[at].condition.is_paused
+            {
                 self.idle_at[at] = cluster.now();
             }
             if facts.rings.iter().any(|it| it.contains(&at) && !it.is_disjoint(&self.survivors[at]))
@@ -123,7 +127,10 @@ impl FencingRules {
 
     fn check_result(&mut self, cluster: &mut Cluster, at: usize, target: usize) {
         // A node can run nothing from its reset to the start of Pacemaker.
-        let was_reset = cluster.machines[target].pacemaker_at >= self.idle_at[at];
+        // A fencer that has started meanwhile has not seen the operation begin.
+        let fencers = cluster.all().filter(|it| *it == at || cluster.responds(*it));
+        let began = fencers.map(|it| self.idle_at[it]).min();
+        let was_reset = Some(cluster.machines[target].pacemaker_at) >= began;
         let running = cluster.hosts[target].running.resources();
         if !was_reset && !running.is_empty() {
             let what = format!(

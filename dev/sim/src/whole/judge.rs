@@ -48,6 +48,13 @@ pub(super) struct Judge {
     restarted: Time,
     /// When a daemon was last killed or frozen.
     daemon_failed: Option<Time>,
+    /// The ends of short pauses and outages, each with its node.
+    stumbles: Vec<(usize, Time)>,
+    /// With `no-quorum-policy=ignore`, a fenced node has booted into a split. Its partition may
+    /// count the others as fenced from an earlier time, as in Pacemaker.
+    has_forked: bool,
+    /// Whether Pacemaker had joined on all nodes when they last were in one ring.
+    was_joined: bool,
     idle: Option<(Nodes, Time)>,
     calm: Option<Nodes>,
     runs: Vec<Time>,
@@ -72,6 +79,9 @@ impl Judge {
             stopped: Nodes::new(),
             restarted: Time::ZERO,
             daemon_failed: None,
+            stumbles: Vec::new(),
+            has_forked: false,
+            was_joined: false,
             idle: None,
             calm: None,
             runs: Vec::new(),
@@ -91,6 +101,14 @@ impl Judge {
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
         self.fencing.on_fault(&planned.fault);
+        let stumbling = match planned.fault {
+            Fault::Pause(at) => Some(at),
+            Fault::Split { ref side, .. } if side.len() == 1 => side.first().copied(),
+            _ => None,
+        };
+        if cluster.mix.excludes && cluster.mix.nodes > 2 && !planned.is_open_ended() {
+            self.stumbles.extend(stumbling.map(|at| (at, planned.until)));
+        }
         let is_harmless = match planned.fault {
             Fault::Change => true,
             Fault::DaemonKilled(..) | Fault::Frozen(_) => {
@@ -126,6 +144,10 @@ impl Judge {
             self.fencing.on_event(cluster, at, &event);
             let is_calm = self.calm.as_ref().is_some_and(|it| it.contains(&at));
             let name = &cluster.hosts[at].name;
+            self.has_forked |= matches!(event, Event::Booted)
+                && cluster.mix.no_quorum == NoQuorum::Ignore
+                && cluster.mix.nodes > 2
+                && cluster.world.network.blocked.iter().any(|it| it.contains(&true));
             match event {
                 Event::Acted(action, id) if is_calm && action == "stop" && id != FAR => {
                     cluster.found.report(
@@ -139,7 +161,7 @@ impl Judge {
                         format!("{name} is reset without a cause"),
                     );
                 }
-                Event::Acted(_, id) => check_active_twice(cluster, &id),
+                Event::Acted(_, id) if !self.has_forked => check_active_twice(cluster, &id),
                 Event::Starts(id) if rate(&mut self.starts, now) > STARTS_MAX => {
                     cluster
                         .found
@@ -183,7 +205,7 @@ impl Judge {
         self.changes.check(cluster, &facts);
         self.availability.check(cluster, &facts, self.disturbed, self.excused);
         self.check_rings(cluster, &facts);
-        self.check_locks(cluster);
+        self.check_locks(cluster, &facts);
         for at in cluster.all() {
             check_cores(cluster, at);
             self.check_progress(cluster, &facts, at);
@@ -235,9 +257,12 @@ impl Judge {
             }
             return;
         }
-        let ring = facts
-            .quorate_rings(cluster)
-            .find(|it| now > self.excused && is_idle(cluster, facts, it));
+        // Two faults justify an exclusion while the engines remember them.
+        self.stumbles.retain(|(_, end)| now.since(*end) <= knet::quality::WINDOW);
+        let is_sick = |at: &usize| self.stumbles.iter().filter(|it| it.0 == *at).count() >= 2;
+        let ring = facts.quorate_rings(cluster).find(|it| {
+            now > self.excused && !it.iter().any(is_sick) && is_idle(cluster, facts, it)
+        });
         if self.idle.as_ref().map(|it| &it.0) != ring {
             self.idle = ring.map(|it| (it.clone(), now));
         }
@@ -249,6 +274,7 @@ impl Judge {
         cluster.log(format_args!("{} is calm", names(&ring)));
         self.fencing.on_calm(&ring);
         self.availability.on_calm(cluster, &ring);
+        self.has_forked &= ring.len() < cluster.mix.nodes;
         self.calm = Some(ring);
     }
 
@@ -301,8 +327,12 @@ impl Judge {
         }
     }
 
-    /// Without fencing, a holder that is cut off learns of that only with the next ring.
-    fn check_locks(&self, cluster: &mut Cluster) {
+    /// Without fencing, a holder that is cut off learns of that only with the next ring. A node on
+    /// which Pacemaker has not joined is not fenced (`docs/reference.md`).
+    fn check_locks(&mut self, cluster: &mut Cluster, facts: &Facts) {
+        if facts.rings.iter().any(|it| it.len() == cluster.mix.nodes) {
+            self.was_joined = cluster.all().all(|at| has_joined(cluster, at));
+        }
         let holds = |at: &usize| {
             cluster.machines[*at].is_awake()
                 && cluster.machines[*at].locks.as_ref().is_some_and(|it| it.holds())
@@ -314,7 +344,9 @@ impl Judge {
             return;
         }
         let what = format!("{} hold the lock", names(&holders));
-        if cluster.mix.fencing != Fencing::None && holders.iter().all(|at| has_joined(cluster, *at))
+        if cluster.mix.fencing != Fencing::None
+            && holders.iter().all(|at| has_joined(cluster, *at))
+            && (self.was_joined || cluster.mix.votes != Votes::TwoNode)
         {
             cluster.found.report(Rule::LockedTwice, what);
         } else if cluster.mix.votes != Votes::TwoNode {

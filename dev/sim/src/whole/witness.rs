@@ -54,6 +54,10 @@ impl Witness {
         self.state == State::Running && !self.paths[at].is_cut
     }
 
+    pub fn lease(&self) -> &Lease {
+        &self.disk
+    }
+
     pub fn set_state(&mut self, now: Time, state: State) {
         self.state = state;
         if matches!(state, State::Running | State::Paused) {
