@@ -112,8 +112,8 @@ simulate() { # FIRST-SEED COUNT OPTION…
 
 # `known-seeds` runs these and many more.
 fixed_seeds() {
-    simulate 0 150 && simulate 0 12 --knet && simulate 0 200 --witness && simulate 0 25 --gray &&
-        simulate 0 10 --stack && simulate 0 10 --stack --fencing
+    simulate 0 150 && simulate 0 12 --knet && simulate 0 25 --gray &&
+        simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole
 }
 
 # The seeds stay until they pass, so that a second run cannot hide a fault.
@@ -126,11 +126,17 @@ fresh_seeds() { with_fresh_seed target/first-seed many_seeds; }
 
 many_seeds() { # FIRST-SEED
     local first=$1
-    simulate "$first" 100000 && simulate "$first" 10000 --knet && simulate "$first" 50000 --witness &&
+    simulate "$first" 100000 && simulate "$first" 10000 --knet && whole_nodes "$first" &&
         simulate "$first" 20000 --gray && simulate "$first" 300 --nodes 64 &&
         simulate "$first" 1500 --stack && simulate "$first" 3000 --stack --fencing &&
         simulate "$first" 1000 --stack --fencing --remotes &&
         simulate "$first" 6 --nodes 3 --faults 2400 && simulate "$first" 2 --knet --nodes 3 --faults 2400
+}
+
+# The shipped build lacks the cores' assertions. A rare state that no seed reaches fails the part.
+whole_nodes() { # FIRST-SEED
+    cargo run --quiet --profile checked --package sim --example sim -- \
+        --whole --coverage --seeds "$1..$(($1 + 10000))" && echo "ok   10000 seeds from $1 --whole"
 }
 
 fuzzing() {
