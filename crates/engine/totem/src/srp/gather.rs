@@ -336,7 +336,12 @@ impl Srp {
     /// has failed. The result is the same as if it had listed this node.
     pub(super) fn review_join(&mut self, now: Time, is_leave: bool, join: &mut Join) {
         let memory = self.config.token + self.config.consensus;
-        if self.exclusion.blames_healthy_node(now, memory, join, &self.gathering.failed_list) {
+        // While links come up, a member may bar a node that the others already reach.
+        let is_member = |node: &NodeId| self.memb.contains(node);
+        let bars_newcomer = is_member(&join.system_from) && !join.failed_list.iter().any(is_member);
+        if self.exclusion.blames_healthy_node(now, memory, join, &self.gathering.failed_list)
+            && !bars_newcomer
+        {
             join.failed_list = vec![self.me];
         }
         if !is_leave && self.state != State::Operational {

@@ -275,6 +275,24 @@ fn non_members_are_ignored_after_an_exclusion() {
 }
 
 #[test]
+fn a_doubted_member_is_believed_about_a_newcomer_but_not_about_a_member() {
+    for (count, failed) in [(2, 3), (3, 2)] {
+        let mut bench = TestRing::new(count);
+        bench.run(500);
+        let (now, node) = (bench.now, &mut bench.nodes[0]);
+        node.set_standing(now, Standing { doubted: vec![NodeId(2)], ..Standing::default() });
+        node.enter_gather(now, GatherReason::MergeJoin);
+        for (from, failed_list) in [(3, vec![]), (2, vec![NodeId(3)])] {
+            let (system_from, proc_list) = (NodeId(from), (1..=3).map(NodeId).collect());
+            let join =
+                wire::Join { system_from, ring_seq: node.ring_id.seq, proc_list, failed_list };
+            node.on_join(now, from, join);
+        }
+        assert_eq!(node.gathering.failed_list, [NodeId(failed)], "{count} members");
+    }
+}
+
+#[test]
 fn a_clean_leave_needs_no_timeout() {
     let mut bench = TestRing::new(3);
     bench.run(1000);
