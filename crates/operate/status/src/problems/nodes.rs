@@ -82,6 +82,9 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         found.push(Finding::UnreadableJob(job));
         None
     });
+    // The CIB does not matter here: such a node can keep a DC from being elected.
+    let silent = observed.silent_nodes.iter().filter(|it| observed.silent_dc.as_ref() != Some(it));
+    found.extend(silent.map(|node| Finding::SilentNode { node }));
     // Until a DC is elected, the CIB shows every node as offline.
     for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
     {
@@ -96,10 +99,6 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
                 found.push(lost.map_or(Finding::NodeOffline { node }, Finding::NodeGone));
             }
             continue;
-        }
-        let is_silent_dc = n.is_dc && observed.silent_dc.as_deref() == Some(node);
-        if !is_silent_dc && observed.silent_nodes.iter().any(|it| it == node) {
-            found.push(Finding::SilentNode { node });
         }
         if let Some(epoch) = n.attrs.get(DISCARDED_ATTRIBUTE) {
             found.push(Finding::ConfigurationDiscarded { node, epoch });

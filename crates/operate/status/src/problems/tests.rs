@@ -164,6 +164,11 @@ fn a_node_without_heartbeats_needs_action() {
     let mut cluster = Cluster::new(primitive("web", "")).runs(2, "web");
     cluster.observed.silent_nodes = vec!["n2".into()];
     assert_eq!(cluster.lines(), ["act node_unresponsive:n2 Pacemaker on n2 does not respond."]);
+    let electing = View::new(cluster.cib().with("dc-uuid", "0"), NOW, None);
+    assert_eq!(
+        headline(&problems(Some(&electing), &cluster.observed)),
+        "Pacemaker on n2 does not respond."
+    );
 }
 
 #[test]
