@@ -195,7 +195,8 @@ pub fn initial_conf(
     let mut text = format!(
         "# Must be identical on all nodes. `quorate cluster` updates all copies at once.\n\
          # Available options: man corosync.conf\n\
-         totem {{\n    version: 2\n    cluster_name: {cluster}\n    transport: {}\n{crypto}}}\n\n\
+         totem {{\n    version: 2\n    cluster_name: {cluster}\n    transport: {}\n{crypto}    \
+         exclude_sick_nodes: yes\n}}\n\n\
          nodelist {{\n    node {{\n",
         transport.as_str()
     );

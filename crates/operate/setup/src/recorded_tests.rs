@@ -105,7 +105,7 @@ fn initial_corosync_conf() {
     assert_eq!(
         lines.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" "),
         "totem { version: 2 cluster_name: web transport: knet crypto_cipher: aes256 \
-         crypto_hash: sha256 } \
+         crypto_hash: sha256 exclude_sick_nodes: yes } \
          nodelist { node { ring0_addr: 10.0.0.1 name: m1 nodeid: 1 } } \
          quorum { provider: corosync_votequorum } logging { to_syslog: yes to_logfile: yes \
          logfile: /var/log/corosync/corosync.log timestamp: hires }"
