@@ -15,7 +15,7 @@ use crate::action::{Action, ActionTemplate, Needs, OnFail, flag};
 use crate::action_meta::action_meta;
 use crate::failcount::target_rc;
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, NodeKind, Role};
+use crate::model::{Attrs, FailedOp, NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::rules::{RuleInput, unpack_blocks};
 
@@ -222,7 +222,14 @@ impl Scheduler {
         }
         let frozen = policy == NoQuorum::Freeze && {
             let r = &self.cluster.rscs[rsc];
-            !self.cluster.is_active(rsc, true) || r.next_role > r.orig_role
+            // A failed probe does not show that the resource ran here and not in another partition.
+            let is_probe = |op: &&FailedOp| {
+                (op.xml.get("operation"), op.xml.get("interval")) == (Some("monitor"), Some("0"))
+            };
+            let mut failed_probes = self.cluster.failed_ops.iter().filter(is_probe);
+            !self.cluster.is_active(rsc, true)
+                || r.next_role > r.orig_role
+                || r.failed && failed_probes.any(|op| op.rsc == r.id)
         };
         let action = &mut self.actions[ix];
         match policy {

@@ -273,6 +273,14 @@ impl Scheduler {
     }
 
     fn promote_instances(&mut self, clone: RscIx) {
+        // No controller can demote these, and their node is not fenced.
+        let is_stranded = |child: &&RscIx| {
+            let r = &self.cluster.rscs[**child];
+            r.managed
+                && r.active.iter().any(|node| self.cluster.nodes[*node].pending)
+                && self.cluster.role(**child, true) == Role::Promoted
+        };
+        let stranded = self.cluster.rscs[clone].children.iter().filter(is_stranded).count() as i32;
         let mut promoted = 0;
         for child in self.cluster.rscs[clone].children.clone() {
             if self.show_scores {
@@ -285,8 +293,10 @@ impl Scheduler {
                 };
                 self.score_lines.push(line);
             }
-            let done = self.promote_if_possible(clone, child, promoted);
-            self.trace_verdict(clone, child, promoted, done);
+            let is_new = stranded > 0 && self.cluster.role(child, true) < Role::Promoted;
+            let taken = if is_new { promoted + stranded } else { promoted };
+            let done = self.promote_if_possible(clone, child, taken);
+            self.trace_verdict(clone, child, taken, done);
             promoted += i32::from(done);
         }
     }

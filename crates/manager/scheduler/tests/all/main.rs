@@ -17,6 +17,7 @@ mod readme;
 mod recheck;
 mod releases;
 mod remote_fencing;
+mod second_copy;
 mod simulate;
 mod status_text;
 mod survive;
