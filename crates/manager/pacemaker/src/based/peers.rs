@@ -273,16 +273,20 @@ impl Based {
             Priority::Notice,
             format!("Local CIB {version}.{ours} differs from {from}: {theirs}"),
         );
+        // A peer that has not joined yet may have the configuration that the join will keep.
+        let has_joined = has_joined(&self.cib, from);
+        if !has_joined && self.cib.has("dc-uuid") {
+            return;
+        }
         let request = Element::new("ping").with("cib_op", Op::Ping.as_str());
         let theirs = response.at(&["cib_calldata", "cib"]).map(cib::CibVersion::of);
         let epochs = |version: &cib::CibVersion| (version.admin_epoch, version.epoch);
         let same_epoch = |theirs: &cib::CibVersion| epochs(theirs) == epochs(&version);
         // A change from the peer's old partition can reach its CIB after its join request, and
         // raise its epoch above ours. The DC chose our configuration during the join, but the peer
-        // would reject it as too old. A peer that has not joined yet may really have the newest
-        // configuration, and must keep it.
+        // would reject it as too old.
         if let Some(theirs) = theirs.filter(|theirs| epochs(theirs) > epochs(&version))
-            && has_joined(&self.cib, from)
+            && has_joined
         {
             let text = format!("Raising the CIB's epoch so that {from} accepts the DC's copy");
             self.log(Priority::Notice, text);

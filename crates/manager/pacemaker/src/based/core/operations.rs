@@ -147,7 +147,10 @@ impl Based {
         if let Some(document) = outcome.document {
             self.cib = document;
             self.status = ResultCode::OK;
-            if outcome.persist {
+            // The witness compares epochs, also after a power cut.
+            let has_new_epoch =
+                ["admin_epoch", "epoch"].iter().any(|it| self.cib.get(it) != before.get(it));
+            if outcome.persist || has_new_epoch {
                 self.push(Output::Persist(Arc::clone(&self.cib)));
             }
             self.ping.document_changed(now.mono);
