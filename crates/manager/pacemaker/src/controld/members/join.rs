@@ -102,8 +102,9 @@ impl JoinHandler<'_> {
     }
 
     pub fn on_cib_changed(&mut self, patch: &Element) {
-        if let Some((_, version)) = cib::patch::versions(patch) {
-            self.change_quorum_history(|history| history.on_epoch(version.epoch.unsigned_abs()));
+        if let Some((before, after)) = cib::patch::versions(patch) {
+            let (before, after) = (before.epoch.unsigned_abs(), after.epoch.unsigned_abs());
+            self.change_quorum_history(|history| history.on_epoch(before, after));
         }
     }
 
@@ -134,7 +135,7 @@ impl JoinHandler<'_> {
     /// Starts a new round and sends an offer to every active node.
     pub fn offer_all(&mut self) {
         self.join.id += 1;
-        self.nodes.round_started(self.cx.group.peers());
+        self.nodes.round_started();
         self.join.candidates = CibCandidates::default();
         self.join.have_cib = false;
         self.join.is_own_outdated = false;

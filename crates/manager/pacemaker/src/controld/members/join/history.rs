@@ -177,8 +177,11 @@ impl QuorumHistory {
         }
     }
 
-    pub fn on_epoch(&mut self, epoch: u64) {
-        if self.is_member {
+    /// Call when the CIB has changed. A change with quorum counts even before the join, unless
+    /// changes without quorum have preceded it.
+    pub fn on_epoch(&mut self, before: u64, epoch: u64) {
+        let is_next = self.record.epoch == Some(before) && epoch.checked_sub(before) == Some(1);
+        if self.is_member || self.is_quorate && is_next {
             self.record.epoch = Some(epoch);
         }
     }
@@ -274,10 +277,21 @@ mod tests {
             history.joined(&Element::new("ack"));
             history.update(8, false, members);
             history.update(8, true, members);
-            history.on_epoch(3);
+            history.on_epoch(2, 3);
             history.update(12, false, members);
-            history.on_epoch(4);
+            history.on_epoch(3, 4);
             assert_eq!(history.to_store(), stored);
+        }
+    }
+
+    #[test]
+    fn a_change_with_quorum_counts_before_the_join() {
+        for (is_quorate, before, stored) in [(true, 5, 6), (false, 5, 5), (true, 7, 5)] {
+            let mut history =
+                QuorumHistory::after_restart(Some(LastQuorum { ring: 4, epoch: Some(5) }));
+            history.update(8, is_quorate, &[1, 2]);
+            history.on_epoch(before, before + 1);
+            assert_eq!(history.record().epoch, Some(stored), "{is_quorate} {before}");
         }
     }
 }
