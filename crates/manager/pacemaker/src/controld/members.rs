@@ -216,6 +216,16 @@ impl Controller {
             let options = cib_option::CAN_CREATE;
             self.out.cib_modify(CibCall::Plain("node state"), "status", options, status);
         }
+        if self.nodes.is_unknown(peer) {
+            self.forget_unless_joined(peer.id);
+        }
+    }
+
+    /// The scheduler takes a lost node without `expected` for one that was shut down. Without its
+    /// `<node_state>` it is unseen, and `startup-fencing` applies.
+    fn forget_unless_joined(&mut self, id: NodeId) {
+        let xpath = format!("/cib/status/node_state[@id='{id}'][not(@expected)]");
+        self.operations().delete_state("unknown node's state", xpath, 0);
     }
 
     fn delete_transient_attributes(&mut self, name: &str, options: u32) {
@@ -359,6 +369,10 @@ impl Controller {
             state.set("join", "down");
             lost.push((id, state.get("uname").unwrap_or("").to_owned()));
         }
+        if let Some(status) = cib.child_mut("status") {
+            let is_lost = |id: &str| lost.iter().any(|it| it.0.to_string() == id);
+            status.retain_children(|it| it.has("expected") || !it.id().is_some_and(is_lost));
+        }
         for (id, name) in lost {
             let text = format!(
                 "Marking node {name} as lost: it is a member in the CIB but not in Corosync"
@@ -373,6 +387,7 @@ impl Controller {
             let status = Element::new("status").with_child(state);
             self.out.cib_modify(CibCall::Plain("lost node"), "status", 0, status);
             self.delete_transient_attributes(&name, 0);
+            self.forget_unless_joined(id);
         }
     }
 
@@ -400,10 +415,12 @@ impl Controller {
         }
     }
 
-    /// Writes the state of all nodes, except those whose controller is restarting.
+    /// Writes the state of all nodes, except unknown ones and those whose controller is restarting.
     pub(super) fn populate_status(&mut self, fields: StateFields, origin: &'static str) {
         let mut status = Element::new("status");
-        for peer in self.group.peers().iter().filter(|peer| !self.nodes.is_restarting(peer.id)) {
+        let is_known =
+            |peer: &&Peer| !self.nodes.is_restarting(peer.id) && !self.nodes.is_unknown(peer);
+        for peer in self.group.peers().iter().filter(is_known) {
             if let Some(state) =
                 self.nodes.node_state(peer, fields, self.feature_set.current(), origin)
             {

@@ -75,8 +75,6 @@ struct Node {
     state: NodeState,
     phase: Phase,
     expected: Option<Expected>,
-    /// It left the ring before this controller was DC.
-    left_unwatched: bool,
     /// Its CIB could not be fetched, so its join requests are rejected until it leaves.
     sync_failed: bool,
     /// When the latest fencing result arrived.
@@ -174,23 +172,16 @@ impl Nodes {
 
     // --- joins --------------------------------------------------------------------------------
 
-    /// Whether a node has left, and this controller has never seen the resource manager there. It may
-    /// run resources, so the CIB's record must stay, or `startup-fencing` must apply.
-    fn is_unknown(&self, peer: &Peer) -> bool {
-        let node = self.nodes.get(&peer.id);
+    /// Whether a node has left, and this controller does not know what its resource manager did. It
+    /// may run resources, so the CIB's record must stay, or `startup-fencing` must apply.
+    pub fn is_unknown(&self, peer: &Peer) -> bool {
         peer.state == Some(PeerState::Lost)
-            && node.is_some_and(|it| it.left_unwatched && it.expected.is_none())
+            && self.nodes.get(&peer.id).is_none_or(|it| it.expected.is_none())
     }
 
-    /// The DC starts a new round. Nodes that it has seen leave without a controller become expected
-    /// down.
-    pub fn round_started(&mut self, peers: &PeerCache) {
+    /// The DC starts a new round.
+    pub fn round_started(&mut self) {
         self.nodes.values_mut().for_each(|node| node.phase = Phase::None);
-        for peer in peers.iter().filter(|peer| peer.state == Some(PeerState::Lost)) {
-            if !self.is_unknown(peer) {
-                self.node(peer.id).expected.get_or_insert(Expected::Down);
-            }
-        }
     }
 
     pub fn join_step(&mut self, id: NodeId, step: JoinStep) {

@@ -412,6 +412,22 @@ fn a_node_that_left_before_its_controller_was_seen_is_not_recorded_as_down() {
 }
 
 #[test]
+fn a_member_that_leaves_without_ever_having_joined_becomes_unseen() {
+    let mut cluster = Cluster::new(3);
+    cluster.nodes[2].up = false;
+    cluster.start();
+    cluster.wait(Duration::from_secs(25));
+    let (now, members) = (cluster.now(), &[NodeId(1), NodeId(2), NodeId(3)]);
+    cluster.nodes[0].core.handle_input(now, Input::Quorum { quorate: true, ring: 5, members });
+    cluster.drain(0);
+    cluster.membership(&[]);
+    let deletes = |it: &CibRequest| {
+        it.section.as_deref() == Some("/cib/status/node_state[@id='3'][not(@expected)]")
+    };
+    assert!(cluster.nodes[0].cib.iter().any(deletes));
+}
+
+#[test]
 fn the_dc_plans_only_after_the_group_has_caught_up_with_a_merge() {
     let mut cluster = Cluster::new(3);
     cluster.nodes[2].up = false;
@@ -452,8 +468,11 @@ fn a_node_missing_from_the_ring_is_marked_lost() {
     let member = |id: u32, more: &str| {
         format!("<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' {more}/>")
     };
-    // Nodes 4 and 5 are in no ring that these controllers have seen.
-    cluster.status = member(1, "") + &member(4, "expected='member'") + &member(5, "in_ccm='17000'");
+    // Nodes 4 to 6 are in no ring that these controllers have seen.
+    cluster.status = member(1, "")
+        + &member(4, "expected='member'")
+        + &member(5, "in_ccm='17000' expected='member'")
+        + &member(6, "");
     cluster.status =
         cluster.status.replace("in_ccm='true' crmd='online' in_ccm", "crmd='online' in_ccm");
     cluster.status += "<node_state id='rem' uname='rem' remote_node='true' in_ccm='true'/>";
@@ -468,6 +487,7 @@ fn a_node_missing_from_the_ring_is_marked_lost() {
     assert_eq!(planned("4"), ("false", "offline"));
     assert_eq!(planned("5"), ("false", "offline"));
     assert_eq!(planned("rem"), ("true", "-"));
+    assert!(cluster.planned.descendants().all(|it| it.get("uname") != Some("n6")), "it is unseen");
     let written = cluster.nodes[0]
         .cib
         .iter()

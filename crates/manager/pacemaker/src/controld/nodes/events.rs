@@ -93,7 +93,6 @@ impl Nodes {
                 if is_member {
                     self.unrecorded.remove(name);
                 }
-                self.node(id).left_unwatched = !is_member && !local.is_dc;
                 events.push(NodeEvent::RingChanged { was });
                 is_member
             }

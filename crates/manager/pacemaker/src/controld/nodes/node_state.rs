@@ -42,7 +42,7 @@ impl Nodes {
         set: FeatureSet,
         origin: &str,
     ) -> Option<Element> {
-        let state = peer.state.filter(|_| !self.is_unknown(peer))?;
+        let state = peer.state?;
         let name = peer.name.as_deref()?;
         let mut xml = Element::new("node_state").with("id", peer.uuid()).with("uname", name);
         if fields.cluster {
