@@ -93,6 +93,13 @@ impl Availability {
         self.current.extend(ring.iter().filter(|at| cluster.responds(**at)));
     }
 
+    /// A node that is off misses the change, even if the ring has not noticed its loss.
+    pub fn on_change(&mut self, cluster: &Cluster, at: usize) {
+        if cluster.is_quorate(at) {
+            self.current.retain(|it| cluster.hosts[*it].document().is_some());
+        }
+    }
+
     fn deserves_quorum(&self, cluster: &Cluster, nodes: &Nodes) -> bool {
         match claim(cluster, nodes) {
             Claim::Quorum => true,

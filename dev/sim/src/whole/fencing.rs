@@ -73,8 +73,8 @@ impl FencingRules {
             {
                 self.idle_at[at] = cluster.now();
             }
-            if facts.rings.iter().any(|it| it.contains(&at) && !it.is_disjoint(&self.survivors[at]))
-            {
+            let ring = ring_of(cluster, at);
+            if ring.intersection(&self.survivors[at]).any(|it| ring_of(cluster, *it) == ring) {
                 self.survivors[at].clear();
             }
         }

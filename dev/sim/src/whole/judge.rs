@@ -185,7 +185,10 @@ impl Judge {
                         format!("the controller of {name} exits with an error"),
                     );
                 }
-                Event::Acknowledged(client) => self.changes.on_acknowledged(cluster, at, client),
+                Event::Acknowledged(client) => {
+                    self.changes.on_acknowledged(cluster, at, client);
+                    self.availability.on_change(cluster, at);
+                }
                 // The start of a node outside the calm ring justifies no action in that ring.
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
