@@ -260,6 +260,11 @@ impl Votequorum {
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) -> bool {
         if !self.nodeinfo_sent {
             self.nodeinfo_sent = true;
+            if self.wait_for_poll {
+                let least = self.device_timeout_ms.min(self.device_sync_timeout_ms);
+                let least = ctx.now + Duration::from_millis(least.into());
+                self.device_deadline = self.device_deadline.max(Some(least));
+            }
             self.send_nodeinfo_us(ctx);
             self.send_nodeinfo_device(ctx);
             if !self.device_name.is_empty() {

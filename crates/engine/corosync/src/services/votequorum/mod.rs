@@ -223,7 +223,10 @@ impl Votequorum {
         }
         if self.device_deadline.is_some_and(|at| at <= ctx.now) {
             self.device_deadline = None;
-            self.device_timed_out(ctx);
+            // On a lossy ring, the client may not have been notified of the ring yet.
+            if !self.wait_for_poll || self.nodeinfo_sent {
+                self.device_timed_out(ctx);
+            }
         }
     }
 

@@ -5,8 +5,8 @@
 //! 22 `MessageError` (wrong ring id).
 
 use super::*;
-use crate::engine::Input;
 use crate::engine::tests::{Cluster, error, id};
+use crate::engine::{Input, Membership};
 use crate::wire::{Fields, Message};
 
 fn on(key: &'static str) -> (&'static str, Value) {
@@ -258,6 +258,30 @@ fn a_quorum_device_brings_a_vote() {
         .engine(1)
         .handle_input(now, Input::Delivery { from: NodeId(1), group, payload, swapped: false });
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
+}
+
+#[test]
+fn a_device_is_not_lost_while_other_services_delay_the_synchronization() {
+    let keys =
+        [("quorum.device.model", Value::text("net")), ("quorum.device.votes", Value::U32(1))];
+    let mut cluster = Cluster::new(2, &keys);
+    cluster.form(&[&[1, 2]]);
+    register(&mut cluster, 1, b"A");
+    let seq = cluster.seen.len() as u64 * 4 + 4;
+    let ring = |seq| corosync_client::RingId { node: NodeId(1), seq };
+    let poll = corosync_client::votequorum::poll_request("A", true, ring(seq)).unwrap();
+    assert_eq!(error(&cluster.ask(1, 6, poll)), 1);
+    // Node 2 does not take part.
+    let (now, all) = (cluster.now, [NodeId(1), NodeId(2)]);
+    for change in Membership::changes(RingId { rep: all[0], seq: seq + 1 }, &all, &all, &all) {
+        let input = Input::Membership { change: &change, ip_text: &|_| String::new() };
+        cluster.engine(1).handle_input(now, input);
+    }
+    wait(&mut cluster, 1, 31_000);
+    cluster.form(&[&[1]]);
+    assert!(cluster.engine(1).is_syncing(), "it waits for the vote");
+    wait(&mut cluster, 1, 31_000);
+    assert!(!cluster.engine(1).is_syncing() && !cluster.engine(1).is_quorate());
 }
 
 /// Registers the device `name` on a node. Returns the status and the node's log lines.
