@@ -368,6 +368,7 @@ mod tests {
             running.update(16, true, ring);
             running.record().write_ack(&mut ack, joined);
             running.joined(&ack);
+            (5..epoch.parse().unwrap()).for_each(|it| running.on_epoch(it, it + 1));
             let returning = restarted(12, quorate_epoch_of_1);
             let found = winner_of(&[("running", &running, epoch), ("returning", &returning, "7")]);
             assert_eq!(found, winner, "{ring:?} {joined:?} {epoch} {quorate_epoch_of_1:?}");

@@ -50,7 +50,7 @@ pub(super) struct Record {
     pub last: Option<u64>,
     /// The value of `last` before a restart.
     pub stored: Option<u64>,
-    /// The CIB's epoch in that ring. Later changes were made without quorum.
+    /// The CIB's epoch, less the changes that were made without quorum.
     pub epoch: Option<u64>,
 }
 
@@ -102,7 +102,7 @@ impl Claim {
         let (rank, mut record) =
             (QuorumRank::parse(request.get(HAD_QUORUM)), Record::read(request));
         record.epoch = match rank {
-            QuorumRank::Member => record.epoch.and(Some(epoch)),
+            QuorumRank::Member if !request.has(UNPROVEN) => record.epoch.and(Some(epoch)),
             _ => record.epoch.map(|it| it.min(epoch)),
         };
         Claim { rank, is_unproven: request.has(UNPROVEN), record }
@@ -177,12 +177,17 @@ impl QuorumHistory {
         }
     }
 
-    /// Call when the CIB has changed. A change with quorum counts even before the join, unless
-    /// changes without quorum have preceded it.
+    /// Call when the CIB has changed. A change with quorum counts even before the join. Earlier
+    /// changes without quorum count only once the CIB is known to be the newest.
     pub fn on_epoch(&mut self, before: u64, epoch: u64) {
-        let is_next = self.record.epoch == Some(before) && epoch.checked_sub(before) == Some(1);
-        if self.is_member || self.is_quorate && is_next {
+        let counts = match self.is_member {
+            true => epoch > before,
+            false => self.record.epoch == Some(before) && epoch.checked_sub(before) == Some(1),
+        };
+        if self.is_member && (self.is_proven || self.record.epoch.is_none()) {
             self.record.epoch = Some(epoch);
+        } else if self.is_quorate && counts {
+            self.record.epoch = self.record.epoch.map(|it| it.saturating_add(1));
         }
     }
 
@@ -293,5 +298,20 @@ mod tests {
             history.on_epoch(before, before + 1);
             assert_eq!(history.record().epoch, Some(stored), "{is_quorate} {before}");
         }
+    }
+
+    #[test]
+    fn quorum_does_not_make_earlier_changes_count() {
+        let mut history = QuorumHistory::default();
+        history.update(8, false, &[2]);
+        history.joined(&Element::new("ack").with(QUORATE_EPOCH, "7").with(COMPARED, "2"));
+        history.on_epoch(7, 8);
+        history.update(8, true, &[2]);
+        history.on_epoch(8, 8);
+        history.on_epoch(8, 9);
+        let mut request = Element::new("r");
+        history.write_to(&mut request);
+        let claim = Claim::read(&request, 9);
+        assert_eq!((claim.rank, claim.record.epoch), (QuorumRank::Member, Some(8)));
     }
 }
