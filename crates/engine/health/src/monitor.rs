@@ -256,7 +256,7 @@ impl Monitor {
         }
     }
 
-    /// Replaces the verdicts. One about a node outside the ring stays until that node returns.
+    /// Replaces the verdicts. One about a node that leaves or has left stays until that node returns.
     fn judge(&mut self, now: Time, me: u32, paths: &Paths, has_links: bool) {
         let mut found = judge::judge(&self.members, &self.reports);
         let key = |(place, symptom): &Finding| (*place, symptom.kind());
@@ -276,8 +276,8 @@ impl Monitor {
         for old in known {
             let node = old.place.node;
             let is_away = !self.members.contains(&node) && is_configured(node);
-            // A node that has lost the others knows nothing new about itself.
-            let stays = is_away || (node == me && self.members.len() == 1 && acted_on == Some(me));
+            // A drain may take longer than the evidence lasts. Ending it would stop services twice.
+            let stays = is_away || acted_on == Some(node);
             if stays && old.place.peer.is_none() {
                 found.retain(|(place, _)| place.node != node && place.peer != Some(node));
                 self.verdicts.push(old);
