@@ -352,6 +352,12 @@ impl FencingHandler<'_> {
             self.fencing.waiting_for_fencer = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
         }
+        if kind != "on"
+            && let Some(id) = self.cx.group.id_of(&target)
+            && self.cx.group.peers().get(id).is_none_or(|peer| !peer.is_active())
+        {
+            self.nodes.note_absent(self.cx.now.mono, id);
+        }
         let timeout = self.engine.graph().stonith_timeout.as_secs();
         let delay = action
             .meta("CRM_meta_priority_fencing_delay")

@@ -129,6 +129,15 @@ impl Nodes {
         node.state = node.state.left(now);
     }
 
+    /// The target of a fencing request is absent, although this controller may have seen no loss. If
+    /// it joins before the result arrives, no further loss follows.
+    pub fn note_absent(&mut self, now: Time, id: NodeId) {
+        let node = self.node(id);
+        if let NodeState::Member { .. } = node.state {
+            node.state = node.state.left(now);
+        }
+    }
+
     fn rejoined(&mut self, now: Time, id: NodeId) {
         let node = self.node(id);
         node.rejoined_at = Some(now);

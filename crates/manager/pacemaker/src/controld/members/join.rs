@@ -104,7 +104,11 @@ impl JoinHandler<'_> {
     pub fn on_cib_changed(&mut self, patch: &Element) {
         if let Some((before, after)) = cib::patch::versions(patch) {
             let (before, after) = (before.epoch.unsigned_abs(), after.epoch.unsigned_abs());
-            self.change_quorum_history(|history| history.on_epoch(before, after));
+            let is_joining = self.cx.fsm.state() == State::Pending && self.cx.dc_name.is_some();
+            self.change_quorum_history(|history| match is_joining {
+                true => history.on_epoch_before_join(before, after),
+                false => history.on_epoch(before, after),
+            });
         }
     }
 

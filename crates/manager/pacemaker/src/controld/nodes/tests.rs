@@ -99,6 +99,14 @@ fn a_node_whose_controller_has_started_during_its_fencing_is_not_down() {
 }
 
 #[test]
+fn an_unseen_node_that_joins_before_the_result_of_its_fencing_is_not_down() {
+    let mut nodes = Nodes::default();
+    nodes.note_absent(at(10), N);
+    nodes.rejoined(at(15), N);
+    assert_eq!(nodes.fenced(at(16), N, Some(false)), FencingEffect::AlreadyRejoined);
+}
+
+#[test]
 fn phases_advance_one_by_one() {
     let mut nodes = Nodes::default();
     nodes.join_step(N, JoinStep::Accepted);

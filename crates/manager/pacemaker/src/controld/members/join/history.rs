@@ -177,17 +177,23 @@ impl QuorumHistory {
         }
     }
 
-    /// Call when the CIB has changed. A change with quorum counts even before the join. Earlier
-    /// changes without quorum count only once the CIB is known to be the newest.
+    /// Call when the CIB has changed. Earlier changes without quorum count only once the CIB is known
+    /// to be the newest.
     pub fn on_epoch(&mut self, before: u64, epoch: u64) {
-        let counts = match self.is_member {
-            true => epoch > before,
-            false => self.record.epoch == Some(before) && epoch.checked_sub(before) == Some(1),
-        };
         if self.is_member && (self.is_proven || self.record.epoch.is_none()) {
             self.record.epoch = Some(epoch);
-        } else if self.is_quorate && counts {
+        } else if self.is_member && epoch > before {
             self.record.epoch = self.record.epoch.map(|it| it.saturating_add(1));
+        }
+    }
+
+    /// Call instead while the join waits for the DC's transition. This node's disk may be one of
+    /// the majority that stores the change.
+    pub fn on_epoch_before_join(&mut self, before: u64, epoch: u64) {
+        let is_next = self.record.epoch == Some(before) && epoch.checked_sub(before) == Some(1);
+        match self.is_quorate && is_next {
+            true => self.record.epoch = Some(epoch),
+            false => self.on_epoch(before, epoch),
         }
     }
 
@@ -295,7 +301,7 @@ mod tests {
             let mut history =
                 QuorumHistory::after_restart(Some(LastQuorum { ring: 4, epoch: Some(5) }));
             history.update(8, is_quorate, &[1, 2]);
-            history.on_epoch(before, before + 1);
+            history.on_epoch_before_join(before, before + 1);
             assert_eq!(history.record().epoch, Some(stored), "{is_quorate} {before}");
         }
     }
