@@ -60,8 +60,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         found.push(Finding::problem(
             CHECK,
             "this partition has no quorum",
-            "start the missing nodes; only if you are sure that they are powered off, lower the \
-             expected votes with corosync-quorumtool -e",
+            "check on another node whether the services run there; then start the missing nodes or \
+             repair the network. To go on without them, see troubleshooting.md",
         ));
     }
     found

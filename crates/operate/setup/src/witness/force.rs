@@ -56,7 +56,8 @@ pub(crate) fn force_quorum(
         "This partition will start the services without the witness's consent. Verify first:\n  \
          These nodes are powered off, not just unreachable: {missing}. Otherwise services can run twice.\n  \
          They stay off until they can reach this node.\n  \
-         The configuration and the replicated data here are recent enough. Later changes on those nodes are missing."
+         The configuration and the replicated data here are recent enough. Later changes on those nodes are missing.\n\
+         When they return, the configuration with more changes replaces the other. To keep this one, raise admin_epoch (witness.md)."
     ))?;
     group.send(&CommitMessage::ForceVote(members.keys().map(|id| id.0).collect()))?;
     let limit = TIMEOUT + device.client.timeout * 2;

@@ -63,7 +63,15 @@ impl Observed {
         let (votes, witness) = self.votes.zip(self.witness.as_ref())?;
         let is_lost = does_witness_fail || witness.is_lost();
         let lost = if is_lost && witness.is_counted { witness.votes } else { 0 };
-        Some(votes.total.saturating_sub(lost).checked_sub(votes.needed))
+        let spare = votes.total.saturating_sub(lost).checked_sub(votes.needed);
+        // With `ffsplit`, less than half of the nodes get no vote. That matters after
+        // `force-quorum` has lowered the expected votes.
+        if witness.votes == 1 && witness.is_counted {
+            let present = votes.total.saturating_sub(1);
+            let half = (present + self.absent.len() as u32).div_ceil(2);
+            return Some(spare.min(Some(present.saturating_sub(half.min(votes.needed)))));
+        }
+        Some(spare)
     }
 }
 
@@ -124,4 +132,24 @@ pub struct NotSurvived {
     pub node: String,
     /// The resources that stay down if the node fails. Empty if the recovery never ends instead.
     pub resources: Vec<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn less_than_half_of_the_nodes_cannot_count_on_the_witness() {
+        for (total, needed, absent, spare) in
+            [(3, 2, 0, 1), (5, 3, 0, 2), (3, 2, 2, 0), (2, 2, 3, 0)]
+        {
+            let observed = Observed {
+                votes: Some(Votes { total, needed, ..Votes::default() }),
+                witness: Some(Witness { votes: 1, is_counted: true, ..Witness::default() }),
+                absent: vec![String::new(); absent],
+                ..Observed::default()
+            };
+            assert_eq!(observed.spare_nodes(false), Some(Some(spare)), "{total} {absent}");
+        }
+    }
 }

@@ -140,9 +140,9 @@ impl Finding<'_> {
                     names => format!("The witness {} gives no vote to {names}{why}.", witness.host),
                 };
                 row(Watch, Kind::WitnessLost, cluster(), text)
-                    .help("Check that the witness runs, and that each node reaches its TCP port. \
-                           The command runs on the witness's host. If that host is gone, use \
-                           `quorate cluster replace-witness`.")
+                    .help("Check that the witness runs, and that each node runs quorate-member and \
+                           reaches its TCP port. The command runs on the witness's host. Only if that \
+                           host is gone, use `quorate cluster replace-witness`.")
                     .command("quorate witness status", None)
             }
             Finding::NoDc => {
