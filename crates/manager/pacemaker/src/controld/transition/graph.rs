@@ -214,6 +214,7 @@ impl Graph {
         }
         let mut synapses: Vec<Synapse> =
             xml.children_named("synapse").filter_map(Synapse::read).collect();
+        promote_after_probes(&mut synapses);
         // Clear failures first. Otherwise the clearing could also erase a new failure of a monitor
         // that starts at the same time.
         synapses.sort_by_key(|synapse| {
@@ -492,6 +493,35 @@ impl Graph {
     /// The next deadline of a running action.
     pub fn next_deadline(&self) -> Option<Time> {
         self.deadlines.values().inspect(|_| count_visit()).min().copied().filter(|_| !self.complete)
+    }
+}
+
+/// A node that rejoins may still have the promoted instance, but the scheduler orders only starts
+/// after probes. A probe that waits for other actions is left out, because it may wait for this one.
+fn promote_after_probes(synapses: &mut [Synapse]) {
+    let resource = |action: &GraphAction| Some(action.xml.child("primitive")?.id()?.to_owned());
+    let is_promotion = |action: &&GraphAction| action.task() == "promote";
+    let promotions = synapses.iter().flat_map(|it| &it.actions).filter(is_promotion);
+    let mut probes: BTreeMap<String, Vec<i32>> =
+        promotions.filter_map(|it| Some((resource(it)?, Vec::new()))).collect();
+    if probes.is_empty() {
+        return;
+    }
+    let ready = synapses.iter().filter(|it| it.inputs.is_empty()).flat_map(|it| &it.actions);
+    for probe in ready.filter(|it| it.is_probe()) {
+        resource(probe)
+            .and_then(|id| probes.get_mut(&id))
+            .into_iter()
+            .for_each(|it| it.push(probe.id));
+    }
+    for synapse in synapses {
+        let id = synapse.actions.iter().find(is_promotion).and_then(resource);
+        if let Some(ids) = id.and_then(|id| probes.get(&id)).filter(|it| !it.is_empty()) {
+            synapse.inputs.extend(ids);
+            synapse.inputs.sort_unstable();
+            synapse.inputs.dedup();
+            synapse.stage = Stage::Blocked(synapse.inputs.len());
+        }
     }
 }
 

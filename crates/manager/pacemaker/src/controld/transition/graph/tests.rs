@@ -176,3 +176,22 @@ fn malformed_graphs_do_not_panic() {
         pass(&mut graph);
     }
 }
+
+#[test]
+fn a_promotion_waits_for_the_probes_of_its_resource() {
+    let synapse = |id: i32, task: &str, resource: &str| {
+        format!(
+            "<synapse id='{id}'><action_set><rsc_op id='{id}' operation='{task}' \
+             operation_key='{resource}_{task}_0' on_node='n{id}' on_node_uuid='{id}'>\
+             <primitive id='{resource}'/><attributes/></rsc_op></action_set><inputs/></synapse>"
+        )
+    };
+    let all =
+        synapse(1, "promote", "db") + &synapse(2, "monitor", "db") + &synapse(3, "monitor", "ip");
+    let text =
+        format!("<transition_graph cluster-delay='60s' transition_id='1'>{all}</transition_graph>");
+    let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
+    assert_eq!(graph.fire(0, |_| 10), [2, 3]);
+    graph.finish(2);
+    assert_eq!(graph.fire(0, |_| 10), [1]);
+}
