@@ -3,8 +3,14 @@
 
 use std::sync::Arc;
 
-use scheduler::PlanOptions;
 use scheduler::action::flag;
+use scheduler::{Input, PlanOptions};
+
+/// At the time 0, no node counts as online.
+fn options() -> PlanOptions {
+    let input = Input { now: 1_700_000_000, ..Input::default() };
+    PlanOptions { input, ..PlanOptions::default() }
+}
 
 #[test]
 fn a_frozen_partition_restarts_after_a_failed_monitor_but_not_after_a_failed_probe() {
@@ -25,7 +31,7 @@ fn a_frozen_partition_restarts_after_a_failed_monitor_but_not_after_a_failed_pro
              interval='{interval}'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
         );
         let cib = Arc::new(xml::parse(&document).unwrap());
-        let plan = scheduler::schedule(&cib, PlanOptions::default());
+        let plan = scheduler::schedule(&cib, options());
         let actions = plan.actions.of(plan.cluster().find_resource("a").unwrap());
         let runs = |task: &str| {
             let mut all = actions.iter().map(|it| &plan.actions[*it]);
@@ -62,7 +68,7 @@ fn a_promoted_instance_on_a_pending_node_prevents_another_promotion() {
             state(2, "crmd='offline' join='down' expected='down'", rc_on_n2),
         );
         let cib = Arc::new(xml::parse(&document).unwrap());
-        let plan = scheduler::schedule(&cib, PlanOptions::default());
+        let plan = scheduler::schedule(&cib, options());
         let instance = plan.cluster().find_resource("a:0").unwrap();
         let mut tasks = plan.actions.of(instance).iter().map(|it| &plan.actions[*it].task);
         assert_eq!(tasks.any(|it| it == "promote"), promotes, "{rc_on_n2}");
