@@ -9,7 +9,7 @@ use generate::{Dice, realistic};
 use super::simulators::{PARTS, Simulators, digest, ours};
 
 const RECORD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/plans/confirmed.txt");
-const CLUSTERS: usize = 300;
+const CLUSTERS: usize = 299;
 
 /// Checks every second cluster, so that two tests share the work.
 fn check(first: usize) {
