@@ -51,6 +51,10 @@ impl Controller {
                         self.fencing.note_target_returned(peer.label());
                     }
                     self.fencing.cancel_retry(peer.label());
+                    // On a lossy ring, `dc-deadtime` may end before this controller can vote.
+                    if has_returned && circumstances.is_own && self.fsm.state() == State::Election {
+                        self.fsm.queue_actions(Actions::of(&[Action::ElectionVote]), None);
+                    }
                 }
                 NodeEvent::RingChanged { was } => self.on_ring_changed(peer, was),
                 NodeEvent::ControllerChanged { node_left } => {

@@ -357,6 +357,25 @@ fn a_controller_survives_new_rings_before_it_has_joined_its_group() {
 }
 
 #[test]
+fn a_controller_votes_if_it_enters_its_group_after_dc_deadtime() {
+    let mut cluster = Cluster::new(1);
+    let (now, members) = (cluster.now(), &[NodeId(1)]);
+    for input in [Input::Start, Input::Quorum { quorate: true, ring: 1, members }] {
+        cluster.nodes[0].core.handle_input(now, input);
+        cluster.drain(0);
+    }
+    // The group delivers nothing meanwhile.
+    cluster.now = cluster.now + Duration::from_secs(25);
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_timeout(now);
+    cluster.drain(0);
+    assert_eq!(cluster.states(), [State::Election]);
+    cluster.membership(&[]);
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.states(), [State::Idle]);
+}
+
+#[test]
 fn a_node_joins_once_its_attribute_manager_listens() {
     let mut cluster = Cluster::new(2);
     cluster.nodes[1].has_attributes = false;
