@@ -70,7 +70,8 @@ fn a_promoted_instance_on_a_pending_node_prevents_another_promotion() {
         let cib = Arc::new(xml::parse(&document).unwrap());
         let plan = scheduler::schedule(&cib, options());
         let instance = plan.cluster().find_resource("a:0").unwrap();
-        let mut tasks = plan.actions.of(instance).iter().map(|it| &plan.actions[*it].task);
-        assert_eq!(tasks.any(|it| it == "promote"), promotes, "{rc_on_n2}");
+        let mut actions = plan.actions.of(instance).iter().map(|it| &plan.actions[*it]);
+        let is_planned = actions.any(|it| it.task == "promote" && it.not(flag::OPTIONAL));
+        assert_eq!(is_planned, promotes, "{rc_on_n2}");
     }
 }
