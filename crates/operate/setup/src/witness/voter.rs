@@ -73,7 +73,7 @@ impl Voter {
     pub fn force(&self, members: Vec<u32>) {
         if let Some((_, sender)) = &self.thread {
             eprintln!("an administrator confirms that all nodes except {members:?} are off");
-            // If the thread has ended, the command reports that there is no quorum.
+            // If the thread has ended, `force-quorum` times out and reports the missing vote.
             let _ = sender.send(Update::Force(members));
         }
     }

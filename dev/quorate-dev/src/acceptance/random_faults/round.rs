@@ -125,7 +125,7 @@ impl<'a> Round<'a> {
         self.write_until(|round| {
             begun.elapsed() > if round.is_calm() { SHORTEST_WATCH } else { LONGEST_WATCH }
         })?;
-        // There are no writes now: each would start a transition that the cluster has omitted.
+        // Stop writing: a change starts a transition, which would hide a missing recovery.
         while self.judge.has_duties() {
             self.ask_status()?;
         }
