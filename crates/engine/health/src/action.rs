@@ -8,7 +8,7 @@
 //! Source: `spec/sick-nodes.md`.
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::time::Duration;
 

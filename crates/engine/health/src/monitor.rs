@@ -173,9 +173,7 @@ impl Monitor {
         if is_settled {
             self.judge(now, me, &paths, links.is_some());
         }
-        for verdict in &mut self.verdicts {
-            verdict.stalls = self.stalls.count(verdict.place.node);
-        }
+        self.count_stalls(me);
         let facts = Facts {
             me,
             members: &self.members,
@@ -291,6 +289,16 @@ impl Monitor {
         self.verdicts.sort_by_key(|it| it.place);
     }
 
+    /// As the verdict does, its count outlasts the evidence during a drain.
+    fn count_stalls(&mut self, me: u32) {
+        for verdict in &mut self.verdicts {
+            let node = verdict.place.node;
+            let is_leaving = self.action.subject(me) == Some((node, State::Leaving));
+            let kept = if is_leaving { verdict.stalls } else { 0 };
+            verdict.stalls = self.stalls.count(node).max(kept);
+        }
+    }
+
     fn set_states(&mut self, me: u32) {
         for verdict in &mut self.verdicts {
             let node = verdict.place.node;
@@ -375,5 +383,28 @@ impl Paths {
             bad.insert(me);
         }
         bad
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::action::tests::draining;
+
+    #[test]
+    fn a_verdict_outlasts_its_evidence_only_during_a_drain() {
+        let verdict = || Verdict {
+            place: Place { node: 3, peer: None, link: None },
+            symptom: Symptom::Pauses { count: 2 },
+            stalls: 2,
+            state: State::Member,
+        };
+        for (action, kept) in [(draining(), vec![verdict()]), (Action::default(), vec![])] {
+            let (members, verdicts) = (vec![1, 2, 3], vec![verdict()]);
+            let mut monitor = Monitor { members, verdicts, action, ..Monitor::default() };
+            monitor.judge(Time::ZERO, 1, &Paths::default(), false);
+            monitor.count_stalls(1);
+            assert_eq!(monitor.verdicts(), kept);
+        }
     }
 }

@@ -95,6 +95,12 @@ fn a_node_leaves_only_when_it_is_empty() {
     }
 }
 
+/// The state of a member while the resource manager moves the services.
+pub(crate) fn draining() -> Action {
+    let [action, ..] = Ring::managed(Some(Drain::Moving)).actions;
+    action
+}
+
 #[test]
 fn a_needed_node_returns_at_once() {
     let causes: [fn(&mut Ring); 4] = [
