@@ -79,6 +79,12 @@ pub(crate) fn fence(
     true
 }
 
+/// The first step of a refresh.
+pub(crate) fn clear_failures(host: &mut Host, env: &mut Env<'_>, resource: &str) {
+    let request = [("t", "attrd"), ("task", "clear-failure"), ("attr_resource", resource)];
+    host.update_attribute(env, &element("create_attrd_op", &request));
+}
+
 /// `crm_resource --refresh` of a Dummy resource on one node.
 pub(crate) fn refresh(
     host: &mut Host,
@@ -96,19 +102,19 @@ pub(crate) fn refresh(
         .with("transition-key", "0:1:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
         .with("on_node", node)
         .with_child(primitive);
-    let router = if is_online { node } else { &host.name };
     if !is_online {
-        data.set("router_node", router);
         data.set("mode", "cib");
     }
-    let message = Element::new("create_request_adv")
+    let mut message = Element::new("create_request_adv")
         .with("t", "crmd")
         .with("subt", "request")
         .with("reference", "refresh")
         .with("crm_task", "lrm_delete")
-        .with("crm_sys_to", "lrmd")
-        .with("crm_host_to", router)
+        .with("crm_sys_to", if is_online { "lrmd" } else { "crmd" })
         .with_child(Element::new("crm_xml").with_child(data));
+    if is_online {
+        message.set("crm_host_to", node);
+    }
     let input = Input::ClientMessage { client: "crm_resource", user: "root", message: &message };
     host.controld_input(env, input);
 }

@@ -142,6 +142,7 @@ pub(super) fn refresh(cluster: &mut Cluster) {
     cluster.with_host(at, |host, env| {
         let Some(cib) = host.document().cloned() else { return };
         let view = status::View::new(cib, env.clocks().unix_seconds, None);
+        admin::clear_failures(host, env, SERVICE);
         for node in (1..=host.hosts).map(|id| format!("n{id}")) {
             admin::refresh(host, env, SERVICE, &node, view.has_joined(&node));
         }
