@@ -212,6 +212,11 @@ impl Controller {
         if from == State::FinalizeJoin && to == State::PolicyEngine {
             self.populate_nodes();
             self.populate_status(StateFields::ALL, "do_state_transition");
+            // No DC has received an earlier request. Without it, this node would plan starts that it
+            // then refuses, and never become idle.
+            if self.flags.shutdown {
+                actions.push(Action::ShutdownReq);
+            }
         }
         match to {
             State::Pending => {

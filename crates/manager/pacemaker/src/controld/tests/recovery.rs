@@ -252,6 +252,7 @@ fn a_node_that_is_stopped_before_its_election_still_plans_its_shutdown() {
     cluster.input(0, Input::Shutdown);
     cluster.wait(Duration::from_secs(25));
     assert_eq!((cluster.n_scheduled(), cluster.nodes[0].exit), (1, Some(0)));
+    assert!(!cluster.updates(0, "shutdown").is_empty(), "the scheduler must know of the shutdown");
     // Corosync then reports the controller's own departure.
     cluster.input(0, Input::Group(&Event::Evicted));
     let log = cluster.nodes[0].log.join("\n");
