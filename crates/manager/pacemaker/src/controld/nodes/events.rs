@@ -155,6 +155,12 @@ impl Nodes {
             node.phase = Phase::None;
             if matches!(verdict, Verdict::ShutDown { .. }) {
                 node.expected = Some(Expected::Down);
+            } else if verdict == Verdict::AwaitsFencing
+                && node.expected == Some(Expected::Down)
+                && !matches!(node.state, NodeState::Down { .. })
+            {
+                // Its shutdown has not finished, so only a fencing result may mark it down.
+                node.expected = Some(Expected::Member);
             }
         }
         verdict

@@ -197,6 +197,19 @@ fn a_departure_that_the_transition_ordered_is_not_a_failure() {
     assert_eq!(verdict(&dc.leave_ring(11)), Some(Verdict::ShutDown { completes: Some(7) }));
 }
 
+/// Otherwise a result that does not count leaves it unfenced, and its resources blocked.
+#[test]
+fn a_node_that_is_fenced_during_its_shutdown_is_down_only_with_the_result() {
+    let mut dc = Dc::new(Some(DownAction::Fencing));
+    dc.nodes.expect_down(N);
+    dc.controller(10, false);
+    assert!(!dc.nodes.is_expected_down(N));
+    assert_eq!(dc.nodes.fenced(at(11), N, None), FencingEffect::Down);
+    dc.nodes.mark_down(&mut dc.peers, N, "n2");
+    dc.leave_ring(12);
+    assert!(dc.nodes.is_expected_down(N));
+}
+
 /// Otherwise its failed stop stays in the CIB, and the DC fences it after each boot.
 #[test]
 fn a_fenced_node_that_boots_before_the_ring_drops_it_joins_again() {
