@@ -105,9 +105,15 @@ impl JoinHandler<'_> {
         if let Some((before, after)) = cib::patch::versions(patch) {
             let (before, after) = (before.epoch.unsigned_abs(), after.epoch.unsigned_abs());
             let is_joining = self.cx.fsm.state() == State::Pending && self.cx.dc_name.is_some();
-            self.change_quorum_history(|history| match is_joining {
-                true => history.on_epoch_before_join(before, after),
-                false => history.on_epoch(before, after),
+            let has_joiner = self.cx.flags.is_dc
+                && self.cx.group.peers().iter().any(|it| {
+                    it.id != self.cx.group.own_id() && self.nodes.phase(it.id) == Phase::Integrated
+                });
+            let is_unproven = has_joiner || !self.join.has_joined;
+            self.change_quorum_history(|history| match (is_joining, is_unproven) {
+                (true, _) => history.on_epoch_before_join(before, after),
+                (_, true) => history.on_epoch_unproven(before, after),
+                _ => history.on_epoch(before, after),
             });
         }
     }

@@ -197,6 +197,19 @@ impl QuorumHistory {
         }
     }
 
+    /// Call instead if quorum alone makes the change count:
+    ///
+    /// - before this controller's first join. No agent runs yet, so an administrator has made it;
+    /// - on the DC, while another node waits for its join. That node counts the change, and must not
+    ///   overtake the DC by it.
+    pub fn on_epoch_unproven(&mut self, before: u64, epoch: u64) {
+        if self.is_member || !self.is_quorate {
+            self.on_epoch(before, epoch);
+        } else if epoch > before {
+            self.record.epoch = self.record.epoch.map(|it| it.saturating_add(1));
+        }
+    }
+
     pub fn quorum_rank(&self) -> QuorumRank {
         if self.is_member {
             QuorumRank::Member
@@ -319,5 +332,31 @@ mod tests {
         history.write_to(&mut request);
         let claim = Claim::read(&request, 9);
         assert_eq!((claim.rank, claim.record.epoch), (QuorumRank::Member, Some(8)));
+    }
+
+    #[test]
+    fn changes_during_a_join_leave_an_outdated_node_behind() {
+        let [mut dc, mut outdated] = [15, 13].map(|epoch| {
+            QuorumHistory::after_restart(Some(LastQuorum { ring: epoch, epoch: Some(epoch) }))
+        });
+        for history in [&mut dc, &mut outdated] {
+            history.update(20, true, &[1, 2, 3]);
+        }
+        for step in 0..3 {
+            dc.on_epoch_unproven(15 + step, 16 + step);
+            outdated.on_epoch_before_join(13 + step, 14 + step);
+        }
+        assert_eq!([dc, outdated].map(|it| it.record().epoch), [Some(18), Some(16)]);
+    }
+
+    #[test]
+    fn a_change_before_the_first_join_counts_only_with_quorum() {
+        for (is_quorate, epoch) in [(true, 8), (false, 7)] {
+            let stored = LastQuorum { ring: 4, epoch: Some(7) };
+            let mut history = QuorumHistory::after_restart(Some(stored));
+            history.update(8, is_quorate, &[1]);
+            history.on_epoch_unproven(7, 8);
+            assert_eq!(history.to_store(), Some(LastQuorum { epoch: Some(epoch), ..stored }));
+        }
     }
 }
