@@ -543,7 +543,7 @@ impl Controller {
             self.heartbeats.on_vote(peers.map(|it| it.id).filter(|id| *id != self.group.own_id()));
         }
         if self.quorum.barrier.take_if(|it| message.get("reference") == Some(it)).is_some() {
-            self.engine().on_restarts_ended();
+            self.engine().on_wait_ended();
         }
     }
 

@@ -479,7 +479,8 @@ impl FencingHandler<'_> {
                 && !std::mem::replace(&mut self.fencing.has_failed_without_quorum, true)
             {
                 let text = "Stopping all resources: this partition has no quorum, and cannot fence \
-                            itself as no-quorum-policy demands";
+                            itself as no-quorum-policy demands. Check its fence devices with \
+                            `quorate doctor`";
                 self.cx.log(Priority::Error, text);
                 completion = Completion::Restart;
             }

@@ -60,7 +60,7 @@ impl Controller {
                 NodeEvent::ControllerChanged { node_left } => {
                     self.on_controller_changed(peer, node_left, circumstances);
                 }
-                NodeEvent::RestartsEnded => self.engine().on_restarts_ended(),
+                NodeEvent::RestartsEnded => self.engine().on_wait_ended(),
                 NodeEvent::Verdict(verdict) => {
                     self.on_verdict(peer, verdict, matches!(change.what, Change::State(_)));
                     self.engine.request_pass();
@@ -73,7 +73,7 @@ impl Controller {
     pub(super) fn expire_grace_periods(&mut self) {
         for id in self.nodes.overdue(self.now.mono) {
             if self.nodes.end_grace(id) {
-                self.engine().on_restarts_ended();
+                self.engine().on_wait_ended();
             }
             if let Some(peer) = self.group.peers().get(id).filter(|peer| !peer.online).cloned() {
                 let circumstances = self.circumstances(&peer);

@@ -167,7 +167,7 @@ impl EngineHandler<'_> {
     }
 
     /// Call when a reason for [`Readiness::awaits_controller`] has ended.
-    pub fn on_restarts_ended(&mut self) {
+    pub fn on_wait_ended(&mut self) {
         if self.engine.planning.unblock(Blocker::Controller) {
             self.plan_again();
         }
