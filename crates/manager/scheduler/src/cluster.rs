@@ -629,6 +629,11 @@ impl Cluster {
         true
     }
 
+    /// Otherwise the scheduler fences no node.
+    pub fn manages_any(&self) -> bool {
+        self.top.iter().any(|rsc| self.rscs[*rsc].managed)
+    }
+
     pub(crate) fn parent_is_bundle(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].parent.is_some_and(|p| self.rscs[p].variant == Variant::Bundle)
     }

@@ -14,7 +14,7 @@ use crate::trace::Origin;
 
 impl Scheduler {
     pub(crate) fn schedule_fencing_and_shutdowns(&mut self) {
-        let have_managed = self.cluster.top.iter().any(|rsc| self.cluster.rscs[*rsc].managed);
+        let have_managed = self.cluster.manages_any();
         if !have_managed {
             let text = "No fencing will be done until there are resources to manage";
             self.cluster.add_message(Severity::Notice, "schedule_fencing_and_shutdowns", text);

@@ -18,6 +18,14 @@ fn local_node<'a>(view: &'a View, observed: &'a Observed) -> Option<&'a str> {
     observed.node.as_deref().or_else(|| view.live.as_ref()?.node.as_deref())
 }
 
+/// Each node counts the witness's vote by itself, and only the DC's quorum starts resources.
+fn dc_without_vote<'a>(view: &'a View, observed: &Observed) -> Option<&'a str> {
+    let sched = &view.sched;
+    let dc = sched.nodes[sched.dc?].name.as_str();
+    let lacks_vote = observed.witness.as_ref()?.without_vote.iter().any(|it| it == dc);
+    (lacks_vote && !sched.quorate && sched.options.no_quorum != NoQuorum::Ignore).then_some(dc)
+}
+
 /// The condition that keeps the cluster from starting any resource. It is listed instead of the
 /// lost nodes and unavailable resources, which only follow from it.
 pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) -> Option<Problem> {
@@ -29,6 +37,8 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
             votes: observed.votes,
             witness: observed.witness.as_ref(),
         }
+    } else if let Some(dc) = dc_without_vote(view, observed) {
+        Finding::DcWithoutVote { dc }
     } else if sched.dc.is_none() {
         Finding::NoDc
     } else if sched.options.fencing && !sched.have_fencing {

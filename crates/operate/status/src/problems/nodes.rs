@@ -42,6 +42,8 @@ pub(super) fn lost(view: &View, observed: &Observed, services: &[Service]) -> Ve
             Fencing::Disabled
         } else if sched.options.maintenance {
             Fencing::Suspended
+        } else if !sched.manages_any() {
+            Fencing::NothingManaged
         } else if failures.len() >= FENCING_FAILURES_MAX {
             Fencing::KeepsFailing { failures: failures.len() }
         } else {

@@ -24,6 +24,7 @@ pub(super) enum Fencing {
     },
     /// The cluster is in maintenance mode.
     Suspended,
+    NothingManaged,
     Disabled,
 }
 
@@ -32,6 +33,7 @@ pub(super) enum Fencing {
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
     NoQuorum { node: Option<&'a str>, votes: Option<Votes>, witness: Option<&'a super::Witness> },
+    DcWithoutVote { dc: &'a str },
     NoQuorumProvider { node: Option<&'a str> },
     QuorumIgnored,
     QuorumAtRisk(Votes),
@@ -120,6 +122,12 @@ impl Finding<'_> {
                     .now("This partition starts no resource and fences no node.")
                     .help(format!("Check on another node whether the services run there. Then start the \
                                    missing nodes or repair the network.{last_resort}"))
+                    .command("quorate doctor", None)
+            }
+            Finding::DcWithoutVote { dc } => {
+                row(Act, Kind::NoQuorum, on(dc), format!("The DC {dc} has no quorum: it lacks the witness's vote."))
+                    .now("This partition starts no resource and fences no node.")
+                    .help(format!("Check that {dc} runs quorate-member, and reaches the witness's TCP port."))
                     .command("quorate doctor", None)
             }
             Finding::QuorumIgnored => {
@@ -235,6 +243,7 @@ impl Finding<'_> {
                     }
                     Fencing::KeepsFailing { failures } => by_hand(format!("Fencing {node} failed {failures} times.")),
                     Fencing::Suspended => by_hand("The cluster fences no node in maintenance mode.".into()),
+                    Fencing::NothingManaged => by_hand("The cluster fences no node while it manages no resource.".into()),
                     Fencing::Disabled => {
                         lost(Wait).now("Fencing is disabled; the cluster assumes that the node is off.").help(NOTHING_YET)
                     }

@@ -270,6 +270,28 @@ fn a_lost_node_needs_action_after_two_failed_fencings() {
 }
 
 #[test]
+fn a_lost_node_needs_action_while_no_resource_is_managed() {
+    let resources = primitive("web", &meta("web", "is-managed", "false"));
+    let cluster = Cluster { resources, lost: Some(2), ..Cluster::default() };
+    let problems = cluster.option("have-watchdog", "true").runs(2, "web").problems();
+    let lost = problems.iter().find(|it| it.id == "node_lost:n2").unwrap();
+    assert_eq!(lost.level, Level::Act);
+    assert!(lost.now.as_deref().unwrap().contains("manages no resource"));
+}
+
+#[test]
+fn a_node_with_quorum_reports_a_dc_without_it() {
+    let mut cluster = Cluster::new(primitive("web", "")).runs(2, "web");
+    (cluster.lost, cluster.observed.votes) = (Some(2), votes(2));
+    cluster.observed.witness =
+        Some(Witness { without_vote: vec!["n1".into()], ..Witness::default() });
+    for (have_quorum, first) in [("0", "no_quorum:n1"), ("1", "node_lost:n2")] {
+        let view = View::new(cluster.cib().with("have-quorum", have_quorum), NOW, None);
+        assert_eq!(problems(Some(&view), &cluster.observed)[0].id, first);
+    }
+}
+
+#[test]
 fn a_clone_without_a_promoted_instance() {
     let started = || (1..=3).fold(Cluster::new(promotable("db")), |c, node| c.runs(node, "db"));
     assert_eq!(started().lines(), ["act not_promoted:db db has no promoted instance."]);
