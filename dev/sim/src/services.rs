@@ -248,7 +248,7 @@ impl World {
 
     fn start_daemon(&mut self, at: usize) {
         let process = Process { node: node_id(at), pid: self.next_number() };
-        let daemon = Daemon::new(self.clock(at), process, self.hosts.len());
+        let daemon = Daemon::new(self.clock(at), process, self.hosts.len(), false);
         (self.hosts[at].daemon, self.hosts[at].start) = (Some(daemon), None);
         self.report_fencing();
         self.update_groups();

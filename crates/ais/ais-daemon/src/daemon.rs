@@ -86,7 +86,7 @@ pub(crate) fn run(max_locks: usize, max_clients: usize) -> Result<(), String> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT]).map_err(system_error)?;
     let configuration = engine.configuration().map_err(engine_error)?;
     let mut node = Node::new(clock(), engine.process, configuration, max_locks);
-    node.handle_input(clock(), Input::Cluster(ClusterInput::Fencing(fencing)));
+    fencing.inputs(engine.process.node).for_each(|it| node.handle_input(clock(), it));
 
     let events = Loop::new().map_err(system_error)?;
     let others = [&listener.socket as &dyn std::os::fd::AsFd, &signals].map(|it| it.as_fd());
@@ -221,11 +221,11 @@ impl Daemon {
             }
             SOURCES => {
                 for update in self.sources.take() {
-                    let input = match update {
-                        Update::Fencing(fencing) => Input::Cluster(ClusterInput::Fencing(fencing)),
-                        Update::Event(content) => Input::ClusterEvent(content),
-                    };
-                    self.node.handle_input(clock(), input);
+                    let mut handle = |input| self.node.handle_input(clock(), input);
+                    match update {
+                        Update::Fencing(it) => it.inputs(self.engine.process.node).for_each(handle),
+                        Update::Event(content) => handle(Input::ClusterEvent(content)),
+                    }
                 }
             }
             token @ processes::TOKENS.. => {

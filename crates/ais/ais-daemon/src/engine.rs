@@ -26,6 +26,8 @@ pub(crate) fn read_clock(clock: ClockId) -> i64 {
     time.tv_sec.saturating_mul(1_000_000_000).saturating_add(time.tv_nsec)
 }
 
+const TWO_NODE: &str = "runtime.votequorum.two_node";
+
 /// Retries a call for 30 s while the engine forms a ring.
 fn with_retries<T>(call: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
     retry(600, Duration::from_millis(50), call)
@@ -48,6 +50,7 @@ impl Engine {
         let changes =
             cmap::TRACK_ADD_EVENTS | cmap::TRACK_DELETE_EVENTS | cmap::TRACK_MODIFY_EVENTS;
         with_retries(|| cmap.track("nodelist.", changes | cmap::TRACK_PREFIX))?;
+        with_retries(|| cmap.track(TWO_NODE, changes))?;
         let process = Process { node: with_retries(|| cpg.local_get())?, pid: std::process::id() };
         with_retries(|| quorum.track_start(TRACK_CURRENT | TRACK_CHANGES))?;
         with_retries(|| cpg.join(GROUP, cpg::DELIVER_INITIAL_TOTEM_CONF))?;
@@ -76,7 +79,12 @@ impl Engine {
         let ids = entries.iter().filter(|(key, _)| key.ends_with(".nodeid"));
         let ids = ids.filter_map(|(_, id)| NodeId::from_wire(id.as_i128()?.try_into().ok()?));
         let nodes: BTreeSet<NodeId> = ids.collect();
-        Ok(Configuration { identity, nodes, has_quorum_provider: self.quorum.has_provider() })
+        let is_two_node = match with_retries(|| cmap.get(TWO_NODE)) {
+            Err(CsError::NOT_EXIST) => false,
+            value => value?.as_i128() == Some(1),
+        };
+        let has_quorum_provider = self.quorum.has_provider();
+        Ok(Configuration { identity, nodes, has_quorum_provider, is_two_node })
     }
 
     /// Passes on the pending events of the connection with this index in [`Self::fds`].

@@ -19,11 +19,13 @@ mod outbox;
 mod receipts;
 mod response_timer;
 mod store;
+mod two_node;
 
 pub use group::Ring;
 pub use message::Version;
 pub use message::ends_transfer;
 pub use response_timer::RESPONSE_TIMEOUT;
+pub use two_node::Manager;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -48,6 +50,7 @@ use outbox::Outbox;
 use receipts::Receipts;
 use response_timer::ResponseTimer;
 use store::Store;
+use two_node::TwoNode;
 
 /// The longest wait before the next expiration time is checked again. That time refers to the wall
 /// clock, which can be set meanwhile.
@@ -59,6 +62,7 @@ pub struct Configuration {
     pub identity: Identity,
     pub nodes: BTreeSet<NodeId>,
     pub has_quorum_provider: bool,
+    pub is_two_node: bool,
 }
 
 /// An event from the engine or the resource manager.
@@ -77,6 +81,7 @@ pub enum ClusterInput<'a> {
     },
     Configuration(Configuration),
     Fencing(Fencing),
+    Manager(Manager),
 }
 
 /// Which requests the replica can serve.
@@ -144,6 +149,7 @@ pub(crate) struct Replica {
     now: Clock,
     configuration: Configuration,
     fencing: Fencing,
+    two_node: TwoNode,
     /// The engine's last quorum notification: the ring's number, and whether it is quorate.
     quorum: Option<(u64, bool)>,
     /// The status that this daemon sent in this round, until it requests another round.
@@ -170,6 +176,7 @@ impl Replica {
             now,
             configuration,
             fencing: Fencing::default(),
+            two_node: TwoNode::default(),
             quorum: None,
             sent_status: None,
             life: Life::Running,
@@ -305,6 +312,9 @@ impl Replica {
         match input {
             ClusterInput::Message { from, bytes } => self.on_message(from, bytes),
             ClusterInput::Group(processes) => {
+                if processes.iter().any(|process| process.node != self.process.node) {
+                    self.two_node.on_peer_daemon();
+                }
                 if self.group.set_processes(processes) {
                     self.begin_round();
                 }
@@ -322,8 +332,23 @@ impl Replica {
                     self.submit(now, Operation::Report(self.fencing_report()));
                 }
             }
+            ClusterInput::Manager(manager) => self.two_node.manager = manager,
         }
+        self.follow_peer();
         self.send_status();
+    }
+
+    fn follow_peer(&mut self) {
+        let had_withdrawn = self.two_node.withdraws();
+        let is_alone = self.configuration.is_two_node && self.group.ring_nodes().count() == 1;
+        let is_down = self.fencing.down.iter().any(|node| *node != self.process.node);
+        self.two_node.update(is_alone, is_down);
+        if self.two_node.withdraws() && !had_withdrawn {
+            let text = "Acting as without quorum, because the other node is absent and Pacemaker \
+                        has not joined on this one. To go on alone, start Pacemaker, which fences \
+                        the other node";
+            self.outputs.push_back(ReplicaOutput::Log(Priority::Notice, text.to_owned()));
+        }
     }
 
     /// The state of fencing to send to the group. A node in the ring is not reported as down,
@@ -352,7 +377,8 @@ impl Replica {
     fn send_status(&mut self) {
         let quorum = self.quorum.filter(|(ring, _)| *ring == self.group.ring_number());
         let Some((_, is_quorate)) = quorum else { return };
-        let Configuration { identity, nodes, has_quorum_provider } = &self.configuration;
+        let is_quorate = is_quorate && !self.two_node.withdraws();
+        let Configuration { identity, nodes, has_quorum_provider, .. } = &self.configuration;
         let is_stopping = self.life != Life::Running;
         match self.phase {
             Phase::Exchange { round, has_sent: false, .. } => {
@@ -520,6 +546,9 @@ impl Replica {
     /// Ends the exchange of statuses.
     fn end_exchange(&mut self, round: u64, statuses: &Statuses, supplements: &Supplements) {
         self.response_timer = None;
+        if !self.group.without_daemon().is_empty() {
+            self.two_node.on_round_without_peer();
+        }
         let is_quorate = statuses.values().all(|status| status.is_quorate);
         self.update_view(statuses, is_quorate);
         let Some(own) = statuses.get(&self.process).filter(|_| is_quorate) else {

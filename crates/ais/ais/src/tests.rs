@@ -1,6 +1,7 @@
 //! The rules of the services, on one node that receives its own messages.
 
 mod stores;
+mod two_node;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,8 +38,12 @@ struct Alone {
 impl Alone {
     fn new() -> Alone {
         let (now, nodes) = (Clock::default(), [PROCESS.node].into());
-        let configuration =
-            Configuration { identity: Default::default(), nodes, has_quorum_provider: true };
+        let configuration = Configuration {
+            identity: Default::default(),
+            nodes,
+            has_quorum_provider: true,
+            is_two_node: false,
+        };
         let node = Node::new(now, PROCESS, configuration, 4);
         let mut alone = Alone {
             node,

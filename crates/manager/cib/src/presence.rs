@@ -55,6 +55,14 @@ pub fn confirmed_down(cib: &Element) -> impl Iterator<Item = base::NodeId> {
     down.filter_map(|state| state.id()?.parse().ok())
 }
 
+/// The cluster nodes that have joined, and have not shut down since. The DC fences them when it
+/// loses them.
+pub fn expected(cib: &Element) -> impl Iterator<Item = base::NodeId> {
+    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
+    let expected = states.filter(|state| state.get("expected") == Some("member"));
+    expected.filter_map(|state| state.id()?.parse().ok())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

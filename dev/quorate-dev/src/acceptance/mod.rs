@@ -123,6 +123,7 @@ const SCENARIOS: &[Scenario] = &[
     ("safeguards", "typing errors and dangerous changes; a CIB that cannot be saved", safeguards::run),
     ("fence-agents", "Debian's fence_scsi, fence_ipmilan and dlm_stonith", fence_agents::run),
     ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
+    ("two-node-locks", "locks with two_node, while Pacemaker is stopped on one node", services::two_nodes::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("update", "a hardened node with the RPMs' folders is updated while it runs", update::run),
     ("earlier-files", "nodes and a witness start on the files of earlier releases", earlier_files::run),
@@ -182,6 +183,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("fence-devices", "Debian's fencer at its fixed paths"),
     ("safeguards", "hosts with their own /etc"),
     ("fence-agents", "Debian's agents and libraries at their fixed paths"),
+    ("two-node-locks", FAILING_NETWORK),
     ("versions", "other releases at their fixed paths"),
 ];
 

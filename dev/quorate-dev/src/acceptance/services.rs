@@ -6,6 +6,7 @@
 
 mod jobs;
 mod stores;
+pub(super) mod two_nodes;
 
 use std::io;
 use std::path::Path;

@@ -33,16 +33,20 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     mixed(runner, "our witness", &["quorate", "witness", "run", "--tls", "off"])
 }
 
-fn boot(runner: &mut Runner, witness: &[&str]) -> io::Result<()> {
+pub(super) fn two_node_conf() -> String {
     let node = |n| {
         format!(" node {{\n  ring0_addr: {}\n  name: {}\n  nodeid: {n}\n }}\n", address(n), name(n))
     };
-    let conf = format!(
+    format!(
         "totem {{\n version: 2\n cluster_name: two\n token: 3000\n}}\nnodelist {{\n{}{}}}\n\
          quorum {{\n provider: corosync_votequorum\n two_node: 1\n}}\nlogging {{\n to_stderr: yes\n}}\n",
         node(1),
         node(2)
-    );
+    )
+}
+
+fn boot(runner: &mut Runner, witness: &[&str]) -> io::Result<()> {
+    let conf = two_node_conf();
     for n in 1..=3 {
         runner.lab.reset(n, &conf)?;
         runner.lab.power_on(n)?;

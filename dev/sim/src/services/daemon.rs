@@ -74,11 +74,12 @@ pub(crate) struct Daemon {
 }
 
 impl Daemon {
-    pub fn new(now: Clock, process: Process, nodes: usize) -> Daemon {
+    pub fn new(now: Clock, process: Process, nodes: usize, is_two_node: bool) -> Daemon {
         let configuration = Configuration {
             identity: Identity::default(),
             nodes: (0..nodes).map(node_id).collect(),
             has_quorum_provider: true,
+            is_two_node,
         };
         let mut core = Node::new(now, process, configuration, limits::CLIENT_LOCKS);
         let clients = [0, 1].map(Client::new);

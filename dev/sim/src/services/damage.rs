@@ -40,8 +40,12 @@ fn damage(random: &mut Random, mut bytes: Vec<u8>) -> Vec<u8> {
 fn damaged_requests_and_messages_never_panic() {
     let (random, sent, mut now) = (&mut Random::new(1), &mut Vec::new(), Clock::default());
     let nodes = [PROCESS.node].into();
-    let configuration =
-        Configuration { identity: Default::default(), nodes, has_quorum_provider: true };
+    let configuration = Configuration {
+        identity: Default::default(),
+        nodes,
+        has_quorum_provider: true,
+        is_two_node: false,
+    };
     let node = &mut Node::new(now, PROCESS, configuration, 4);
     let start = [
         ClusterInput::Group([PROCESS].into()),

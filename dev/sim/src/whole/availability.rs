@@ -270,7 +270,7 @@ impl Availability {
 fn count_sick_host(cluster: &mut Cluster, service: &str, at: usize) {
     let is_sick =
         cluster.verdicts(at).iter().any(|it| it.place.node as usize == at + 1 && it.stalls >= 2);
-    if is_sick && cluster.mix.excludes && cluster.mix.nodes > 2 {
+    if is_sick && cluster.mix.may_exclude() {
         let is_only = places(cluster, &cluster.all().collect(), service) == Nodes::from([at]);
         let is_unmanaged = is_unmanaged(configuration(cluster, at), service, at);
         cluster.found.reach(Rare::SickOnlyNode, is_only);

@@ -18,7 +18,7 @@ use super::coverage::Rare;
 use super::findings::Findings;
 use super::groups::Groups;
 use super::machine::{Condition, Machine};
-use super::mix::{Mix, Votes, millis, pick};
+use super::mix::{Mix, Older, Votes, millis, pick};
 use super::pacemakerd::Pacemakerd;
 use super::tcp::Path;
 use super::witness::Witness;
@@ -102,6 +102,9 @@ impl Cluster {
         for node in &mut world.nodes {
             (node.policy, node.verbose) =
                 (if mix.excludes { Policy::Exclude } else { Policy::Report }, verbose);
+        }
+        if let Older::Node(at) = mix.older {
+            world.nodes[at].policy = Policy::None;
         }
         let document = mix.document(&timeouts);
         let host = |at| {

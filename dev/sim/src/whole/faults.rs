@@ -45,6 +45,8 @@ pub(super) enum Fault {
     Agent(usize, &'static str, &'static str, AgentFault),
     RemoteCrash,
     Setting(Setting),
+    /// The end of a setting that another command has preceded.
+    Unset(Setting),
     PacemakerStopped(usize),
     Refresh,
     Fence(usize),
@@ -94,12 +96,19 @@ pub(super) fn families(mix: &Mix) -> Vec<Family> {
     use Family::*;
     let mut all = vec![Power, Daemon, Host, Service, Maintenance, Standby, Command];
     all.extend([Split, Split, Sick, Sick].iter().filter(|_| mix.nodes > 1));
+    all.extend([Sick, Sick, Maintenance].iter().filter(|_| mix.may_exclude()));
+    all.extend([Split, WitnessLost].iter().filter(|_| mix.has_witness() && mix.nodes > 2));
     all.extend(
         [Power, Split, Restart, Restart, WitnessLost, WitnessLost]
             .iter()
             .filter(|_| mix.has_witness()),
     );
     all
+}
+
+/// The families whose faults are states in which a cluster may be for days.
+pub(super) fn is_state(family: Family) -> bool {
+    matches!(family, Family::Maintenance | Family::Standby | Family::WitnessLost)
 }
 
 /// Faults hit the DC and the service's node more often than the others.
@@ -145,9 +154,9 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
         (Family::Sick, 1) => during(Fault::Pause(at), spans[0] / 4),
         (Family::Sick, choice) => {
             let fault = if choice < 4 { alone } else { Fault::Pause(at) };
-            let bad = millis(token * random.random_range(60..180) / 100);
+            let bad = millis(token * random.random_range(80..180) / 100);
             let period = bad + millis(random.random_range(1500..6000));
-            (0..pick(random, &[2, 2, 2, 3, 6]))
+            (0..pick(random, &[2, 2, 3, 6, 15]))
                 .map(|count| planned(fault.clone(), period * count, bad))
                 .collect()
         }
@@ -235,6 +244,7 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
         }
         Fault::RemoteCrash => cluster.remotes.power_off(now, REMOTE),
         Fault::Setting(setting) => setting.set(cluster, true),
+        Fault::Unset(setting) => setting.set(cluster, false),
         Fault::Refresh => commands::refresh(cluster),
         Fault::Fence(target) => {
             if let Some(at) = commands::terminal(cluster).filter(|at| cluster.is_quorate(*at)) {
@@ -250,7 +260,8 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
     }
 }
 
-pub(super) fn end(cluster: &mut Cluster, fault: &Fault) {
+/// Returns the administrator's next command, if there is one.
+pub(super) fn end(cluster: &mut Cluster, fault: &Fault) -> Option<Planned> {
     match *fault {
         Fault::RemoteCrash => cluster.remotes.power_on(REMOTE),
         Fault::Setting(setting) => {
@@ -259,13 +270,16 @@ pub(super) fn end(cluster: &mut Cluster, fault: &Fault) {
                 setting,
                 Setting::Maintenance | Setting::NodeMaintenance(_) | Setting::Unmanaged
             );
-            if is_maintenance && cluster.random.random() {
+            if is_maintenance && cluster.random.random_bool(0.7) {
                 commands::refresh(cluster);
+                let from = cluster.now() + millis(cluster.random.random_range(1..2000));
+                return Some(Planned::new(Fault::Unset(setting), from, Duration::ZERO));
             }
             setting.set(cluster, false);
         }
         _ => {}
     }
+    None
 }
 
 /// Puts the outside into the state that these faults cause together.

@@ -4,9 +4,9 @@ use base::Time;
 
 use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;
-use super::facts::{Claim, Facts, Nodes, claim, names, reaches_witness, ring_of};
+use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
 use super::faults::Fault;
-use super::mix::NoQuorum;
+use super::mix::{Mix, NoQuorum};
 use crate::rule::Rule;
 
 pub(super) struct FencingRules {
@@ -30,8 +30,10 @@ impl FencingRules {
         }
     }
 
-    pub fn on_fault(&mut self, fault: &Fault) {
+    pub fn on_fault(&mut self, mix: &Mix, fault: &Fault) {
         match *fault {
+            // Its vote ends with the connection.
+            Fault::ConnectionReset(at) if !mix.has_leases(at) => self.suspects.extend(0..mix.nodes),
             Fault::Pair(a, b) => self.suspects.extend([a, b]),
             Fault::Split { ref side, .. } => self.suspects.extend(side),
             Fault::Fence(at) => {
@@ -130,7 +132,9 @@ impl FencingRules {
         // A fencer that has started meanwhile has not seen the operation begin.
         let fencers = cluster.all().filter(|it| *it == at || cluster.responds(*it));
         let began = fencers.map(|it| self.idle_at[it]).min();
-        let was_reset = Some(cluster.machines[target].pacemaker_at) >= began;
+        // The result waits for the ring that the reset has broken.
+        let started = cluster.machines[target].pacemaker_at;
+        let was_reset = Some(started + membership_time(cluster)) >= began;
         let running = cluster.hosts[target].running.resources();
         if !was_reset && !running.is_empty() {
             let what = format!(

@@ -100,13 +100,13 @@ impl Judge {
     /// Call it at the start of a fault. Returns whether the fault, and its end, may do harm.
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
-        self.fencing.on_fault(&planned.fault);
+        self.fencing.on_fault(&cluster.mix, &planned.fault);
         let stumbling = match planned.fault {
             Fault::Pause(at) => Some(at),
             Fault::Split { ref side, .. } if side.len() == 1 => side.first().copied(),
             _ => None,
         };
-        if cluster.mix.excludes && cluster.mix.nodes > 2 && !planned.is_open_ended() {
+        if cluster.mix.may_exclude() && !planned.is_open_ended() {
             self.stumbles.extend(stumbling.map(|at| (at, planned.until)));
         }
         let is_harmless = match planned.fault {
@@ -128,7 +128,11 @@ impl Judge {
                     Rare::ClientRestart
                 };
                 cluster.found.reach(state, is_needed);
-                is_alone && self.is_calm() && planned.until.since(now) <= SHORT_RESTART
+                let has_leases = cluster.all().all(|at| cluster.mix.has_leases(at));
+                has_leases
+                    && is_alone
+                    && self.is_calm()
+                    && planned.until.since(now) <= SHORT_RESTART
             }
             _ => false,
         };
@@ -203,7 +207,7 @@ impl Judge {
         let facts = Facts::read(cluster);
         self.follow_excuses(cluster, active);
         self.follow_calm(cluster, &facts);
-        active.iter().for_each(|it| self.fencing.on_fault(&it.fault));
+        active.iter().for_each(|it| self.fencing.on_fault(&cluster.mix, &it.fault));
         self.fencing.check(cluster, &facts);
         self.changes.check(cluster, &facts);
         self.availability.check(cluster, &facts, self.disturbed, self.excused);
@@ -331,7 +335,7 @@ impl Judge {
     }
 
     /// Without fencing, a holder that is cut off learns of that only with the next ring. A node on
-    /// which Pacemaker has not joined is not fenced (`docs/reference.md`).
+    /// which Pacemaker has not joined is not fenced.
     fn check_locks(&mut self, cluster: &mut Cluster, facts: &Facts) {
         if facts.rings.iter().any(|it| it.len() == cluster.mix.nodes) {
             self.was_joined = cluster.all().all(|at| has_joined(cluster, at));
@@ -352,7 +356,7 @@ impl Judge {
             && (self.was_joined || cluster.mix.votes != Votes::TwoNode)
         {
             cluster.found.report(Rule::LockedTwice, what);
-        } else if cluster.mix.votes != Votes::TwoNode {
+        } else if cluster.mix.votes != Votes::TwoNode || cluster.mix.has_fencing() {
             let limit = membership_time(cluster) * 2;
             cluster.found.lasts(Rule::LockedTwice, self.disturbed, limit, what);
         }

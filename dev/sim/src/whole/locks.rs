@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use ais::Fencing;
 use ais::ids::{Clock, Process, Stamp};
 use ais::protocol::locks::{Mode, Terms};
-use ais::replica::{ClusterInput, Ring};
+use ais::replica::{Availability, ClusterInput, Manager, Ring};
 use base::Time;
 use corosync::engine::{ConnId, ServiceId};
 use corosync_client::cpg::{self, Event};
 use corosync_client::quorum;
 
 use super::groups::track_quorum;
-use super::mix::seconds;
+use super::mix::{Mix, Votes, seconds};
 use crate::engine::Services;
 use crate::services::daemon::{Daemon, Delivery, node_id};
 use crate::services::random::Random;
@@ -35,15 +35,18 @@ fn clock(now: Time) -> Clock {
 }
 
 impl Locks {
-    pub fn start(now: Time, engine: &mut Services, host: &mut Host) -> Locks {
+    pub fn start(now: Time, engine: &mut Services, host: &mut Host, mix: &Mix) -> Locks {
         host.next_pid += 1;
         let process = Process { node: node_id(host.at), pid: host.next_pid };
         let conns = [engine.connect(now, ServiceId::Cpg), track_quorum(now, engine)];
         let join = cpg::join_request(b"ais", process.pid, cpg::DELIVER_INITIAL_TOTEM_CONF);
         engine.send(conns[0], join.unwrap_or_default());
-        let (daemon, random) =
-            (Daemon::new(clock(now), process, host.hosts), Random::new(now.as_nanos()));
-        Locks { daemon, random, conns, fencing: None, fencing_until: Time::ZERO, next_request: now }
+        let daemon = Daemon::new(clock(now), process, host.hosts, mix.votes == Votes::TwoNode);
+        let random = Random::new(now.as_nanos());
+        let (fencing_until, next_request) = (Time::ZERO, now);
+        let mut new = Locks { daemon, random, conns, fencing: None, fencing_until, next_request };
+        new.poll(now, host, mix);
+        new
     }
 
     pub fn holds(&self) -> bool {
@@ -63,10 +66,6 @@ impl Locks {
         if conn == self.conns[1] {
             if let Ok(quorum::Event::Quorum { quorate, ring, .. }) = quorum::parse(bytes) {
                 self.daemon.quorum.push(now, &mut self.random, (ring.seq, quorate));
-                // As `quorate lock` does, the client ends with the quorum.
-                if !quorate && self.holds() {
-                    self.daemon.replace_client(clock(now), 0);
-                }
             }
             return;
         }
@@ -88,14 +87,21 @@ impl Locks {
 
     pub fn step(&mut self, now: Time, engine: &mut Services) {
         self.daemon.run(clock(now), now, &mut self.random);
+        // As `quorate lock` does, the client ends with the quorum.
+        if self.holds() && self.daemon.core.availability() == Availability::ReadOnly {
+            self.daemon.replace_client(clock(now), 0);
+        }
         while let Some(bytes) = self.daemon.sent.pop(now) {
             engine.send(self.conns[0], [&cpg::mcast_header(bytes.len()), &*bytes].concat());
         }
     }
 
     /// Reads the CIB, and lets the client act.
-    pub fn poll(&mut self, now: Time, host: &Host, has_fencing: bool) {
-        if has_fencing && host.document().is_some() {
+    pub fn poll(&mut self, now: Time, host: &Host, mix: &Mix) {
+        let mut expected = host.document().into_iter().flat_map(cib::presence::expected);
+        let manager = Manager::new(mix.has_fencing(), expected.any(|it| it == node_id(host.at)));
+        self.daemon.input(clock(now), ClusterInput::Manager(manager));
+        if mix.has_fencing() && host.document().is_some() {
             self.fencing_until = now + seconds(30);
         }
         let down = host.document().into_iter().flat_map(cib::presence::confirmed_down).collect();

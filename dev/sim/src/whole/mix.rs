@@ -64,6 +64,17 @@ pub(super) enum Cloned {
     Promotable,
 }
 
+/// What runs Debian's programs or an earlier release. The shipped cores stand in for them, with
+/// Quorate's additions to the protocols turned off.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Older {
+    None,
+    /// Its engine neither reports nor judges sick nodes, and its witness's client has no leases.
+    Node(usize),
+    /// It offers no leases.
+    Witness,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Mix {
     pub nodes: usize,
@@ -80,6 +91,7 @@ pub(super) struct Mix {
     pub cloned: Cloned,
     pub has_remote: bool,
     pub has_locks: bool,
+    pub older: Older,
 }
 
 impl Mix {
@@ -129,12 +141,30 @@ impl Mix {
                 &[Cloned::None, Cloned::None, Cloned::None, Cloned::Plain, Cloned::Promotable],
             ),
             has_remote: has_power && random.random_bool(0.1),
-            has_locks: random.random_bool(0.2),
+            has_locks: random.random_bool(if votes == TwoNode { 0.6 } else { 0.15 }),
+            older: match random.random_range(0..16) {
+                0 | 1 if nodes > 1 => Older::Node(random.random_range(0..nodes)),
+                2 | 3 if matches!(votes, Ffsplit | Lms) => Older::Witness,
+                _ => Older::None,
+            },
         }
     }
 
     pub fn has_witness(&self) -> bool {
         matches!(self.votes, Votes::Ffsplit | Votes::Lms)
+    }
+
+    /// Whether the witness and the client on a node agree on leases.
+    pub fn has_leases(&self, at: usize) -> bool {
+        self.older != Older::Witness && self.older != Older::Node(at)
+    }
+
+    pub fn may_exclude(&self) -> bool {
+        self.excludes && self.nodes > 2
+    }
+
+    pub fn has_fencing(&self) -> bool {
+        self.fencing != Fencing::None
     }
 
     pub fn has_sbd(&self) -> bool {

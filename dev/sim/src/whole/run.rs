@@ -1,5 +1,6 @@
 //! One run: the start, faults that overlap, and the recovery.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use super::availability::recovery_time;
 use super::cluster::Cluster;
 use super::commands::Setting;
 use super::coverage::Coverage;
+use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
@@ -23,6 +25,8 @@ use crate::stack::document::REMOTE;
 const ROUND: Duration = millis(500);
 /// Covers the longest exclusion, and `cluster-recheck-interval` after fencing has failed too often.
 const RECOVERY_MAX: Duration = seconds(1200);
+/// Covers an exclusion, and a fencing with the boot after it.
+const REACTION_MAX: Duration = seconds(45);
 /// More events at one instant mean that a core never rests.
 const EVENTS_AT_ONCE_MAX: u32 = 100_000;
 
@@ -79,11 +83,21 @@ impl Run {
     fn play(&mut self, families: &[Family], faults: usize) {
         faults::apply(&mut self.cluster, &[]);
         self.await_calm();
+        // The first faults often meet a cluster that has been in some state for long.
+        let state = families.iter().copied().find(|it| faults::is_state(*it));
+        if let Some(state) = state.filter(|_| faults > 0 && self.cluster.random.random()) {
+            self.planned.extend(faults::draw(&mut self.cluster, state));
+            self.run_for(ROUND);
+            self.await_calm();
+        }
         for _ in 0..faults {
             let family = pick(&mut self.cluster.random, families);
             self.planned.extend(faults::draw(&mut self.cluster, family));
-            self.pause();
-            match self.cluster.random.random_range(0..8) {
+            let has_reacted = self.cluster.random.random() && self.await_reaction();
+            if !has_reacted {
+                self.pause();
+            }
+            match self.cluster.random.random_range(0..if has_reacted { 5 } else { 8 }) {
                 0 => self.end_all_faults(),
                 1 | 2 => self.end_one_fault(),
                 _ => {}
@@ -109,6 +123,36 @@ impl Run {
         }
     }
 
+    /// Waits until the cluster has excluded a node, or a node has started Pacemaker again, so that
+    /// the next step meets that state. Returns false if neither happens.
+    fn await_reaction(&mut self) -> bool {
+        let state = |cluster: &Cluster| {
+            let runs = cluster.all().filter(|at| cluster.hosts[*at].document().is_some());
+            (runs.collect::<BTreeSet<_>>(), Facts::read(cluster).excluded)
+        };
+        let (mut before, end) = (state(&self.cluster), self.cluster.now() + REACTION_MAX);
+        while self.cluster.now() < end && !self.has_failed() {
+            self.prolong_faults();
+            let after = state(&self.cluster);
+            if !after.0.is_subset(&before.0) || !after.1.is_subset(&before.1) {
+                let delay = millis(self.cluster.random.random_range(0..8000));
+                self.run_for(delay);
+                return true;
+            } else if self.judge.is_calm() && self.planned.is_empty() {
+                break;
+            }
+            before = after;
+        }
+        false
+    }
+
+    /// Runs one round, in which no fault comes nearer to its end unless that end is fixed.
+    fn prolong_faults(&mut self) {
+        let open = self.active.iter_mut().filter(|it| it.is_open_ended());
+        open.for_each(|it| it.until = it.until + ROUND);
+        self.run_for(ROUND);
+    }
+
     fn end_one_fault(&mut self) {
         let open: Vec<usize> =
             (0..self.active.len()).filter(|it| self.active[*it].is_open_ended()).collect();
@@ -130,11 +174,7 @@ impl Run {
     fn await_calm(&mut self) {
         let end = self.cluster.now() + recovery_time(&self.cluster) + seconds(5);
         while !self.judge.is_calm() && self.cluster.now() < end && !self.has_failed() {
-            self.active
-                .iter_mut()
-                .filter(|it| it.is_open_ended())
-                .for_each(|it| it.until = it.until + ROUND);
-            self.run_for(ROUND);
+            self.prolong_faults();
         }
     }
 
@@ -214,7 +254,7 @@ impl Run {
             if planned.may_harm {
                 self.judge.disturb(now);
             }
-            faults::end(cluster, &planned.fault);
+            self.planned.extend(faults::end(cluster, &planned.fault));
             has_changed = true;
         }
         if has_changed {

@@ -21,6 +21,7 @@ const NAME: &str = "Qdevice";
 pub(super) struct Voter {
     core: Client,
     device: Device,
+    has_leases: bool,
     memory: Memory,
     revision: Revision,
     pub engine: ConnId,
@@ -36,7 +37,13 @@ pub(super) struct Voter {
 }
 
 impl Voter {
-    pub fn start(world: &mut World, host: &Host, device: &Device, memory: Memory) -> Option<Voter> {
+    pub fn start(
+        world: &mut World,
+        host: &Host,
+        device: &Device,
+        memory: Memory,
+        has_leases: bool,
+    ) -> Option<Voter> {
         let (now, request) = (world.now(), votequorum::register_request(NAME).ok()?);
         let engine = world.with_services(host.at, |it| {
             let conn = it.connect(now, ServiceId::Votequorum);
@@ -52,6 +59,7 @@ impl Voter {
         Some(Voter {
             core,
             device,
+            has_leases,
             engine,
             registering,
             connection: None,
@@ -178,7 +186,9 @@ impl Voter {
                     (self.connection, self.connecting) =
                         (Some(path.open(now)), Some(now + self.device.client.timeout / 2));
                 }
-                Output::Send(it) => {
+                Output::Send(mut it) => {
+                    // The witness offers leases only to a client that asks for them.
+                    it.has_leases.take_if(|_| !self.has_leases);
                     self.connection
                         .into_iter()
                         .for_each(|id| path.to_witness.push(now, id, Segment::Data(it.encode())));

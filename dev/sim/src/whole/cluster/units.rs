@@ -98,6 +98,7 @@ impl Cluster {
                 &self.hosts[at],
                 device,
                 machine.keys.witness_memory.clone(),
+                self.mix.has_leases(at),
             );
         } else if machine
             .voter
@@ -120,11 +121,10 @@ impl Cluster {
         if self.mix.has_locks {
             self.world.with_services(at, |engine| match locks.take_if(|it| it.has_failed()) {
                 Some(failed) => failed.conns.into_iter().for_each(|conn| engine.disconnect(conn)),
-                None => locks.get_or_insert_with(|| Locks::start(now, engine, host)).poll(
-                    now,
-                    host,
-                    self.mix.fencing != Fencing::None,
-                ),
+                None => match locks {
+                    Some(it) => it.poll(now, host, &self.mix),
+                    None => *locks = Some(Locks::start(now, engine, host, &self.mix)),
+                },
             });
         }
     }
