@@ -64,6 +64,8 @@ impl Shell {
         if message.get("crm_sys_from").is_some_and(|from| from.contains("sbd")) {
             if state == State::ShutdownComplete {
                 self.sbd_client = Some(client);
+                // sbd now restarts its watcher, whose only ping must reach the next pacemakerd.
+                self.service.set_reject_errno(Some(libc::ECONNREFUSED));
             }
             self.sbd.on_ping(qb::mainloop::now());
             self.input(Input::SbdPing);
