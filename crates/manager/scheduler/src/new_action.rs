@@ -227,7 +227,12 @@ impl Scheduler {
                 (op.xml.get("operation"), op.xml.get("interval")) == (Some("monitor"), Some("0"))
             };
             let mut failed_probes = self.cluster.failed_ops.iter().filter(is_probe);
+            // The partition with quorum counts such a node as fenced, too, and recovers the resource.
+            let is_being_fenced = |node: &NodeIx| {
+                self.cluster.nodes[*node].unclean && self.cluster.nodes[*node].online
+            };
             !self.cluster.is_active(rsc, true)
+                || r.active.iter().any(is_being_fenced)
                 || r.next_role > r.orig_role
                 || r.failed && failed_probes.any(|op| op.rsc == r.id)
         };

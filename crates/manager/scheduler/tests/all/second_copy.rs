@@ -42,6 +42,39 @@ fn a_frozen_partition_restarts_after_a_failed_monitor_but_not_after_a_failed_pro
 }
 
 #[test]
+fn a_frozen_partition_does_not_recover_from_a_member_that_it_fences() {
+    for (have_quorum, starts) in [(1, true), (0, false)] {
+        let state = |id: u32, membership: &str, rc: u32| {
+            let key = format!("1:1:{rc}:6786b6a2-3f80-428f-b0a3-a1a9af40dbae");
+            format!(
+                "<node_state id='{id}' uname='n{id}' in_ccm='true' {membership} expected='member'>\
+                 <lrm id='{id}'><lrm_resources><lrm_resource id='a' class='ocf' provider='x' \
+                 type='y'><lrm_rsc_op id='a_last_0' operation_key='a_monitor_0' \
+                 operation='monitor' transition-key='{key}' transition-magic='0:{rc};{key}' \
+                 call-id='5' rc-code='{rc}' op-status='0' interval='0'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state>"
+            )
+        };
+        let document = format!(
+            "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' \
+             have-quorum='{have_quorum}' admin_epoch='0' epoch='1' num_updates='1'><configuration>\
+             <crm_config><cluster_property_set id='o'><nvpair id='o1' name='have-watchdog' \
+             value='true'/><nvpair id='o2' name='no-quorum-policy' value='freeze'/>\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
+             <node id='2' uname='n2'/></nodes><resources><primitive id='a' class='ocf' \
+             provider='x' type='y'/></resources><constraints/></configuration><status>{}{}\
+             </status></cib>",
+            state(1, "crmd='online' join='member'", 7),
+            state(2, "crmd='offline' join='down'", 0),
+        );
+        let plan = scheduler::schedule(&Arc::new(xml::parse(&document).unwrap()), options());
+        let actions = plan.actions.of(plan.cluster().find_resource("a").unwrap());
+        let mut all = actions.iter().map(|it| &plan.actions[*it]);
+        assert_eq!(all.any(|it| it.task == "start" && it.is(flag::RUNNABLE)), starts);
+    }
+}
+
+#[test]
 fn a_promoted_instance_on_a_pending_node_prevents_another_promotion() {
     for (rc_on_n2, promotes) in [(0, true), (8, false)] {
         let state = |id: u32, membership: &str, rc: u32| {
