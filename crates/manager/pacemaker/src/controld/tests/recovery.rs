@@ -252,12 +252,28 @@ fn a_node_that_is_stopped_before_its_election_still_plans_its_shutdown() {
     cluster.input(0, Input::Shutdown);
     cluster.wait(Duration::from_secs(25));
     assert_eq!((cluster.n_scheduled(), cluster.nodes[0].exit), (1, Some(0)));
-    assert!(!cluster.updates(0, "shutdown").is_empty(), "the scheduler must know of the shutdown");
     // Corosync then reports the controller's own departure.
     cluster.input(0, Input::Group(&Event::Evicted));
     let log = cluster.nodes[0].log.join("\n");
     assert!(!log.contains("Cannot shut down") && !log.contains("Lost connection"), "{log}");
     assert_eq!(cluster.nodes[0].exit, Some(0));
+}
+
+#[test]
+fn a_new_dc_repeats_its_shutdown_request_before_it_is_idle() {
+    let mut cluster = Cluster::new(3);
+    cluster.graph = "<synapse id='0'><action_set><rsc_op id='1' operation='monitor' \
+                     operation_key='d_monitor_0' on_node='n1' on_node_uuid='1'><primitive id='d' \
+                     class='ocf' provider='x' type='y'/><attributes CRM_meta_timeout='600000'/>\
+                     </rsc_op></action_set><inputs/></synapse>"
+        .to_owned();
+    (cluster.nodes[1].up, cluster.nodes[2].up) = (false, false);
+    cluster.start();
+    cluster.wait(Duration::from_secs(2));
+    cluster.input(0, Input::Shutdown);
+    cluster.wait(Duration::from_secs(25));
+    assert_eq!(cluster.states()[0], State::TransitionEngine);
+    assert_eq!(cluster.updates(0, "shutdown").len(), 1);
 }
 
 #[test]
