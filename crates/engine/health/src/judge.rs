@@ -89,6 +89,14 @@ pub(crate) fn judge(members: &[u32], reports: &Reports) -> Vec<Finding> {
     found
 }
 
+/// The bad paths by one node's evidence. Without the others' reports, no node can be named.
+pub(crate) fn judge_alone(me: u32, paths: Vec<Path>) -> impl Iterator<Item = Finding> {
+    let each = paths.into_iter().flat_map(move |path| {
+        judge(&[me], &Reports::from([(me, Report { paths: vec![path], ..Report::default() })]))
+    });
+    each.filter(|(place, _)| place.peer.is_some()).take(PATHS_MAX)
+}
+
 fn whole(node: u32) -> Place {
     Place { node, peer: None, link: None }
 }

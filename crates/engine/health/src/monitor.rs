@@ -26,6 +26,8 @@ const LEAVING_INTERVAL: Duration = Duration::from_millis(25);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// The reports of a new ring have arrived this long after this node's own.
 const SETTLE_TIME: Duration = Duration::from_millis(300);
+/// A ring that delivers no reports for this long is blocked, and each member judges alone.
+const BLOCKED_TIME: Duration = Duration::from_secs(10);
 /// A finding must last this long, because the members notice a fault at different times.
 const NODE_CONFIRMATION: Duration = Duration::from_millis(300);
 const LINK_CONFIRMATION: Duration = Duration::from_millis(1500);
@@ -66,6 +68,8 @@ pub struct Monitor {
     sent: Option<(Time, Report)>,
     /// From when on `reports` is complete.
     settled_at: Option<Time>,
+    /// Since when `reports` has been incomplete, in this ring and those before it.
+    unsettled_since: Option<Time>,
     stalls: Stalls,
     /// Since when each finding has lasted.
     unconfirmed: BTreeMap<(Place, &'static str), Time>,
@@ -171,7 +175,10 @@ impl Monitor {
         let is_settled = self.settled_at.is_some_and(|at| at <= now);
         let (before, asked) = (self.verdicts.clone(), (self.suspect(), self.stops_manager));
         if is_settled {
+            self.unsettled_since = None;
             self.judge(now, me, &paths, links.is_some());
+        } else if now.since(*self.unsettled_since.get_or_insert(now)) >= BLOCKED_TIME {
+            self.judge_alone(me, paths.faults());
         }
         self.count_stalls(me);
         let facts = Facts {
@@ -283,10 +290,21 @@ impl Monitor {
                 self.verdicts.push(old);
             }
         }
-        let verdict =
-            |(place, symptom)| Verdict { place, symptom, stalls: 0, state: State::Member };
-        self.verdicts.extend(found.into_iter().map(verdict));
+        self.verdicts.extend(found.into_iter().map(new_verdict));
         self.verdicts.sort_by_key(|it| it.place);
+    }
+
+    /// Adds verdicts about this node's paths, unless one explains the blocked ring already. They
+    /// only inform: no node is excluded for a path.
+    fn judge_alone(&mut self, me: u32, faults: Vec<Path>) {
+        if self.verdicts.iter().any(Verdict::is_urgent) {
+            return;
+        }
+        for finding @ (place, _) in judge::judge_alone(me, faults) {
+            if let Err(at) = self.verdicts.binary_search_by_key(&place, |it| it.place) {
+                self.verdicts.insert(at, new_verdict(finding));
+            }
+        }
     }
 
     /// As the verdict does, its count outlasts the evidence during a drain.
@@ -321,6 +339,10 @@ impl Monitor {
             contact: self.action.contact(now),
         }
     }
+}
+
+fn new_verdict((place, symptom): Finding) -> Verdict {
+    Verdict { place, symptom, stalls: 0, state: State::Member }
 }
 
 /// The evidence about this node's links. It is empty with the transports udp and udpu.
@@ -406,5 +428,17 @@ mod tests {
             monitor.count_stalls(1);
             assert_eq!(monitor.verdicts(), kept);
         }
+    }
+
+    #[test]
+    fn a_member_of_a_blocked_ring_names_its_bad_paths_but_no_node() {
+        let lossy = |peer| Path { peer, gaps: 9, lost_per_mille: 700, ..Path::default() };
+        let pausing = Path { peer: 4, pauses: 3, ..Path::default() };
+        let mut monitor = Monitor::default();
+        for _ in 0..2 {
+            monitor.judge_alone(2, vec![lossy(3), lossy(1), pausing]);
+        }
+        let places = monitor.verdicts().iter().map(|it| (it.place.node, it.place.peer));
+        assert_eq!(Vec::from_iter(places), [(2, Some(1)), (3, Some(2))]);
     }
 }
