@@ -153,8 +153,15 @@ fn follow_fencing(sender: &Sender) {
 
 /// Reads the CIB on disk, because the resource manager starts after this daemon.
 fn stored_can_fence() -> bool {
-    let text = std::fs::read_to_string(base::paths::CIB.path().join("cib.xml")).ok();
-    text.and_then(|text| xml::parse(&text).ok()).is_some_and(|cib| Reading::of(cib).can_fence)
+    may_fence(std::fs::read_to_string(base::paths::CIB.path().join("cib.xml")))
+}
+
+/// A file that cannot be read may have fencing: the CIB manager would load its backup.
+fn may_fence(stored: io::Result<String>) -> bool {
+    match stored {
+        Ok(text) => xml::parse(&text).map_or(true, |cib| Reading::of(cib).can_fence),
+        Err(error) => error.kind() != io::ErrorKind::NotFound,
+    }
 }
 
 /// Reports the CIB after its changes, until the connection fails.
@@ -216,5 +223,13 @@ mod tests {
             );
             assert_eq!(Reading::of(xml::parse(&cib).unwrap()).manager(NodeId(1)), manager, "{cib}");
         }
+    }
+
+    #[test]
+    fn a_damaged_file_may_have_fencing() {
+        assert!(may_fence(Ok("<cib><configur".into())));
+        assert!(may_fence(Err(io::ErrorKind::PermissionDenied.into())));
+        assert!(!may_fence(Err(io::ErrorKind::NotFound.into())));
+        assert!(!may_fence(Ok("<cib><configuration/><status/></cib>".into())));
     }
 }

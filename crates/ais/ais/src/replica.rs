@@ -346,7 +346,8 @@ impl Replica {
         if self.two_node.withdraws() && !had_withdrawn {
             let text = "Acting as without quorum, because the other node is absent and Pacemaker \
                         has not joined on this one. To go on alone, start Pacemaker, which fences \
-                        the other node";
+                        the other node. If it cannot, as in maintenance, make sure that the other \
+                        node is off, and run `stonith_admin --confirm NODE`";
             self.outputs.push_back(ReplicaOutput::Log(Priority::Notice, text.to_owned()));
         }
     }
