@@ -199,7 +199,7 @@ impl QuorumHistory {
 
     /// Call instead if quorum alone makes the change count:
     ///
-    /// - before this controller's first join. No agent runs yet, so an administrator has made it;
+    /// - before this controller's first join, when it cannot be a member yet;
     /// - on the DC, while another node waits for its join. That node counts the change, and must not
     ///   overtake the DC by it.
     pub fn on_epoch_unproven(&mut self, before: u64, epoch: u64) {
