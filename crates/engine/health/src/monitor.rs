@@ -37,8 +37,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(450);
 /// A link counts as doubtful for this long after a fault, and as silent after this time.
 const DOUBT_TIME: Duration = Duration::from_secs(10);
 const SILENCE_MIN: Duration = Duration::from_millis(500);
-/// A fault may have caused a lost token if it is at most this old.
-const CAUSE_TIME: Duration = Duration::from_secs(2);
+/// A fault may have caused a lost token if it ended at most this long before the new ring, or a
+/// third of the token timeout. Hosts that need a long timeout also form a ring slowly.
+const CAUSE_TIME_MIN: Duration = Duration::from_secs(2);
 /// See [`Srp::set_receive_grace`]. Upstream's nodes measure the MTU every 30 s, for up to as long.
 const RECEIVE_GRACE: Duration = Duration::from_secs(90);
 
@@ -167,8 +168,7 @@ impl Monitor {
         }
         self.pauses.retain(|at| now.since(*at) < WINDOW);
         let paths = Paths::read(now, links, pause_min);
-        let has_paused = self.pauses.back().is_some_and(|at| now.since(*at) < CAUSE_TIME);
-        self.stalls.update(now, || paths.causes(now, me, &self.members, has_paused));
+        self.note_causes(now, me, &paths, config.token);
         if self.reports.contains_key(&me) {
             self.settled_at.get_or_insert(now + SETTLE_TIME);
         }
@@ -226,6 +226,16 @@ impl Monitor {
             _ => BUSY_INTERVAL,
         };
         self.next_check = now + interval;
+    }
+
+    fn note_causes(&mut self, now: Time, me: u32, paths: &Paths, token: Duration) {
+        let time = (token / 3).max(CAUSE_TIME_MIN);
+        let has_paused = self.pauses.back().is_some_and(|at| now.since(*at) < time);
+        self.stalls.update(now, || {
+            let mut causes = paths.causes(now, me, &self.members, time);
+            causes.extend(has_paused.then_some(me));
+            causes
+        });
     }
 
     fn report(&self, me: u32, paths: &Paths, local: &Local<'_>) -> Report {
@@ -391,17 +401,17 @@ impl Paths {
             || (self.links.contains_key(&node) && self.of(node).all(is_faulty))
     }
 
-    /// The nodes that could make the ring lose its token now. Without pings, any member could.
-    fn causes(&self, now: Time, me: u32, members: &[u32], has_paused: bool) -> BTreeSet<u32> {
+    /// The nodes that could have made the ring lose its token in this time. Without pings, any
+    /// member could.
+    fn causes(&self, now: Time, me: u32, members: &[u32], time: Duration) -> BTreeSet<u32> {
         if self.links.is_empty() {
             return members.iter().copied().collect();
         }
         let is_bad = |node: &u32| {
-            self.was_faulty(now, *node, CAUSE_TIME)
-                || self.of(*node).any(|it| it.mtu_limit.is_some())
+            self.was_faulty(now, *node, time) || self.of(*node).any(|it| it.mtu_limit.is_some())
         };
         let mut bad: BTreeSet<u32> = self.links.keys().copied().filter(is_bad).collect();
-        if has_paused || bad.len() * 2 > self.links.len() {
+        if bad.len() * 2 > self.links.len() {
             bad.insert(me);
         }
         bad
@@ -427,6 +437,18 @@ mod tests {
             monitor.judge(Time::ZERO, 1, &Paths::default(), false);
             monitor.count_stalls(1);
             assert_eq!(monitor.verdicts(), kept);
+        }
+    }
+
+    #[test]
+    fn a_long_token_timeout_allows_for_a_ring_that_forms_slowly() {
+        let (paused, formed) = (Time::from_millis(20_000), Time::from_millis(22_500));
+        for (token, count) in [(3, 0), (10, 1)] {
+            let mut monitor = Monitor { pauses: [paused].into(), ..Monitor::default() };
+            monitor.stalls.begin();
+            monitor.stalls.end(formed, Vec::new());
+            monitor.note_causes(formed, 1, &Paths::default(), Duration::from_secs(token));
+            assert_eq!(monitor.stalls.count(1), count);
         }
     }
 
