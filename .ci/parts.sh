@@ -207,8 +207,8 @@ all_scenarios() {
 
 random_faults() { with_fresh_seed target/first-lab-seed hour_of_faults; }
 
-# A round takes about a minute. A limit on time could end a second run before the seed that failed.
-hour_of_faults() { acceptance QUORATE_FAULT_SEEDS="$1..$(($1 + 60))" random-faults; }
+# A round takes about 37 s. A limit on time could end a second run before the seed that failed.
+hour_of_faults() { acceptance QUORATE_FAULT_SEEDS="$1..$(($1 + 100))" random-faults; }
 
 versions() { systems && acceptance --jobs 6 versions; }
 
