@@ -3,8 +3,13 @@
 //!
 //! Source: `spec/knet.md` §4.2.
 
+use base::Time;
+use std::time::Duration;
+
 const SLOTS: u16 = 4096;
 const WORDS: usize = SLOTS as usize / 64;
+/// A ping may arrive this long after a later one.
+const REORDER_TIME: Duration = Duration::from_secs(2);
 
 /// Selects one of the two bitmaps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,11 +25,13 @@ pub enum Bitmap {
 pub struct Window {
     newest: u16,
     bitmaps: [[u64; WORDS]; 2],
+    /// The highest number in the peer's periodic pings, and when it last arrived.
+    announced: Option<(u16, Time)>,
 }
 
 impl Default for Window {
     fn default() -> Window {
-        Window { newest: 0, bitmaps: [[0; WORDS]; 2] }
+        Window { newest: 0, bitmaps: [[0; WORDS]; 2], announced: None }
     }
 }
 
@@ -64,7 +71,24 @@ impl Window {
             self.clear(at);
         }
         self.newest = seq;
+        // After a wraparound, that number would seem to be ahead.
+        self.announced
+            .take_if(|(number, _)| seq.wrapping_sub(*number).cast_signed() > SLOTS as i16);
         true
+    }
+
+    /// Records the number in a periodic ping. Returns whether the peer uses old numbers again.
+    ///
+    /// A node that was paused may have missed the pings with the number 0, which announce a restart.
+    /// It would then drop the peer's new messages as duplicates.
+    pub fn shows_restart(&mut self, now: Time, seq: u16) -> bool {
+        if let Some((highest, at)) = self.announced
+            && (1..=SLOTS).contains(&highest.wrapping_sub(seq))
+        {
+            return now.since(at) > REORDER_TIME;
+        }
+        self.announced = Some((seq, now));
+        false
     }
 
     /// Remembers a number.
@@ -118,6 +142,22 @@ mod tests {
         }
         assert!(see(&mut window, 6), "skipped before");
         assert!(window.is_new(6, Bitmap::Started), "the bitmaps are independent");
+    }
+
+    #[test]
+    fn pings_that_stay_behind_show_a_restart_but_a_late_ping_does_not() {
+        let mut window = Window::default();
+        let pings = [(0, 345), (5000, 345), (5100, 340), (6000, 17), (7100, 30)];
+        let shown = pings.map(|(at, seq)| window.shows_restart(Time::from_millis(at), seq));
+        assert_eq!(shown, [false, false, false, false, true]);
+    }
+
+    #[test]
+    fn a_wraparound_between_two_pings_is_not_a_restart() {
+        let mut window = Window::default();
+        assert!(!window.shows_restart(Time::ZERO, 345));
+        assert!((346..=u16::MAX).chain(1..=17).all(|seq| see(&mut window, seq)));
+        assert!(!window.shows_restart(Time::from_millis(5000), 17));
     }
 
     #[test]

@@ -105,7 +105,7 @@ impl Knet {
             link.hurry(now);
         }
         let answers = link.answers(now);
-        peer.note_seq(beat);
+        peer.note_seq(now, beat);
         let Some(to) = self.remote(host, number).filter(|_| answers) else { return };
         let mut packet = Vec::with_capacity(96);
         wire::put_pong(&mut packet, self.config.me, beat);
@@ -193,8 +193,11 @@ impl Knet {
 
 impl super::peer::Peer {
     /// Uses the sequence number in a ping to detect that the peer has restarted.
-    fn note_seq(&mut self, beat: &PingBody) {
+    fn note_seq(&mut self, now: Time, beat: &PingBody) {
         if beat.timed {
+            if self.window.shows_restart(now, beat.seq) {
+                self.reset(0);
+            }
             if beat.seq != self.timed_seq {
                 self.timed_seq = beat.seq;
                 if beat.seq == 0 {
