@@ -112,6 +112,12 @@ host_paths! {
     COROSYNC_KEY = "/etc/corosync/authkey";
     /// Corosync's state.
     COROSYNC_STATE = "/var/lib/corosync";
+    /// The record of the node service's current job, with its secrets.
+    NODE_JOB = "/var/lib/corosync/quorate-job.json";
+    /// What the node service shows of its jobs to all users.
+    NODE_JOB_SUMMARY = "/run/quorate-job.json";
+    /// Exists while the cluster key is replaced: what the engine also accepts.
+    SECOND_KEY = "/var/lib/corosync/quorate-second-key";
     /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
     /// On a node: the certificates of the cluster and of its witness.
@@ -173,6 +179,8 @@ host_paths! {
     SBD_UNIT_ADDITION = "/etc/systemd/system/sbd.service.d/quorate.conf";
     /// Why the last restart with new settings of sbd was taken back.
     SBD_FAILURE = "/run/quorate-sbd/failure";
+    /// The id of the job that began the last restart with new settings of sbd.
+    SBD_RESTART_JOB = "/run/quorate-sbd/job";
     /// Exists if sbd was configured after the last boot, which therefore did not come from fencing.
     SBD_CONFIGURED = "/run/quorate-sbd/configured";
     /// Booth's configuration.

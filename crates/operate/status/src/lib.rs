@@ -24,6 +24,7 @@ pub mod facts;
 mod fencing;
 pub mod html;
 pub mod incident;
+pub mod job_summary;
 pub mod jobs;
 pub mod messages;
 pub mod model;
