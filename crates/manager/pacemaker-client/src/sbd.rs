@@ -3,10 +3,11 @@
 //! Source: `spec/pacemaker-cluster.md` §19.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use ::cib::fencing::watchdog::SbdTimeout;
 use base::paths;
+use programs::Program;
 
 pub mod arguments;
 pub mod running;
@@ -16,6 +17,11 @@ pub use unit::settings_path;
 
 /// sbd is packaged separately.
 pub const PROGRAM: &str = "/usr/sbin/sbd";
+
+/// The limit of [`run`], whose program may wait until a node's services have stopped.
+const RUN_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// The limit for reading a header. A disk with several paths may try each of them first.
+const DUMP_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The process id of a running sbd, if there is one.
 pub fn pid() -> Option<u32> {
@@ -70,9 +76,13 @@ pub fn fencing_limits(device: &xml::Element) -> Vec<(String, u32)> {
 
 /// Runs a program and returns its output. An error includes the last line of its stderr.
 pub fn run(program: &str, args: &[&str]) -> Result<String, String> {
+    run_within(program, args, RUN_TIMEOUT)
+}
+
+fn run_within(program: &str, args: &[&str], limit: Duration) -> Result<String, String> {
     let line = format!("{program} {}", args.join(" "));
-    let output = Command::new(program).args(args).stdin(Stdio::null()).output();
-    let output = output.map_err(|error| format!("`{line}`: {error}"))?;
+    let output = Program::new(program).args(args).output(limit);
+    let output = output.map_err(|error| format!("`{line}`: {}", error.cause))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
@@ -80,14 +90,20 @@ pub fn run(program: &str, args: &[&str]) -> Result<String, String> {
     Err(format!("`{line}`: {}", stderr.lines().next_back().unwrap_or("failed without a message")))
 }
 
+fn field<'a>(dump: &'a str, name: &str) -> Option<&'a str> {
+    let mut pairs = dump.lines().filter_map(|line| line.split_once(':'));
+    pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+}
+
+/// The seconds of a timeout, such as `msgwait`, in the output of `sbd dump`.
+pub fn timeout_in(dump: &str, name: &str) -> Option<u32> {
+    field(dump, &format!("Timeout ({name})"))?.parse().ok()
+}
+
 /// The UUID and the timeouts of a disk.
 pub fn header(disk: &str) -> Result<(String, DiskTimeouts), String> {
-    let dump = run(PROGRAM, &["-d", disk, "dump"])?;
-    let field = |name: &str| {
-        let mut pairs = dump.lines().filter_map(|line| line.split_once(':'));
-        pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
-    };
-    let seconds = |name: &str| field(&format!("Timeout ({name})"))?.parse().ok();
+    let dump = run_within(PROGRAM, &["-d", disk, "dump"], DUMP_TIMEOUT)?;
+    let seconds = |name: &str| timeout_in(&dump, name);
     let read = || {
         let timeouts = DiskTimeouts {
             watchdog_s: seconds("watchdog")?,
@@ -95,7 +111,7 @@ pub fn header(disk: &str) -> Result<(String, DiskTimeouts), String> {
             loop_s: seconds("loop")?,
             msgwait_s: seconds("msgwait")?,
         };
-        Some((field("UUID")?.to_owned(), timeouts))
+        Some((field(&dump, "UUID")?.to_owned(), timeouts))
     };
     read().ok_or(format!("`sbd -d {disk} dump` shows no UUID or no timeouts; create it again"))
 }

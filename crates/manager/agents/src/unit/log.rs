@@ -1,7 +1,8 @@
 //! Reads the last lines that a unit has logged.
 
-use std::process::{Command, Stdio};
 use std::time::Duration;
+
+use programs::Program;
 
 /// Recovery waits for these lines, and the journal's disk may hang.
 const TIMEOUT: Duration = Duration::from_millis(500);
@@ -10,23 +11,10 @@ const LINE_CHARS_MAX: usize = 130;
 /// The last lines since a time in microseconds since 1970, joined into one.
 pub(super) fn last_lines(unit: &str, since_us: u64) -> Option<String> {
     let since = format!("--since=@{}.{:06}", since_us / 1_000_000, since_us % 1_000_000);
-    let mut child = Command::new("journalctl")
+    let journalctl = Program::new("journalctl")
         .args(["--quiet", "--boot", "--output=cat", "--reverse", "--lines=3", &since])
-        .arg(format!("_SYSTEMD_UNIT={unit}"))
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .ok()?;
-    let (mut output, (sender, receiver)) = (child.stdout.take()?, std::sync::mpsc::channel());
-    let read = move || {
-        let mut bytes = Vec::new();
-        std::io::copy(&mut output, &mut bytes).is_ok() && sender.send(bytes).is_ok()
-    };
-    let reader = std::thread::Builder::new().spawn(read);
-    let bytes = reader.ok().and_then(|_| receiver.recv_timeout(TIMEOUT).ok());
-    // It has usually ended. This process exits next, so it need not wait.
-    let _ = child.kill();
-    one_line(&String::from_utf8_lossy(&bytes?))
+        .arg(format!("_SYSTEMD_UNIT={unit}"));
+    one_line(&String::from_utf8_lossy(&journalctl.output(TIMEOUT).ok()?.stdout))
 }
 
 fn one_line(newest_first: &str) -> Option<String> {

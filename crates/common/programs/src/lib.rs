@@ -1,0 +1,9 @@
+//! Runs a program, or waits for a condition, within a time limit. Both block the calling thread.
+
+mod error;
+mod program;
+mod running;
+pub mod wait;
+
+pub use error::{Cause, Error};
+pub use program::Program;
