@@ -1,9 +1,8 @@
 //! Sends a message by mail, through an SMTP server or the host's `sendmail`.
 
 use std::fmt;
-use std::io::Write;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Stdio;
+use std::time::Duration;
 
 use lettre::address::Envelope;
 use lettre::message::header::ContentType;
@@ -11,6 +10,7 @@ use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{Address, SmtpTransport, Transport};
+use programs::{Cause, Program};
 
 use crate::message::Message;
 use crate::settings::{Settings, key};
@@ -143,8 +143,8 @@ impl Server {
 
 /// The node's name with its domain, if the host knows one. Mail servers often require it.
 fn full_name(node: &str) -> String {
-    let output = Command::new("hostname").arg("--fqdn").output().map(|it| it.stdout);
-    let name = String::from_utf8_lossy(&output.unwrap_or_default()).trim().to_owned();
+    let output = Program::new("hostname").arg("--fqdn").text(Duration::from_secs(120));
+    let name = output.unwrap_or_default().trim().to_owned();
     if name.starts_with(&format!("{node}.")) { name } else { node.to_owned() }
 }
 
@@ -167,7 +167,7 @@ impl Mail {
         let mail = self.compose(message)?;
         let result = match &self.via {
             Some(server) => server.send(&mail, &message.node),
-            None => sendmail(Command::new(SENDMAIL), &mail).map(|()| Vec::new()),
+            None => sendmail(Program::new(SENDMAIL), &mail).map(|()| Vec::new()),
         };
         Ok(result.map_err(|why| format!("cannot send mail to {self}: {why}"))?)
     }
@@ -190,27 +190,22 @@ impl Mail {
 
 /// Pipes the mail to `sendmail`. The `lettre` crate's sendmail transport is not used because it has
 /// no timeout: a `sendmail` that hangs would block all later messages of the alert.
-fn sendmail(mut command: Command, mail: &lettre::Message) -> Result<(), String> {
+fn sendmail(program: Program, mail: &lettre::Message) -> Result<(), String> {
     let envelope = mail.envelope();
     let from = envelope.from().into_iter().flat_map(|from| ["-f".to_owned(), from.to_string()]);
-    command.arg("-i").args(from).arg("--").args(envelope.to().iter().map(ToString::to_string));
-    let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn();
-    let mut child = child.map_err(|error| {
-        format!("cannot run {SENDMAIL}: {error}; install a mail server or use --via")
-    })?;
+    let to = envelope.to().iter().map(ToString::to_string);
     let text = String::from_utf8_lossy(&mail.formatted()).replace("\r\n", "\n");
-    let input = child.stdin.take();
-    std::thread::spawn(move || input.map(|mut input| input.write_all(text.as_bytes())));
-    let deadline = Instant::now() + TIMEOUT;
-    while Instant::now() < deadline {
-        match child.try_wait().map_err(|error| error.to_string())? {
-            Some(status) if status.success() => return Ok(()),
-            Some(status) => return Err(format!("{SENDMAIL} failed ({status}); see the mail log")),
-            None => std::thread::sleep(Duration::from_millis(20)),
+    let program = program.arg("-i").args(from).arg("--").args(to).input(text);
+    match program.stdout(Stdio::null()).status(TIMEOUT).map_err(|error| error.cause) {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("{SENDMAIL} failed ({status}); see the mail log")),
+        Err(Cause::TimedOut(limit)) => {
+            Err(format!("{SENDMAIL} did not exit within {} s; see the mail log", limit.as_secs()))
+        }
+        Err(why) => {
+            Err(format!("cannot run {SENDMAIL}: {why}; install a mail server or use --via"))
         }
     }
-    let _ = child.kill().and_then(|()| child.wait());
-    Err(format!("{SENDMAIL} did not exit within {} s; see the mail log", TIMEOUT.as_secs()))
 }
 
 #[cfg(test)]
@@ -309,9 +304,7 @@ mod tests {
     fn sendmail_gets_the_addresses_as_operands_and_the_mail_as_input() {
         let mail = Mail::parse(&settings(&[(key::TO, "-ops@example.com")])).unwrap();
         let run = |script: &str| {
-            let mut command = Command::new("sh");
-            command.args(["-c", script, "sendmail"]);
-            sendmail(command, &mail.compose(&message()).unwrap())
+            sendmail(Program::shell(script).arg("sendmail"), &mail.compose(&message()).unwrap())
         };
         let check =
             r#"[ "$*" = '-i -f quorate@n1 -- -ops@example.com' ] && grep -q '^Subject: shop.*\.$'"#;

@@ -10,6 +10,7 @@ use admin::history::timeline;
 use admin::source::CibLocation;
 use events::{At, Draft, Event, EventData, Filter, Journal, JournalUpdate};
 use pacemaker_client::attrd::{Attrd, Update, Which};
+use programs::wait;
 use status::View;
 use status::incident::{self, Incident};
 use status::problems::{Kind, Level, Problem};
@@ -61,7 +62,8 @@ pub fn run(name: &Name, trigger: &Trigger) {
     let mut follower = Journal::local().follow(None).ok();
     let has_controller = || base::paths::EVENTS_SOCKET.path().exists();
     let had_controller = has_controller();
-    while has_controller() || !had_controller {
+    let has_stopped = || had_controller && !has_controller();
+    while !has_stopped() {
         let second = Duration::from_secs(1);
         let has_event = match follower.as_mut().map(|it| it.wait(second)) {
             Some(Ok(JournalUpdate::Events(all))) => {
@@ -69,7 +71,7 @@ pub fn run(name: &Name, trigger: &Trigger) {
             }
             Some(Ok(JournalUpdate::Reset)) => true,
             Some(Err(_)) | None => {
-                sleep(second);
+                wait::until_true(second, second, has_stopped);
                 false
             }
         };

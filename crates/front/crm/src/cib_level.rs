@@ -8,10 +8,10 @@ use admin::source::{self, CibLocation, OpenMode};
 use admin::{plan, shadow};
 use xml::Element;
 
+use crate::builtin;
 use crate::commands::CibCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::ra;
 
 /// Name prefix of shadow CIBs created without a name. They are deleted on commit.
@@ -49,7 +49,7 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
         (Cmd::Diff, []) => {
             // Status 1 only means that there are differences.
             return Outcome::of(matches!(
-                programs::run_tool(location, &["crm_shadow", "--diff"]),
+                builtin::run_tool(location, &["crm_shadow", "--diff"]),
                 0 | 1
             ));
         }

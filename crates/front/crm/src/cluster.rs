@@ -9,16 +9,19 @@ mod options;
 mod ssh;
 mod witness;
 
-use std::process::Command;
-use std::time::{Duration, Instant};
+use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
 
 use admin::query::cluster_state;
 use admin::source::CibLocation;
 use base::options::Opt;
+use programs::{Program, wait};
 use status::{Sections, Show};
 
 use options::Args;
 
+use crate::builtin;
+use crate::captured::{self, Output};
 use crate::commands::ClusterCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
@@ -26,7 +29,6 @@ use crate::console;
 use crate::nodes::{self, Nodes, UNREACHABLE};
 use crate::option_tables::of_cluster;
 use crate::outcome::Outcome;
-use crate::programs;
 use corosync_conf::text::Conf;
 
 /// Default timeout of `wait_for_startup`.
@@ -124,16 +126,16 @@ fn status() {
         console::out(&format!("{unit:<16} {}\n", state_of(unit)));
     }
     console::out("\n");
-    programs::run_applet(&["corosync-cfgtool", "-s"]);
+    builtin::run_applet(&["corosync-cfgtool", "-s"]);
 }
 
 /// The state of a systemd unit, such as `enabled/active/running`.
 fn state_of(unit: &str) -> String {
     const PROPERTIES: [&str; 3] = ["UnitFileState", "ActiveState", "SubState"];
-    let mut command = Command::new("systemctl");
-    command.arg("show").args(PROPERTIES.map(|name| format!("--property={name}")));
-    command.arg(format!("{unit}.service"));
-    let output = programs::decode("systemctl", programs::capture(command, None));
+    let show = Program::new("systemctl")
+        .arg("show")
+        .args(PROPERTIES.map(|name| format!("--property={name}")));
+    let output = Output::of(show.arg(format!("{unit}.service")).output(captured::TIMEOUT));
     let value = |name: &str| {
         let mut lines = output.stdout.lines();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).filter(|v| !v.is_empty())
@@ -153,27 +155,20 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
             .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
             .ok_or_else(|| wrong(text))?,
     };
-    let started = Instant::now();
-    loop {
-        let view = cluster_state(location, "crm_mon");
-        if view.as_ref().is_ok_and(|view| view.has_joined(&crate::local_node())) {
-            let sections = Sections::DEFAULT.without(Sections::SUMMARY);
-            let show = Show { brief: true, sections, ..Show::default() };
-            return Ok(crate::status::print_text(location, &show));
-        }
-        let left = timeout.saturating_sub(started.elapsed());
-        if left.is_zero() {
-            return Err(format!(
-                "this node was not online within {} s ({}); `crm cluster status` shows its services",
-                timeout.as_secs_f64(),
-                view.err().map_or(
-                    "its daemons respond, but it has not joined the cluster".to_owned(),
-                    |rc| rc.to_string()
-                )
-            ));
-        }
-        std::thread::sleep(left.min(Duration::from_secs(1)));
-    }
+    let is_online = || match cluster_state(location, "crm_mon") {
+        Ok(view) if view.has_joined(&crate::local_node()) => Break(()),
+        Ok(_) => Continue("its daemons respond, but it has not joined the cluster".to_owned()),
+        Err(rc) => Continue(rc.to_string()),
+    };
+    wait::until(timeout, Duration::from_secs(1), is_online).map_err(|why| {
+        format!(
+            "this node was not online within {} s ({why}); `crm cluster status` shows its services",
+            timeout.as_secs_f64()
+        )
+    })?;
+    let sections = Sections::DEFAULT.without(Sections::SUMMARY);
+    let show = Show { brief: true, sections, ..Show::default() };
+    Ok(crate::status::print_text(location, &show))
 }
 
 /// Runs a shell command on nodes. As in crmsh, a failing command is only reported; the result is
@@ -205,7 +200,7 @@ fn health(location: &CibLocation) -> Result<bool, String> {
     for (node, output) in answers {
         let Some(output) = output else {
             console::info_stdout(&format!("[{node}]"));
-            ok &= programs::run_applet(&["doctor"]) == 0;
+            ok &= builtin::run_applet(&["doctor"]) == 0;
             console::out("\n");
             continue;
         };
@@ -230,8 +225,7 @@ fn copy(location: &CibLocation, file: &str, named: &[String]) -> Result<bool, St
     let answers = nodes::on_each(&nodes, |node| {
         // Target the parent, or scp would nest the copy inside an existing directory.
         let target = format!("{node}:{}/", dir.display().to_string().trim_end_matches('/'));
-        let command = admin::ssh::Ssh::new(false).copy(&path.to_string_lossy(), &target);
-        programs::decode("scp", programs::capture(command, None))
+        Output::of(admin::ssh::Ssh::new(false).copy(&path.to_string_lossy(), &target))
     });
     for (node, output) in answers {
         if output.is_ok() {

@@ -1,12 +1,11 @@
 //! Compares a file across nodes, for `crm cluster diff` and `crm corosync diff`.
 
-use std::process::Command;
-
 use admin::source::CibLocation;
+use programs::Program;
 
+use crate::captured;
 use crate::console;
 use crate::nodes::{self, Nodes};
-use crate::programs;
 use corosync_conf::scratch::temp_file;
 
 /// `FILE [--checksum] [NODE...]`, on all nodes by default. Returns `false` if the file cannot be
@@ -71,9 +70,8 @@ fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<Strin
         return Ok(String::new());
     }
     let file = temp_file(&std::env::temp_dir(), "crm-diff", &a.1)?;
-    let mut command = Command::new("diff");
-    command.args(["-a", "-U0", "--label", a.0, "--label", b.0]).arg(file.path()).arg("-");
-    let output = programs::capture(command, Some(&b.1))?;
+    let diff = Program::new("diff").args(["-a", "-U0", "--label", a.0, "--label", b.0]);
+    let output = diff.arg(file.path()).arg("-").input(&b.1).output(captured::TIMEOUT)?;
     match output.status.code() {
         Some(1) => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
         _ => Err(std::io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned())),

@@ -1,11 +1,12 @@
 //! The `corosync` level: shows corosync's status and manages its configuration file.
 
 use std::io::{IsTerminal, Write};
-use std::process::Command;
 
 use admin::source::CibLocation;
 use corosync_client::cfg::Cfg;
+use programs::Program;
 
+use crate::builtin;
 use crate::commands::CorosyncCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
@@ -13,7 +14,6 @@ use crate::console;
 use crate::editor;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
-use crate::programs;
 use corosync_conf::text::{Conf, EditError};
 
 /// Exit status of `corosync-quorumtool -s` without quorum.
@@ -30,7 +30,7 @@ pub(crate) fn run(
     let result = match (cmd, &words[..]) {
         (Cmd::Status, []) => status(location, "ring"),
         (Cmd::Status, [kind]) => status(location, kind),
-        (Cmd::Reload, []) => Ok(programs::run_applet(&["corosync-cfgtool", "-R"]) == 0),
+        (Cmd::Reload, []) => Ok(builtin::run_applet(&["corosync-cfgtool", "-R"]) == 0),
         (Cmd::Show, []) => conf_file::read().and_then(|text| print(&text)),
         (Cmd::Get, [path]) => get(path),
         (Cmd::Set, [path, value]) => set(path, value),
@@ -105,12 +105,12 @@ fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
         format!("corosync.service is not running! ({error}); `crm cluster start` starts it")
     })?;
     match kind {
-        "ring" => Ok(programs::run_applet(&["corosync-cfgtool", "-s"]) == 0),
+        "ring" => Ok(builtin::run_applet(&["corosync-cfgtool", "-s"]) == 0),
         "quorum" => {
-            programs::run_tool(location, &["crm_node", "-l"]);
+            builtin::run_tool(location, &["crm_node", "-l"]);
             console::out("\n");
             // The query succeeded even if the partition has no quorum.
-            Ok(matches!(programs::run_applet(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
+            Ok(matches!(builtin::run_applet(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
         }
         _ => device_status(location, kind),
     }
@@ -226,10 +226,10 @@ fn log() -> Result<bool, String> {
         let pager = std::env::var("PAGER").ok().filter(|pager| !pager.trim().is_empty());
         let pager = pager.unwrap_or_else(|| "less".into());
         let line = format!("{pager} {}", base::text::shell_word(&path));
-        let status = Command::new("/bin/sh").args(["-c", &line]).status();
+        let status = Program::shell(&line).interactive();
         return status
             .map(|status| status.success())
-            .map_err(|error| format!("cannot run the pager `{pager}`: {error}"));
+            .map_err(|error| format!("cannot run the pager `{pager}`: {}", error.cause));
     }
     let mut file =
         std::fs::File::open(&path).map_err(|error| format!("cannot read {path}: {error}"))?;

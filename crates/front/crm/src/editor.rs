@@ -1,6 +1,6 @@
 //! Runs the user's editor.
 
-use std::process::Command;
+use programs::Program;
 
 use crate::preferences;
 use corosync_conf::scratch::temp_file;
@@ -22,9 +22,9 @@ pub(crate) fn change(text: &str) -> Result<String, String> {
     })?;
     let mut words = editor.split_whitespace();
     let program = words.next().unwrap_or("vi");
-    let status = Command::new(program).args(words).arg(file.path()).status();
+    let status = Program::new(program).args(words).arg(file.path()).interactive();
     let edited = std::fs::read_to_string(file.path());
-    match status {
+    match status.map_err(|error| error.cause) {
         Err(error) => Err(format!(
             "cannot run the editor `{editor}`: {error}; select another with `crm options editor \
              PROGRAM`"

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
-use std::process::Command;
 
+use programs::Program;
 use xml::Element;
 
+use crate::captured::{self, Output};
 use crate::console;
-use crate::programs;
 use crm_language::session::Session;
 use crm_language::show::is_resource;
 
@@ -27,9 +27,8 @@ pub(crate) fn show(session: &Session, words: &[&str]) -> Result<bool, String> {
             std::fs::write(file, text).map_err(|error| format!("cannot write {file}: {error}"))?;
         }
         (Some(file), Some(format)) => {
-            let mut command = Command::new("dot");
-            command.arg(format!("-T{format}")).arg("-o").arg(Path::new(file));
-            let output = programs::decode("dot", programs::capture(command, Some(text.as_bytes())));
+            let dot = Program::new("dot").arg(format!("-T{format}")).arg("-o").arg(Path::new(file));
+            let output = Output::of(dot.input(text).output(captured::LONG_TIMEOUT));
             if !output.is_ok() {
                 return Err(format!(
                     "cannot render the graph with Graphviz's dot: {}; omit the format to save the \

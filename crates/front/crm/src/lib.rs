@@ -8,6 +8,8 @@
 //! Source: `spec/crmsh.md`.
 
 mod assist;
+mod builtin;
+mod captured;
 mod cib_level;
 mod cibstatus;
 mod cluster;
@@ -36,7 +38,6 @@ mod nodes;
 mod option_tables;
 mod outcome;
 mod preferences;
-mod programs;
 mod ra;
 mod ra_commands;
 mod report;

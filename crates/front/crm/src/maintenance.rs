@@ -4,12 +4,12 @@
 use admin::source::CibLocation;
 use status::{View, clock};
 
+use crate::builtin;
 use crate::commands::MaintenanceCmd as Cmd;
 use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::run_agent;
 use crm_language::InstalledAgents;
 
@@ -41,7 +41,7 @@ pub(crate) fn run(
         }
         (Cmd::Action | Cmd::Off | Cmd::On, _) => return crate::usage("maintenance", name),
     };
-    Outcome::of(programs::run_tool(location, &line) == 0)
+    Outcome::of(builtin::run_tool(location, &line) == 0)
 }
 
 /// The `crm_resource` option that runs this action directly.

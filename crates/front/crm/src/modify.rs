@@ -3,15 +3,15 @@
 //!
 //! Source: `spec/crmsh-more.md` §2.3, §2.4.
 
-use std::process::Command;
-
 use cib::schema;
+use programs::Program;
 use xml::{Element, NodePath};
 
-use crate::programs;
 use crm_language::InstalledAgents;
 use crm_language::checks;
 use crm_language::session::Session;
+
+use crate::captured::{self, Output};
 
 /// The paths to all matching elements, including `root` itself.
 fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodePath> {
@@ -106,9 +106,7 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
 
 /// Pipes `text` through a shell command.
 pub(crate) fn filtered(program: &str, text: &str) -> Result<String, String> {
-    let mut command = Command::new("/bin/sh");
-    command.args(["-c", program]);
-    let output = programs::decode(program, programs::capture(command, Some(text.as_bytes())));
+    let output = Output::of(Program::shell(program).input(text).output(captured::LONG_TIMEOUT));
     if output.is_ok() {
         return Ok(output.stdout);
     }

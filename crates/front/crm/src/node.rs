@@ -7,10 +7,10 @@ use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
 use plans::Op;
 
+use crate::builtin;
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::shell::Shell;
 use crm_language::session::Session;
 
@@ -167,7 +167,7 @@ fn clear_state(shell: &mut Shell, node: &str) -> Outcome {
         ));
         return Outcome::Failed;
     }
-    Outcome::of(programs::run_tool(&shell.location, &words) == 0)
+    Outcome::of(builtin::run_tool(&shell.location, &words) == 0)
 }
 
 /// Fences a node by rebooting it.
@@ -181,7 +181,7 @@ fn fence(shell: &mut Shell, node: &str) -> Outcome {
         ));
         return Outcome::Failed;
     }
-    Outcome::of(programs::run_applet(&["stonith_admin", "--reboot", node]) == 0)
+    Outcome::of(builtin::run_applet(&["stonith_admin", "--reboot", node]) == 0)
 }
 
 fn show(shell: &mut Shell, wanted: Option<&str>) -> Outcome {

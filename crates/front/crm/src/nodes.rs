@@ -1,15 +1,13 @@
 //! Lists the cluster's nodes and runs commands on them, locally or over `ssh`.
 
-use std::process::Command;
-
 use admin::source::{CibLocation, Source};
-use admin::ssh::Ssh;
-pub(crate) use admin::ssh::UNREACHABLE;
+use admin::ssh::{self, Ssh, Streams};
+pub(crate) use admin::ssh::{UNREACHABLE, on_each};
 use xml::Element;
 
+use crate::captured::Output;
 use crate::conf_file;
 use crate::live;
-use crate::programs::{self, Output};
 use corosync_conf::text::Conf;
 
 /// Runs commands on cluster nodes.
@@ -61,12 +59,12 @@ impl Nodes {
 
     /// Runs a shell command on a node.
     pub(crate) fn run(&self, node: &str, line: &str) -> Output {
-        programs::decode("ssh", programs::capture(self.command(node, line), None))
+        Output::of(self.raw(node, line, Streams::Captured))
     }
 
     /// Like [`Nodes::run`], with `input` on the command's stdin.
     pub(crate) fn feed(&self, node: &str, line: &str, input: &[u8]) -> Output {
-        programs::decode("ssh", programs::capture(self.command(node, line), Some(input)))
+        Output::of(self.raw(node, line, Streams::Fed(input)))
     }
 
     /// Reads a file from a node. Errors do not include the node's name.
@@ -76,10 +74,9 @@ impl Nodes {
 
     /// Returns the stdout of a shell command on a node. Errors do not include the node's name.
     pub(crate) fn read(&self, node: &str, line: &str) -> Result<Vec<u8>, String> {
-        let result = programs::capture(self.command(node, line), None);
-        match result {
+        match self.raw(node, line, Streams::Captured) {
             Ok(output) if output.status.success() => Ok(output.stdout),
-            result => Err(describe_failure(&programs::decode("ssh", result))),
+            result => Err(describe_failure(&Output::of(result))),
         }
     }
 
@@ -99,32 +96,17 @@ impl Nodes {
         if output.is_ok() { Ok(()) } else { Err(describe_failure(&output)) }
     }
 
-    fn command(&self, node: &str, line: &str) -> Command {
+    fn raw(
+        &self,
+        node: &str,
+        line: &str,
+        streams: Streams<'_>,
+    ) -> Result<std::process::Output, programs::Error> {
         if node == self.here {
-            let mut command = Command::new("/bin/sh");
-            command.args(["-c", line]);
-            return command;
+            return ssh::run(&["/bin/sh", "-c", line], streams);
         }
-        Ssh::new(false).run(node, line)
+        Ssh::new(false).run(node, line, streams)
     }
-}
-
-/// Runs `work` for all nodes in parallel. The results are in the order of `nodes`.
-pub(crate) fn on_each<T: Send>(
-    nodes: &[String],
-    work: impl Fn(&str) -> T + Sync,
-) -> Vec<(&str, T)> {
-    std::thread::scope(|scope| {
-        let work = &work;
-        let started: Vec<_> =
-            nodes.iter().map(|node| (node.as_str(), scope.spawn(move || work(node)))).collect();
-        started
-            .into_iter()
-            .map(|(node, thread)| {
-                (node, thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            })
-            .collect()
-    })
 }
 
 /// Describes a failed command in crmsh's wording.
@@ -242,11 +224,5 @@ mod tests {
         assert_eq!((std::fs::read(&path).unwrap(), mode()), (b"new!".to_vec(), 0o640));
         here.put_secret("x", text, b"key").unwrap();
         assert_eq!((std::fs::read(&path).unwrap(), mode()), (b"key".to_vec(), 0o600));
-    }
-
-    #[test]
-    fn results_keep_the_order_of_the_nodes() {
-        let nodes = ["b".to_owned(), "a".to_owned()];
-        assert_eq!(on_each(&nodes, str::to_uppercase), [("b", "B".into()), ("a", "A".to_owned())]);
     }
 }

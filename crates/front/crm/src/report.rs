@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use base::options::{self, UsageError};
 use jiff::Zoned;
 
+use crate::builtin;
 use crate::console;
 use crate::option_tables::REPORT;
 use crate::outcome::Outcome;
 use crate::preferences;
-use crate::programs;
 
 /// The default start of the report period.
 const DEFAULT_FROM: &str = "-12H";
@@ -100,7 +100,7 @@ fn create(args: Args) -> Result<bool, String> {
     }
     line.extend(args.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
-    if programs::run_applet(&words) != 0 {
+    if builtin::run_applet(&words) != 0 {
         return Ok(false);
     }
     let path = std::path::absolute(&result).unwrap_or(result);

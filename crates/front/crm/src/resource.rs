@@ -13,11 +13,11 @@ use admin::source::CibLocation;
 use admin::{log, wait_idle};
 use plans::{Op, Options, Section};
 
+use crate::builtin;
 use crate::commands::ResourceCmd as Cmd;
 use crate::console;
 use crate::live;
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::shell::Shell;
 use crate::trace;
 use crm_language::session::Session;
@@ -52,7 +52,7 @@ fn ignore_progress(_: Progress) {}
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let location = &shell.location.clone();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let tool = |words: &[&str]| Outcome::of(programs::run_tool(location, words) == 0);
+    let tool = |words: &[&str]| Outcome::of(builtin::run_tool(location, words) == 0);
     let set = |shell: &mut Shell, ids: &[&str], attribute, value| {
         let outcome = set_meta(shell, name, ids, attribute, value);
         crate::wait_if_requested(shell, outcome)

@@ -3,12 +3,12 @@
 
 use admin::source::CibLocation;
 
+use crate::captured::Output;
 use crate::commands::ServicesCmd as Cmd;
 use crate::conf_file;
 use crate::console;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
-use crate::programs::Output;
 use corosync_conf::text::Conf;
 
 /// Printed by the shell commands below if the services are already in the requested state.

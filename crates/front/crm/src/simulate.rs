@@ -4,7 +4,7 @@ use admin::source::CibLocation;
 use corosync_conf::scratch::temp_file;
 use xml::Element;
 
-use crate::programs;
+use crate::builtin;
 
 /// How far a simulation goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,5 +60,5 @@ pub(crate) fn input(
             }
         }
     }
-    Ok(programs::run_tool(location, &line) == 0)
+    Ok(builtin::run_tool(location, &line) == 0)
 }

@@ -2,9 +2,9 @@
 
 use admin::source::CibLocation;
 
+use crate::builtin;
 use crate::console;
 use crate::outcome::Outcome;
-use crate::programs;
 
 /// `ticket ACTION TICKET`. Actions that could start resources at two sites require `force`.
 pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Outcome {
@@ -29,7 +29,7 @@ pub(crate) fn run(location: &CibLocation, args: &[String], force: bool) -> Outco
     if force {
         line.push("--force");
     }
-    Outcome::of(programs::run_tool(location, &line) == 0)
+    Outcome::of(builtin::run_tool(location, &line) == 0)
 }
 
 fn show(location: &CibLocation, ticket: &str, attribute: &str) -> Outcome {

@@ -9,9 +9,9 @@ use status::html::{self, Page};
 use status::problems::{self, Level};
 use status::{OneLine, Sections, Show, document, text};
 
+use crate::builtin;
 use crate::console;
 use crate::outcome::Outcome;
-use crate::programs;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Format {
@@ -162,11 +162,11 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
 
 /// `crm verify`: runs `crm_verify` and then `crm_simulate` on the CIB in use.
 pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Outcome {
-    let verified = programs::run_tool(location, &["crm_verify", "-LVVV"]);
+    let verified = builtin::run_tool(location, &["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];
     if args.iter().any(|arg| arg == "scores") {
         simulate.push("-s");
     }
-    let simulated = programs::run_tool(location, &simulate);
+    let simulated = builtin::run_tool(location, &simulate);
     Outcome::of(verified == 0 && simulated == 0)
 }

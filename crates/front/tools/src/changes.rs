@@ -1,6 +1,6 @@
 //! `quorate changes` and `quorate undo`: list and undo configuration changes.
 
-use std::thread::sleep;
+use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 use admin::change::CommitError;
@@ -14,14 +14,14 @@ use base::CrmExit;
 use cib::journal::{Journal, Walk};
 use cib::store::{DIRECTORY, Store};
 use cli::{Command, Parsed, flag, operand, value};
+use programs::wait;
 use serde_json::{Value, json};
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// How many times to read the change journal, [`PAUSE`] apart. The CIB manager writes it up to
-/// three seconds after a change.
-const TRIES: u32 = 25;
+/// The CIB manager writes the change journal up to three seconds after a change.
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(200);
 
 pub fn changes_command() -> Command {
@@ -86,7 +86,7 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
 /// Waits for the change journal to catch up with the CIB, and returns both.
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
-    for left in (0..TRIES).rev() {
+    let mut read = || {
         let unreadable = |rc: cib::ResultCode| {
             Fail::new(
                 rc.exit(),
@@ -98,30 +98,33 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
         };
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
-            // Not every update is journaled, so on the last attempt a matching epoch is enough.
-            Some(journal)
-                if journal.ends_with_change_of(&now)
-                    || left == 0 && journal.covers_epoch_of(&now) =>
-            {
-                return Ok((journal, now));
-            }
-            Some(_) => sleep(PAUSE),
+            Some(journal) => Ok((journal, now)),
             None if std::fs::read(format!("{DIRECTORY}/changes.xml")).is_ok() => {
                 let message = format!(
                     "{DIRECTORY}/changes.xml is damaged, so past changes cannot be listed or \
                      undone on this node. Run the command on another node. The next configuration \
                      change starts a new journal"
                 );
-                return Err(Fail::new(CrmExit::Noinput, message));
+                Err(Fail::new(CrmExit::Noinput, message))
             }
             None => {
                 let message = format!(
                     "Cannot read the change journal in {DIRECTORY}. It is created by the first \
                      configuration change, and only root and hacluster can read it"
                 );
-                return Err(Fail::new(CrmExit::Noinput, message));
+                Err(Fail::new(CrmExit::Noinput, message))
             }
         }
+    };
+    let waited = wait::until(JOURNAL_TIMEOUT, PAUSE, || match read() {
+        Ok((journal, now)) if !journal.ends_with_change_of(&now) => Continue((journal, now)),
+        result => Break(result),
+    });
+    match waited {
+        Ok(result) => return result,
+        // Not every update is journaled, so after the timeout a matching epoch is enough.
+        Err((journal, now)) if journal.covers_epoch_of(&now) => return Ok((journal, now)),
+        Err(_) => {}
     }
     let message = "The change journal has not caught up with ongoing changes: try again when the \
                    configuration has not changed for 3 seconds";

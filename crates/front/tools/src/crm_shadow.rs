@@ -1,12 +1,12 @@
 //! `crm_shadow`: sandbox copies of the CIB. Source: `spec/cli-pacemaker.md` §7.3.
 
 use std::path::Path;
-use std::process::Command;
 
 use admin::shadow::{self, ShadowError};
 use admin::source::{self, CibLocation, OpenMode, Source};
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, optional_value, value};
+use programs::Program;
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
@@ -167,9 +167,9 @@ fn edit(file: &Path) -> Result<CrmExit, Fail> {
     let Some(editor) = std::env::var("EDITOR").ok().filter(|editor| !editor.is_empty()) else {
         return Err(Fail::new(CrmExit::NotConfigured, "No value for EDITOR defined"));
     };
-    let status = Command::new(&editor).arg(file).status();
+    let status = Program::new(&editor).arg(file).interactive();
     let status = status.map_err(|error| {
-        Fail::new(CrmExit::Oserr, format!("Could not invoke EDITOR {editor}: {error}"))
+        Fail::new(CrmExit::Oserr, format!("Could not invoke EDITOR {editor}: {}", error.cause))
     })?;
     Ok(if status.success() { CrmExit::Ok } else { CrmExit::Error })
 }
@@ -331,13 +331,11 @@ fn enter(parsed: &Parsed, out: &mut Out, name: &str, intro: &str) {
     };
     out.line("Setting up shadow instance");
     let prompt = format!("shadow[{name}] # ");
-    let mut command = Command::new(&shell);
-    if shell.ends_with("bash") {
-        command.args(["--norc", "--noprofile"]);
-    }
-    let status = command.env("PS1", prompt).env("CIB_shadow", name).status();
+    let options: &[&str] = if shell.ends_with("bash") { &["--norc", "--noprofile"] } else { &[] };
+    let status =
+        Program::new(&shell).args(options).env("PS1", prompt).env("CIB_shadow", name).interactive();
     if let Err(error) = status {
-        out.err(&format!("crm_shadow: Failed to launch shell '{shell}': {error}"));
+        out.err(&format!("crm_shadow: Failed to launch shell '{shell}': {}", error.cause));
     }
 }
 

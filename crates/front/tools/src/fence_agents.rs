@@ -4,9 +4,14 @@
 //! Source: `spec/cli-pacemaker.md` §10.2.
 
 use std::io::{IsTerminal as _, Read as _};
-use std::process::Command;
+use std::time::Duration;
+
+use programs::Program;
 
 use crate::output::print_best_effort;
+
+/// The fencer applies the device's own timeout. The plug-in `meatware` waits for an operator.
+const PLUGIN_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
 
 const WATCHDOG_ABOUT: &str = "fence_watchdog just provides\n\
      meta-data - actual fencing is done by the pacemaker internal watchdog agent.";
@@ -287,13 +292,12 @@ fn run_stonith(stonith: &str, request: &Args, action: &str, quiet: bool) -> i32 
     if is_verbose {
         print_best_effort(&format!("Performing: {stonith} {}\n", words.join(" ")));
     }
-    let params = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let code = match Command::new(stonith).args(&words).envs(params).status() {
+    let program = Program::new(stonith).args(&words);
+    let program = request.params.iter().fold(program, |it, (name, value)| it.env(name, value));
+    let code = match program.status(PLUGIN_TIMEOUT) {
         Ok(status) => status.code().unwrap_or(1),
         Err(error) => {
-            eprintln!(
-                "cannot run {stonith}: {error}; install cluster-glue, or give the command with -s"
-            );
+            eprintln!("{error}; install cluster-glue, or give the command with -s");
             127
         }
     };

@@ -68,7 +68,7 @@ pub fn start() -> io::Result<AppState> {
     journal.spawn(move || follow_journal(&own_state, &own_shared, &own_incidents, follower))?;
     let (own_state, simulator) = (state.clone(), Simulator::start()?);
     thread::Builder::new().name("snapshot".into()).spawn(move || {
-        loop {
+        programs::wait::until_true(Duration::MAX, Duration::from_secs(5), || {
             drop(catch_unwind(AssertUnwindSafe(|| {
                 watch(&own_state, &shared, &simulator, &incidents)
             })));
@@ -77,13 +77,11 @@ pub fn start() -> io::Result<AppState> {
                  is a bug. Report it with the output of `journalctl -u quorate-web`"
             );
             lock(&shared).waiting_since = Some(Instant::now());
-            thread::sleep(Duration::from_secs(5));
-        }
+            false
+        })
     })?;
-    let deadline = Instant::now() + STALL_TIMEOUT;
-    while state.snapshot().serial == first && Instant::now() < deadline {
-        thread::sleep(Duration::from_millis(10));
-    }
+    let has_snapshot = || state.snapshot().serial != first;
+    programs::wait::until_true(STALL_TIMEOUT, Duration::from_millis(10), has_snapshot);
     Ok(state)
 }
 
@@ -168,9 +166,11 @@ fn follow_journal(
     incidents: &Incidents,
     mut follower: Option<events::Follower>,
 ) {
-    loop {
+    let mut read = || {
+        let update = follower.as_mut().map(|follower| follower.wait(POLL_INTERVAL));
+        let is_read = matches!(update, Some(Ok(_)));
         // Sending fails only while no client is subscribed.
-        match follower.as_mut().map(|follower| follower.wait(POLL_INTERVAL)) {
+        match update {
             Some(Ok(events::JournalUpdate::Events(all))) => {
                 all.iter().for_each(|event| incidents.note(event));
                 all.into_iter()
@@ -180,9 +180,8 @@ fn follow_journal(
                 drop(state.live_events().send(LiveEvent::Reset))
             }
             Some(Err(_)) | None => {
-                thread::sleep(POLL_INTERVAL);
                 let cursor = follower.as_ref().and_then(events::Follower::cursor);
-                follower = state.backend().journal.follow(cursor).ok().or(follower);
+                follower = state.backend().journal.follow(cursor).ok().or(follower.take());
             }
         }
         let mut shared = lock(shared);
@@ -199,5 +198,9 @@ fn follow_journal(
             (readings.observed.votes, readings.observed.links) = (None, Vec::new());
             state.publish(Snapshot::new(readings));
         }
+        is_read
+    };
+    loop {
+        programs::wait::until_true(Duration::MAX, POLL_INTERVAL, &mut read);
     }
 }

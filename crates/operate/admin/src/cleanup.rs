@@ -1,11 +1,13 @@
 //! Clears the operation history and fail counts of resources, and injects failures.
 //! Source: `spec/cli-pacemaker.md` §8.2, `spec/pacemaker-ipc.md` §7.3.
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::time::{Duration, Instant};
 
 use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::controld::Controld;
+use programs::wait;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{NodeKind, Variant};
 use xml::Element;
@@ -142,8 +144,7 @@ impl FailureAttributes {
 
     /// Waits until each attribute is deleted or overwritten by a new failure.
     fn wait_until_gone(&self, cluster: &mut Cluster) -> Result<(), AdminError> {
-        let deadline = Instant::now() + DELETION_TIMEOUT;
-        loop {
+        let mut pending = || {
             let mut left = Vec::new();
             for (node, pairs) in &self.found {
                 let now = stale::in_document(&mut cluster.source, node, &|_| true);
@@ -159,14 +160,12 @@ impl FailureAttributes {
                 let here = pairs.iter().filter(is_pending);
                 left.extend(here.map(|pair| format!("{} on {}", pair.name, node.name)));
             }
-            if left.is_empty() {
-                return Ok(());
-            }
-            if Instant::now() >= deadline {
-                return Err(AdminError::StillRecorded(left));
-            }
-            std::thread::sleep(Duration::from_millis(100));
-        }
+            Ok(left)
+        };
+        wait::until(DELETION_TIMEOUT, Duration::from_millis(100), || match pending() {
+            Ok(left) if !left.is_empty() => Continue(AdminError::StillRecorded(left)),
+            result => Break(result.map(drop)),
+        })?
     }
 }
 

@@ -17,7 +17,9 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use programs::wait;
 
 /// How long to wait for another tool's lock. A change normally takes milliseconds.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -172,24 +174,18 @@ impl Storage for DiskStorage {
 
 /// Waits up to [`LOCK_TIMEOUT`] for a shared or exclusive lock.
 fn lock(file: &File, exclusively: bool) -> io::Result<()> {
-    let until = Instant::now() + LOCK_TIMEOUT;
-    loop {
+    let is_free = || {
         let tried = if exclusively { file.try_lock() } else { file.try_lock_shared() };
-        match tried {
-            Ok(()) => return Ok(()),
-            Err(TryLockError::WouldBlock) if Instant::now() < until => {
-                std::thread::sleep(Duration::from_millis(5));
-            }
-            Err(TryLockError::WouldBlock) => {
-                return Err(io::Error::new(
-                    io::ErrorKind::ResourceBusy,
-                    "still locked by another program after 10 seconds; `lslocks` shows which",
-                ));
-            }
-            // Some file systems do not support locks. Continue without one.
-            Err(TryLockError::Error(_)) => return Ok(()),
-        }
+        // Some file systems do not support locks. Continue without one.
+        !matches!(tried, Err(TryLockError::WouldBlock))
+    };
+    if wait::until_true(LOCK_TIMEOUT, Duration::from_millis(5), is_free) {
+        return Ok(());
     }
+    Err(io::Error::new(
+        io::ErrorKind::ResourceBusy,
+        "still locked by another program after 10 seconds; `lslocks` shows which",
+    ))
 }
 
 /// The metadata used to detect that a file has changed.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
+use std::ops::ControlFlow::{Break, Continue};
 use std::time::Instant;
 
 use ecow::EcoString;
@@ -252,7 +253,7 @@ fn wait(
     to_error: fn(Vec<String>) -> AdminError,
 ) -> Result<(), AdminError> {
     let mut watcher = IdleWatcher::watch(&cluster.source, cluster.tool, IDLE_POLLS_MAX)?;
-    loop {
+    let mut attempt = || {
         // Check for idleness before reading the CIB, so that no final action is missed.
         let is_finished = watcher.is_finished(&mut cluster.source)?;
         cluster.refresh()?;
@@ -262,7 +263,7 @@ fn wait(
             .map(|(rsc_id, node)| format!("{rsc_id} ({node})"))
             .collect();
         if rest.is_empty() {
-            return Ok(());
+            return Ok(Break(Ok(())));
         }
         if (request.is_interrupted)() {
             return Err(AdminError::Interrupted);
@@ -270,11 +271,12 @@ fn wait(
         if is_finished {
             return Err(to_error(rest));
         }
-        if Instant::now() >= request.deadline {
-            return Err(AdminError::NotIdle(watcher.pending));
-        }
-        std::thread::sleep(wait_idle::POLL_INTERVAL);
-    }
+        Ok(Continue(()))
+    };
+    let limit = request.deadline.saturating_duration_since(Instant::now());
+    let attempt = || attempt().unwrap_or_else(|error| Break(Err(error)));
+    programs::wait::until(limit, wait_idle::POLL_INTERVAL, attempt)
+        .map_err(|()| AdminError::NotIdle(watcher.pending))?
 }
 
 /// The temporary change that makes the cluster stop a resource.

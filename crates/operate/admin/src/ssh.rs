@@ -1,6 +1,13 @@
-//! Builds the commands that reach another host with `ssh` and `scp`.
+//! Runs the commands that reach another host, such as `ssh` and `scp`.
 
-use std::process::Command;
+use std::fs::File;
+use std::process::{Output, Stdio};
+use std::time::Duration;
+
+use programs::Program;
+
+/// A remote command may be the user's own, or wait until a node's services have stopped.
+pub const TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Exit status of `ssh` when the connection fails.
 pub const UNREACHABLE: i32 = 255;
@@ -44,26 +51,70 @@ impl Ssh {
         head.chain(files.iter().copied()).chain([target]).collect()
     }
 
-    /// The process that runs a shell line on `host`.
-    pub fn run(&self, host: &str, line: &str) -> Command {
-        process(&self.run_words(host, &[line]))
+    /// Runs a shell line on `host`.
+    pub fn run(
+        &self,
+        host: &str,
+        line: &str,
+        streams: Streams<'_>,
+    ) -> Result<Output, programs::Error> {
+        run(&self.run_words(host, &[line]), streams)
     }
 
-    /// The process that copies a file or folder to `target`, which is `HOST:FOLDER`.
-    pub fn copy(&self, file: &str, target: &str) -> Command {
-        process(&self.copy_words("-qr", &[file], target))
+    /// Copies a file or folder to `target`, which is `HOST:FOLDER`.
+    pub fn copy(&self, file: &str, target: &str) -> Result<Output, programs::Error> {
+        run(&self.copy_words("-qr", &[file], target), Streams::Captured)
     }
 }
 
-fn process(words: &[&str]) -> Command {
-    let mut command = Command::new(words[0]);
-    command.args(&words[1..]);
-    command
+/// Where the input and output of a remote command go.
+#[derive(Debug)]
+pub enum Streams<'a> {
+    Captured,
+    /// Like `Captured`, with this input.
+    Fed(&'a [u8]),
+    /// The command prints where this process prints.
+    Shown,
+    /// Like `Shown`, but the standard output goes to this file.
+    Saved(File),
+}
+
+/// Runs a remote shell or copy program, given with its arguments.
+pub fn run(words: &[&str], streams: Streams<'_>) -> Result<Output, programs::Error> {
+    let program = Program::new(words.first().unwrap_or(&"")).args(words.iter().skip(1));
+    let program = match streams {
+        Streams::Captured => program,
+        Streams::Fed(input) => program.input(input),
+        Streams::Shown => program.stdout(Stdio::inherit()).stderr(Stdio::inherit()),
+        Streams::Saved(file) => program.stdout(file).stderr(Stdio::inherit()),
+    };
+    program.output(TIMEOUT)
+}
+
+/// Runs `work` for all nodes in parallel. The results are in the order of `nodes`.
+pub fn on_each<T: Send>(nodes: &[String], work: impl Fn(&str) -> T + Sync) -> Vec<(&str, T)> {
+    std::thread::scope(|scope| {
+        let work = &work;
+        let started: Vec<_> =
+            nodes.iter().map(|node| (node.as_str(), scope.spawn(move || work(node)))).collect();
+        started
+            .into_iter()
+            .map(|(node, thread)| {
+                (node, thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            })
+            .collect()
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn results_keep_the_order_of_the_nodes() {
+        let nodes = ["b".to_owned(), "a".to_owned()];
+        assert_eq!(on_each(&nodes, str::to_uppercase), [("b", "B".into()), ("a", "A".to_owned())]);
+    }
 
     #[test]
     fn options_come_before_the_host() {

@@ -17,11 +17,12 @@ use corosync_conf::host::Host as _;
 use corosync_conf::machine::Machine;
 use corosync_conf::totem;
 use pacemaker_client::sbd;
+use programs::Program;
 use status::View;
 use status::coverage::{Known, coverage};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::Command;
+use std::time::Duration;
 use xml::Element;
 
 const MAX_RULES_SHOWN: usize = 5;
@@ -224,8 +225,7 @@ pub(crate) fn key(facts: &Facts) -> Option<Vec<u8>> {
 
 /// Runs a program and returns its stdout, or `None` if it fails.
 fn output(program: &str, args: &[&str]) -> Option<String> {
-    let output = Command::new(program).args(args).output().ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+    Program::new(program).args(args).text(Duration::from_secs(60)).ok()
 }
 
 /// Lists rules that drop or reject packets. The user has to judge whether they affect the ring.

@@ -5,13 +5,17 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use nix::unistd::{Group, User};
+use programs::Program;
 
 use crate::contents::{Content, Entry};
 use crate::files::{below, with_path};
 use crate::folders;
+
+/// `systemctl` may wait until a node's services have stopped.
+const TOOL_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// The user that most daemons run as, and the group that may connect to them.
 const USER: &str = "hacluster";
@@ -148,16 +152,18 @@ impl Machine {
         self.run_first_available(commands)
     }
 
+    /// A program that changes the target system.
+    fn tool(&self, name: &str) -> Program {
+        let program = Program::new(name);
+        if self.is_this_host() { program } else { program.arg("--root").arg(&self.root) }
+    }
+
     /// Runs the first of these commands that is installed.
     fn run_first_available(&self, commands: &[&[&str]]) -> io::Result<()> {
         for words in commands {
-            let mut command = Command::new(words[0]);
-            if !self.is_this_host() {
-                command.arg("--root").arg(&self.root);
-            }
-            let output = match command.args(&words[1..]).stdin(Stdio::null()).output() {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                other => other.map_err(with_path(Path::new(words[0])))?,
+            let output = match self.tool(words[0]).args(&words[1..]).output(TOOL_TIMEOUT) {
+                Err(error) if error.is_missing() => continue,
+                other => other?,
             };
             if output.status.success() {
                 return Ok(());
@@ -205,13 +211,7 @@ impl Machine {
 
     /// Runs `systemctl` for the target system. An error includes its stderr.
     pub fn systemctl(&self, words: &[&str]) -> io::Result<()> {
-        let mut command = Command::new("systemctl");
-        if !self.is_this_host() {
-            command.arg("--root").arg(&self.root);
-        }
-        let output = command.args(words).stdin(Stdio::null()).output().map_err(|error| {
-            io::Error::new(error.kind(), format!("systemctl {}: {error}", words.join(" ")))
-        })?;
+        let output = self.tool("systemctl").args(words).output(TOOL_TIMEOUT)?;
         if output.status.success() {
             return Ok(());
         }
@@ -245,9 +245,8 @@ impl Machine {
             return BTreeSet::new();
         }
         let query = |program: &str, words: &[&str]| {
-            let mut command = Command::new(program);
-            command.args(words).args(files).stdin(Stdio::null()).env("LC_ALL", "C");
-            let output = command.output().ok()?;
+            let query = Program::new(program).args(words).args(files).env("LC_ALL", "C");
+            let output = query.output(TOOL_TIMEOUT).ok()?;
             Some(String::from_utf8_lossy(&output.stdout).into_owned())
         };
         let dpkg_database = below(&self.root, Path::new("/var/lib/dpkg"));

@@ -4,16 +4,17 @@
 
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
-use std::process::Command;
 
 use admin::cluster::Cluster;
 use admin::source::CibLocation;
 use corosync_client::cmap::Cmap;
+use programs::Program;
 use status::coverage::{Known, coverage};
 
+use crate::captured::{self, Output};
 use crate::outcome::Outcome;
 use crate::shell::{Options, Shell};
-use crate::{conf_file, console, nodes, programs};
+use crate::{conf_file, console, nodes};
 
 const DEFAULT_FOLDER: &str = "/srv/clusterfs";
 /// Each node that mounts needs a journal. Spare ones let nodes join later.
@@ -281,9 +282,7 @@ fn run(line: &str) -> Result<(), String> {
     console::info(&format!("Running {line}"));
     let mut words = line.split(' ');
     let program = words.next().unwrap_or_default();
-    let mut command = Command::new(program);
-    command.args(words);
-    let output = programs::decode(program, programs::capture(command, None));
+    let output = Output::of(Program::new(program).args(words).output(captured::LONG_TIMEOUT));
     let failure = || format!("`{line}` failed: {}", nodes::describe_failure(&output));
     output.is_ok().then_some(()).ok_or_else(failure)
 }

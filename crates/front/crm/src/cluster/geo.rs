@@ -12,12 +12,12 @@ use xml::Element;
 
 use super::options::Args;
 use super::ssh;
+use crate::captured::Output;
 use crate::configure;
 use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::shell::{Options, Shell};
 use crm_language::session::Scope;
 use crm_language::text;
@@ -207,11 +207,10 @@ fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
     console::info(&format!("Retrieving configuration from {host}{asks}"));
-    let result = programs::capture(ssh::command(host, SEND_SCRIPT), None);
-    let bytes = match result {
+    let bytes = match ssh::raw(host, SEND_SCRIPT) {
         Ok(output) if output.status.success() => output.stdout,
         result => {
-            let why = nodes::describe_failure(&programs::decode("ssh", result));
+            let why = nodes::describe_failure(&Output::of(result));
             return Err(format!("cannot fetch /etc/booth from {host}: {why}"));
         }
     };

@@ -1,18 +1,18 @@
 //! `crm cluster init`: creates a one-node cluster on this host, with crmsh's defaults.
 
-use std::process::Command;
-
 use admin::source::CibLocation;
+use admin::ssh::{Ssh, Streams};
+use programs::Program;
 use setup::create::{self, Draft};
 use setup::finding::{self, Level};
 use setup::sbd;
 
 use super::file_system::Kind;
 use super::options::Args;
+use crate::captured::{self, Output};
 use crate::console;
 use crate::nodes;
 use crate::outcome::Outcome;
-use crate::programs;
 use crate::shell::{Options, Shell};
 use crm_language::InstalledAgents;
 
@@ -236,9 +236,7 @@ fn admin_ip(args: &Args) -> Option<String> {
 fn add_admin_ip(location: &CibLocation, ip: &str) -> Result<(), String> {
     ip.parse::<std::net::IpAddr>()
         .map_err(|_| format!("expected an IP address without a prefix length, found `{ip}`"))?;
-    let mut ping = Command::new("ping");
-    ping.args(["-c", "1", "-W", "1", ip]);
-    if programs::decode("ping", programs::capture(ping, None)).is_ok() {
+    if Program::new("ping").args(["-c", "1", "-W", "1", ip]).text(captured::TIMEOUT).is_ok() {
         return Err(format!("Address already in use: {ip}"));
     }
     let agent = InstalledAgents::system().virtual_ip_agent();
@@ -254,8 +252,7 @@ fn join_over_ssh(node: &str) -> Result<(), String> {
     let code = create::new_code()?;
     console::info(&format!("Adding {node} to the cluster over ssh"));
     let line = format!("quorate cluster join --yes -- {} {code}", create::own_address());
-    let command = admin::ssh::Ssh::new(false).run(node, &line);
-    let output = programs::decode("ssh", programs::capture(command, None));
+    let output = Output::of(Ssh::new(false).run(node, &line, Streams::Captured));
     if output.is_ok() {
         return Ok(());
     }

@@ -10,12 +10,12 @@ use status::{Sections, Show, View, clock, text};
 use xml::Element;
 
 use super::HistoryData;
+use crate::builtin;
 use crate::cib_level;
 use crate::commands::HistoryPage as Cmd;
 use crate::console;
 use crate::graph;
 use crate::live;
-use crate::programs;
 use crate::simulate::{self, Depth};
 use crm_language::InstalledAgents;
 use crm_language::secrets;
@@ -63,7 +63,7 @@ pub(super) fn show(
         (Cmd::Transition, ["showdot", word]) => {
             let file = data.file(data.transition(word)?)?.to_string_lossy();
             let words = ["crm_simulate", "-Q", "-x", &file, "-S", "-D", "/dev/stdout"];
-            return Ok(Some(programs::run_tool(&data.location, &words) == 0));
+            return Ok(Some(builtin::run_tool(&data.location, &words) == 0));
         }
         (Cmd::Transition, ["save", word, more @ ..]) if more.len() < 2 => {
             let transition = data.transition(word)?;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use admin::history::archive;
 
 use super::{History, Source, others};
+use crate::builtin;
 use crate::console;
-use crate::programs;
 use crate::ra;
 
 fn folder() -> Result<PathBuf, String> {
@@ -114,7 +114,7 @@ impl History {
                 let mut words = vec!["crm_report", "-f", &from, "--dest", name];
                 let to = self.to.map(time);
                 to.iter().for_each(|to| words.extend(["-t", to]));
-                if programs::run_applet(&words) != 0 {
+                if builtin::run_applet(&words) != 0 {
                     return Err("cannot create the report; see the errors above".into());
                 }
             }

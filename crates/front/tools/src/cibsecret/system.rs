@@ -3,18 +3,21 @@
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use admin::cluster::Cluster;
 use admin::nodes;
 use admin::params::{self, Parameter};
 use admin::progress::Progress;
 use admin::source::{CibLocation, OpenMode, STARTUP_TIMEOUT};
+use admin::ssh::{self, Streams};
 use base::CrmExit;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
+use programs::Program;
 
 const TOOL: &str = "cibsecret";
+const PING_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(super) trait System {
     /// Whether the program is installed.
@@ -86,12 +89,6 @@ fn find(program: &str) -> Option<PathBuf> {
     std::env::split_paths(&path).map(|dir| dir.join(program)).find(|path| is_program(path))
 }
 
-fn external_command(words: &[&str]) -> Command {
-    let mut command = Command::new(words.first().copied().unwrap_or_default());
-    command.args(words.iter().skip(1));
-    command
-}
-
 impl System for RealSystem {
     fn has(&self, program: &str) -> bool {
         find(program).is_some()
@@ -145,33 +142,25 @@ impl System for RealSystem {
     }
 
     fn capture_output(&mut self, words: &[&str]) -> String {
-        let output = external_command(words).stdin(Stdio::null()).output();
+        let Some((program, args)) = words.split_first() else { return String::new() };
+        let output = Program::new(program).args(args).output(PING_TIMEOUT);
         output
             .map_or_else(|_| String::new(), |output| String::from_utf8_lossy(&output.stdout).into())
     }
 
     fn reachable(&mut self, hosts: &[String]) -> Vec<String> {
         // Ping in parallel, so that the timeouts of unreachable hosts do not add up.
-        let ping = |host: &String| {
-            let mut command = Command::new("ping");
-            command.args(["-c", "2", "-q", host]).stdin(Stdio::null());
-            command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()
-        };
-        let children: Vec<_> = hosts.iter().map(|host| (host, ping(host))).collect();
-        let mut alive = Vec::new();
-        for (host, child) in children {
-            if child.and_then(|mut child| child.wait()).is_ok_and(|status| status.success()) {
-                alive.push(host.clone());
-            }
-        }
-        alive
+        let ping =
+            |host: &str| Program::new("ping").args(["-c", "2", "-q", host]).text(PING_TIMEOUT);
+        let answers = ssh::on_each(hosts, ping).into_iter();
+        answers.filter(|(_, answer)| answer.is_ok()).map(|(host, _)| host.to_owned()).collect()
     }
 
     fn command(&mut self, words: &[&str]) -> i32 {
         if self.verbose {
             crate::output::print_error(&format!("+ {}", words.join(" ")));
         }
-        run(external_command(words).stdin(Stdio::null()))
+        run(words)
     }
 
     fn print(&mut self, text: &str) {
@@ -199,16 +188,13 @@ impl System for RealSystem {
 
 /// Runs a program and returns its exit status: 255 if a signal killed it, 127 if it could not
 /// start.
-fn run(command: &mut Command) -> i32 {
+fn run(words: &[&str]) -> i32 {
     // Our output must appear before the program's.
     drop(std::io::stdout().flush());
-    match command.status() {
-        Ok(status) => status.code().unwrap_or(255),
+    match ssh::run(words, Streams::Shown) {
+        Ok(output) => output.status.code().unwrap_or(255),
         Err(error) => {
-            crate::output::print_error(&format!(
-                "cibsecret: {}: {error}",
-                command.get_program().to_string_lossy()
-            ));
+            crate::output::print_error(&format!("cibsecret: {}: {}", error.program, error.cause));
             127
         }
     }

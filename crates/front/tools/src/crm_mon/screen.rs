@@ -208,8 +208,8 @@ pub(super) fn run(
                 }
             }
             if ready.iter().rev().take(n_cluster).any(|ready| *ready) {
-                // Wait for the rest of the burst, then redraw once.
-                std::thread::sleep(REDRAW_DELAY);
+                // Wait for the rest of the burst, then redraw once. A signal ends the wait.
+                wait(&[signals.as_fd()], REDRAW_DELAY);
                 stale = true;
                 break;
             }

@@ -3,12 +3,12 @@
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::history::{logs, times};
 use admin::source::{CibLocation, OpenMode};
 use jiff::tz::TimeZone;
+use programs::{Cause, Program};
 use regex_lite::Regex;
 
 use super::mask::Masker;
@@ -211,11 +211,10 @@ impl Collector {
 
     /// Saves the output of [`PROGRAMS`] and [`HOST_PROGRAMS`].
     fn programs(&mut self, dir: &Path) -> io::Result<()> {
-        let own = PROGRAMS.iter().map(|row| (row, base::program::command(row.0)));
-        let others = HOST_PROGRAMS.iter().map(|row| (row, Command::new(row.0)));
-        for ((name, args, file), mut command) in own.chain(others) {
-            command.args(*args);
-            match capture_output(&mut command, dir, TIMEOUT) {
+        let own = PROGRAMS.iter().map(|row| (row, Program::applet(row.0)));
+        let others = HOST_PROGRAMS.iter().map(|row| (row, Program::new(row.0)));
+        for ((name, args, file), program) in own.chain(others) {
+            match capture_output(program.args(*args), dir, TIMEOUT) {
                 Ok(text) => {
                     self.write(&dir.join(file), &format!("$ {name} {}\n{text}\n", args.join(" ")))?;
                 }
@@ -338,9 +337,8 @@ impl Collector {
         if self.search && !self.quick {
             let (since, until) = (format!("@{}", self.from), format!("@{}", self.to));
             let words = ["--no-pager", "-q", "-o", "short-iso", "--since", &since, "--until"];
-            let mut command = Command::new("journalctl");
-            command.args(words).arg(&until);
-            match capture_output(&mut command, dir, JOURNAL_TIMEOUT) {
+            let journalctl = Program::new("journalctl").args(words).arg(&until);
+            match capture_output(journalctl, dir, JOURNAL_TIMEOUT) {
                 Ok(text) => parts.push(("journal.log".into(), text)),
                 Err(error) => self.notes.push(format!(
                     "cannot run journalctl: {error}; the systemd journal is not in this report"
@@ -382,28 +380,10 @@ impl Collector {
     }
 }
 
-/// Runs a program and returns its output. Using a file instead of a pipe means that neither large
-/// output nor a hung program can block us.
-fn capture_output(command: &mut Command, dir: &Path, limit: Duration) -> io::Result<String> {
-    let path = dir.join(".output");
-    let file = fs::File::create(&path)?;
-    command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
-    let outcome = wait(command, limit);
-    let text = String::from_utf8_lossy(&fs::read(&path)?).into_owned();
-    fs::remove_file(&path)?;
-    outcome.map(|()| text)
-}
-
-fn wait(command: &mut Command, limit: Duration) -> io::Result<()> {
-    let mut child = command.spawn()?;
-    let start = Instant::now();
-    while child.try_wait()?.is_none() {
-        if start.elapsed() > limit {
-            child.kill()?;
-            child.wait()?;
-            return Err(io::ErrorKind::TimedOut.into());
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    Ok(())
+/// Runs a program and returns both its outputs, in the order in which it wrote them.
+fn capture_output(program: Program, dir: &Path, limit: Duration) -> Result<String, Cause> {
+    let file = tempfile::NamedTempFile::new_in(dir)?;
+    let program = program.stdout(file.as_file().try_clone()?).stderr(file.as_file().try_clone()?);
+    program.status(limit).map_err(|error| error.cause)?;
+    Ok(String::from_utf8_lossy(&fs::read(file.path())?).into_owned())
 }

@@ -1,12 +1,11 @@
 //! Collects data from other nodes by running `crm_report` there. Each node masks its own data
 //! before sending the archive, so secrets never leave it.
 
-use std::io;
+use std::io::{self, Seek as _};
 use std::path::Path;
-use std::process::Stdio;
 
 use admin::history::archive;
-use admin::ssh::Ssh;
+use admin::ssh::{Ssh, Streams};
 
 /// How to run commands on other nodes.
 pub(super) struct RemoteShell<'a> {
@@ -45,21 +44,14 @@ pub(super) fn fetch(
         return Err("invalid node name".into());
     }
     let ssh = remote.ssh().ok_or("the remote shell command (-e) is empty")?;
-    let child = ssh
-        .run(node, &line(words))
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .spawn()
-        .map_err(|error| format!("cannot run the remote shell {}: {error}", ssh.program))?;
-    unpack(child, node, dest)
-}
-
-fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(), String> {
-    let unpacked = match child.stdout.take() {
-        Some(pipe) => archive::unpack(pipe, node, dest),
-        None => Err(io::Error::other("cannot read the remote shell's output")),
-    };
-    let status = child.wait().map_err(|error| error.to_string())?;
+    let unsaved = |error: io::Error| format!("cannot write to {}: {error}", dest.display());
+    let mut received = tempfile::tempfile_in(dest).map_err(unsaved)?;
+    let streams = Streams::Saved(received.try_clone().map_err(unsaved)?);
+    let output = ssh
+        .run(node, &line(words), streams)
+        .map_err(|error| format!("cannot run the remote shell {}: {}", ssh.program, error.cause))?;
+    let status = output.status;
+    let unpacked = received.rewind().and_then(|()| archive::unpack(received, node, dest));
     match (unpacked, status.success()) {
         (Ok(_), true) => Ok(()),
         (Ok(0), false) => Err(format!("the remote shell sent no data and ended with {status}")),

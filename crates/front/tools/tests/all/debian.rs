@@ -2,7 +2,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use programs::Program;
 
 pub struct Debian {
     root: PathBuf,
@@ -30,11 +31,12 @@ impl Debian {
     }
 
     /// With its own loader, the program runs without root and without a chroot.
-    pub fn crm_simulate(&self, scratch: &Path) -> Command {
-        let mut command = Command::new(&self.loader);
-        command.arg("--library-path").arg(self.loader.parent().unwrap()).arg(self.program());
-        command.env("PCMK_schema_directory", self.root.join("usr/share/pacemaker"));
-        command.env("CIB_shadow_dir", scratch);
-        command
+    pub fn crm_simulate(&self, scratch: &Path) -> Program {
+        Program::new(&self.loader)
+            .arg("--library-path")
+            .arg(self.loader.parent().unwrap())
+            .arg(self.program())
+            .env("PCMK_schema_directory", self.root.join("usr/share/pacemaker"))
+            .env("CIB_shadow_dir", scratch)
     }
 }

@@ -80,13 +80,13 @@ fn check(suite: &str, newest: Version, aliases: &[&str]) {
     let simulate = |name: &str, cib: &Element| {
         let file = folder.join(format!("{name}.xml"));
         fs::write(&file, cib.to_pretty()).unwrap();
-        let mut command = debian.crm_simulate(&folder);
-        command.env("PCMK_schema_directory", folder.join("pacemaker"));
+        let mut command =
+            debian.crm_simulate(&folder).env("PCMK_schema_directory", folder.join("pacemaker"));
         // sbd computes no plan, and Pacemaker's scheduler aborts on some generated clusters.
         if !name.starts_with("seed") {
-            command.arg("--run");
+            command = command.arg("--run");
         }
-        let output = command.arg("--xml-file").arg(&file).output().unwrap();
+        let output = command.arg("--xml-file").arg(&file).output(needs::DEADLINE).unwrap();
         fs::write(file.with_extension("out"), [&output.stdout[..], &output.stderr].concat())
             .unwrap();
         output.status.success().then_some(output.stdout)

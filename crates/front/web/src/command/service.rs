@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime};
 use base::{notice, paths, warning};
 use pacemaker_client::account;
 use pacemaker_client::remote::pam::{self, PamError};
+use programs::{Cause, Program, wait};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::sync::Semaphore;
@@ -74,7 +75,7 @@ pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
     let logins = Semaphore::new(LOGINS_MAX);
     let service = Arc::new(Service { cluster_uid, logins, issued: Mutex::default() });
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    loop {
+    let accept = || {
         let started = listener.accept().and_then(|(socket, _)| {
             let permit = connections.clone().try_acquire_owned();
             let permit = permit.map_err(|_| {
@@ -91,10 +92,10 @@ pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
                 drop(permit);
             })
         });
-        if let Err(error) = started {
-            warning!("Cannot accept a connection: {error}");
-            std::thread::sleep(Duration::from_millis(100));
-        }
+        started.inspect_err(|error| warning!("Cannot accept a connection: {error}")).is_ok()
+    };
+    loop {
+        wait::until_true(Duration::MAX, Duration::from_millis(100), accept);
     }
 }
 
@@ -234,25 +235,21 @@ fn check(request: &Request, user: String) -> Verdict {
 }
 
 /// Runs PAM in a child process, since its modules may block, crash or leak. Returns the exit
-/// status, or `None` if a signal ended the child.
+/// status, or `None` if a signal or the timeout ended the child.
 fn run_check(request: &Request) -> io::Result<Option<i32>> {
     let input = serde_json::to_vec(request)?;
-    let mut command = base::program::command("quorate");
-    command.args(["web", CHECK_LOGIN]).stdin(Stdio::piped()).stdout(Stdio::null());
-    let mut child = command.spawn()?;
-    // A failed write shows in the exit status.
-    let _ = child.stdin.take().map(|mut stdin| stdin.write_all(&input));
-    Ok(child.wait()?.code())
+    let check = Program::applet("quorate").args(["web", CHECK_LOGIN]).input(input);
+    match check.stdout(Stdio::null()).status(LOGIN_TIMEOUT) {
+        Err(programs::Error { cause: Cause::TimedOut(_), .. }) => Ok(None),
+        result => Ok(result?.code()),
+    }
 }
 
 /// The entry point of the child process that `run_check` starts. Reads a [`Request`] from standard
 /// input, and returns one of the `EXIT_` statuses.
 pub fn check_login() -> i32 {
-    // The timeout uses a thread instead of `alarm`, because PAM modules use SIGALRM themselves.
-    std::thread::spawn(|| {
-        std::thread::sleep(LOGIN_TIMEOUT);
-        let _ = nix::sys::signal::raise(nix::sys::signal::SIGKILL);
-    });
+    // The service enforces the timeout, so this process must not outlive it.
+    let _ = nix::sys::prctl::set_pdeathsig(nix::sys::signal::SIGKILL);
     let service = if paths::WEB_PAM_SERVICE.path().exists() { "quorate-web" } else { "login" };
     let (what, result) = match serde_json::from_reader(io::stdin().lock()) {
         Ok(Request::Login(Login { user, password, address })) => {

@@ -6,11 +6,13 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::ops::ControlFlow::{Break, Continue};
 use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
 use pacemaker_client::account;
+use programs::wait;
 use rustix::net::{self, AddressFamily, SocketFlags, SocketType, sockopt};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
@@ -86,17 +88,13 @@ fn start_service() -> Result<Child, String> {
     command.args(["web", SERVICE, AS_CHILD]);
     command.stdin(Stdio::piped()).env_remove("NOTIFY_SOCKET");
     let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
-    let deadline = Instant::now() + SERVICE_TIMEOUT;
-    while !service::is_running() {
-        if let Ok(Some(status)) = child.try_wait() {
-            return Err(failed(status.to_string()));
-        }
-        if Instant::now() > deadline {
-            return Err(failed("it did not open its socket within 60 s".into()));
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    Ok(child)
+    let waited =
+        wait::until(SERVICE_TIMEOUT, Duration::from_millis(10), || match child.try_wait() {
+            _ if service::is_running() => Break(Ok(())),
+            Ok(Some(status)) => Break(Err(status.to_string())),
+            _ => Continue("it did not open its socket within 60 s".to_owned()),
+        });
+    waited.flatten().map(|()| child).map_err(failed)
 }
 
 fn raise_file_limit() {

@@ -4,12 +4,14 @@
 //! scrape takes the last result.
 
 use std::fs::File;
+use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use base::paths;
+use pacemaker_client::sbd;
+use programs::{Program, wait};
 use serde_json::Value;
 
 use super::exposition::{Collector, Exposition};
@@ -18,7 +20,8 @@ use super::lock;
 const INTERVAL: Duration = Duration::from_secs(15);
 /// An older result means that the tool hangs.
 const AGE_MAX: Duration = Duration::from_secs(60);
-const SBD: &str = "/usr/sbin/sbd";
+/// Long, because a tool that hangs on a disk cannot be killed, and each attempt would add one.
+const TOOL_TIMEOUT: Duration = Duration::from_secs(3600);
 const DRBDSETUP: [&str; 2] = ["/usr/sbin/drbdsetup", "/sbin/drbdsetup"];
 
 struct Reading {
@@ -35,7 +38,7 @@ pub struct Poller(Vec<(&'static str, Arc<Mutex<Option<Reading>>>)>);
 impl Poller {
     pub fn start() -> Poller {
         let mut poller = Poller::default();
-        if Path::new(SBD).exists() && !sbd_devices().is_empty() {
+        if Path::new(sbd::PROGRAM).exists() && !sbd_devices().is_empty() {
             poller.poll("sbd", read_sbd);
         }
         if let Some(program) = DRBDSETUP.into_iter().find(|path| Path::new(path).exists()) {
@@ -60,12 +63,13 @@ impl Poller {
         let shared = Arc::downgrade(&last);
         self.0.push((name, last));
         std::thread::spawn(move || {
-            while let Some(last) = shared.upgrade() {
+            wait::until(Duration::MAX, INTERVAL, || {
+                let Some(last) = shared.upgrade() else { return Break(()) };
                 let (at, mut out) = (Instant::now(), Exposition::default());
                 let text = read(&mut out).map(|()| out.finish());
                 *lock(&last) = Some(Reading { at, took: at.elapsed(), text });
-                std::thread::sleep(INTERVAL);
-            }
+                Continue(())
+            })
         });
     }
 
@@ -83,8 +87,7 @@ impl Poller {
 }
 
 fn output(program: &str, args: &[&str]) -> Option<String> {
-    let output = Command::new(program).args(args).stdin(Stdio::null()).output().ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+    Program::new(program).args(args).text(TOOL_TIMEOUT).ok()
 }
 
 fn sbd_devices() -> Vec<String> {
@@ -105,7 +108,7 @@ fn read_sbd(out: &mut Exposition) -> Option<()> {
     let devices = sbd_devices();
     // Without access to any disk, this process cannot determine whether the disks work.
     devices.iter().find(|device| File::open(device).is_ok())?;
-    let dump = |device: &String| (device.clone(), output(SBD, &["-d", device, "dump"]));
+    let dump = |device: &String| (device.clone(), output(sbd::PROGRAM, &["-d", device, "dump"]));
     write_sbd(out, &devices.iter().map(dump).collect::<Vec<_>>());
     Some(())
 }
@@ -120,11 +123,8 @@ fn write_sbd(out: &mut Exposition, dumps: &[(String, Option<String>)]) {
     let mut family =
         out.gauge("ha_cluster_sbd_timeouts", "A timeout of an SBD device, in seconds.");
     for (device, dump) in dumps {
-        for line in dump.iter().flat_map(|dump| dump.lines()) {
-            if let Some((kind @ ("watchdog" | "msgwait"), rest)) =
-                line.strip_prefix("Timeout (").and_then(|rest| rest.split_once(')'))
-                && let Ok(seconds) = rest.trim_matches([' ', ':']).parse::<u32>()
-            {
+        for kind in ["watchdog", "msgwait"] {
+            if let Some(seconds) = dump.as_ref().and_then(|dump| sbd::timeout_in(dump, kind)) {
                 family.add(&[("device", device), ("type", kind)], seconds);
             }
         }

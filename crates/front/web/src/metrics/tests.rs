@@ -1,11 +1,10 @@
 //! Tests the `/metrics` and `/health` routes and the Prometheus alert rules.
 
-use std::io::Write;
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
+use programs::Program;
 use status::problems::{Link, Votes};
 use status::{FenceEvent, FenceState};
 use tower::ServiceExt;
@@ -237,11 +236,8 @@ async fn health_is_about_this_node() {
 }
 
 fn promtool(args: &[&str], input: &str) -> (bool, String) {
-    let mut command = Command::new("promtool");
-    command.args(args).current_dir(env!("CARGO_MANIFEST_DIR")).stdin(Stdio::piped());
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-    let output = child.wait_with_output().unwrap();
+    let promtool = Program::new("promtool").args(args).current_dir(env!("CARGO_MANIFEST_DIR"));
+    let output = promtool.input(input).output(needs::DEADLINE).unwrap();
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     (output.status.success(), text)
 }

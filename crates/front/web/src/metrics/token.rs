@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use corosync_client::cmap::{Cmap, Map};
+use programs::wait;
 
 use super::exposition::Exposition;
 use super::lock;
@@ -39,19 +40,24 @@ impl Sampler {
         let samples = Arc::downgrade(&sampler.0);
         std::thread::spawn(move || {
             let mut cmap = None;
-            while let Some(samples) = samples.upgrade() {
+            let mut record = || {
+                let samples = samples.upgrade()?;
                 let is_scraped =
                     lock(&samples).last_scrape.is_some_and(|at| at.elapsed() < IDLE_AFTER);
-                match is_scraped.then(|| sample(&mut cmap)).flatten() {
-                    Some(ms) => {
-                        let (mut samples, now) = (lock(&samples), Instant::now());
-                        samples.expire(now);
-                        samples.silences.push_back((now, ms));
-                    }
-                    None => cmap = None,
-                }
-                std::thread::sleep(if cmap.is_some() { INTERVAL } else { INTERVAL * 8 });
-            }
+                let Some(ms) = is_scraped.then(|| sample(&mut cmap)).flatten() else {
+                    cmap = None;
+                    return None;
+                };
+                let (mut samples, now) = (lock(&samples), Instant::now());
+                samples.expire(now);
+                samples.silences.push_back((now, ms));
+                Some(())
+            };
+            // Without scrapes or an engine, try less often.
+            wait::until_true(Duration::MAX, INTERVAL * 8, || {
+                wait::until_true(Duration::MAX, INTERVAL, || record().is_none());
+                samples.strong_count() == 0
+            })
         });
         sampler
     }

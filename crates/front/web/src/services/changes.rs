@@ -1,11 +1,13 @@
 //! The recorded changes of the configuration.
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::describe::{Detail, describe_change};
 use cib::journal::{Journal, Step};
 use cib::store::Store;
+use programs::wait;
 use xml::Element;
 
 use crate::auth::{Caller, CallerKind};
@@ -86,20 +88,19 @@ pub(crate) fn journal(
     mut current: impl FnMut() -> Result<Option<Arc<Element>>>,
 ) -> Result<Option<(Journal, Arc<Element>)>> {
     let store = Store::new(&state.backend().store, None);
-    let deadline = Instant::now() + JOURNAL_TIMEOUT;
-    loop {
-        let (Some(journal), Some(now)) = (store.journal(), current()?) else { return Ok(None) };
-        let is_late = Instant::now() >= deadline;
+    let mut read = || Ok(store.journal().zip(current()?));
+    let waited = wait::until(JOURNAL_TIMEOUT, Duration::from_millis(100), || match read() {
+        Ok(Some((journal, now))) if !journal.ends_with_change_of(&now) => Continue((journal, now)),
+        result => Break(result),
+    });
+    waited.unwrap_or_else(|(journal, now)| {
         // Not every update is journaled, so after the timeout a matching epoch is enough.
-        if journal.ends_with_change_of(&now) || is_late && journal.covers_epoch_of(&now) {
+        if journal.covers_epoch_of(&now) {
             return Ok(Some((journal, now)));
         }
-        if is_late {
-            let detail = "The change journal has not caught up with the configuration.";
-            return Err(Error::new(ErrorKind::Busy, detail));
-        }
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        let detail = "The change journal has not caught up with the configuration.";
+        Err(Error::new(ErrorKind::Busy, detail))
+    })
 }
 
 /// `None` if the caller may see no part of the change.

@@ -44,12 +44,18 @@ impl Incidents {
                 let rereads = all.last().is_some_and(is_open) && last_event.elapsed() < UNREAD_MAX;
                 *latest.lock().unwrap_or_else(PoisonError::into_inner) =
                     Arc::new(all.split_off(all.len().saturating_sub(KEPT)));
-                // A full journal takes long to read. This pause limits the load on the processor.
-                std::thread::sleep(PAUSE_MIN.max(3 * began.elapsed()));
-                match woken.recv_timeout(if rereads { REREAD } else { Duration::MAX }) {
-                    Ok(()) => last_event = Instant::now(),
-                    Err(RecvTimeoutError::Timeout) => {}
-                    Err(RecvTimeoutError::Disconnected) => return,
+                // A full journal takes long to read. To limit the load on the processor, collect
+                // the events of a pause.
+                let earliest = Instant::now() + PAUSE_MIN.max(3 * began.elapsed());
+                let mut due = rereads.then(|| earliest + REREAD);
+                loop {
+                    let left = due
+                        .map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+                    match woken.recv_timeout(left) {
+                        Ok(()) => (last_event, due) = (Instant::now(), Some(earliest)),
+                        Err(RecvTimeoutError::Timeout) => break,
+                        Err(RecvTimeoutError::Disconnected) => return,
+                    }
                 }
             }
         })?;

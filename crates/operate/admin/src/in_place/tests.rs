@@ -228,7 +228,8 @@ fn a_change_by_others_is_noticed() {
     // A file that was just written could change again without getting a new ctime.
     let (_, version) = read(&path).unwrap();
     assert!(!LockedFile::new(&path).unwrap().is_unchanged(version));
-    std::thread::sleep(2 * CTIME_MIN_AGE);
+    let age = || path.metadata().unwrap().modified().unwrap().elapsed().unwrap_or_default();
+    wait::until_true(Duration::MAX, CTIME_MIN_AGE, || age() >= 2 * CTIME_MIN_AGE);
     let (_, version) = read(&path).unwrap();
     assert!(LockedFile::new(&path).unwrap().is_unchanged(version));
     std::fs::write(&path, "<b/>").unwrap();

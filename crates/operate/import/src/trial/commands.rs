@@ -2,7 +2,9 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use programs::Program;
 
 use super::finding::{Finding, Verdict};
 
@@ -60,9 +62,8 @@ pub fn program(name: &str) -> Finding {
         }
     } else {
         // The shell also knows its built-in commands.
-        let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", "command -v -- \"$1\"", "sh", name]).stdout(Stdio::null());
-        shell.status().is_ok_and(|status| status.success())
+        let shell = Program::shell("command -v -- \"$1\"").args(["sh", name]);
+        shell.text(Duration::from_secs(60)).is_ok()
     };
     if is_there {
         (Verdict::Passed, format!("{name} exists"))

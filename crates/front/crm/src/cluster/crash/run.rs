@@ -1,7 +1,7 @@
 //! The I/O side of a crash test: injects the fault, polls the cluster and writes the report.
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use admin::query::cluster_state;
@@ -9,16 +9,18 @@ use admin::source::CibLocation;
 use base::paths::CRASH_TEST;
 use cib::settings::{self, Values};
 use jiff::Zoned;
+use programs::{Program, wait};
 use status::FenceState;
 use status::clock::now;
 
 use super::firewall::Firewall;
 use super::record::Record;
 use super::{Cluster, CrashTest, Observation, Step, check};
+use crate::builtin;
+use crate::captured::{self, Output};
 use crate::cluster::options::{Args, Daemon, Fault};
 use crate::console;
 use crate::live;
-use crate::programs;
 
 /// Time between two status queries.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -159,9 +161,8 @@ fn cluster(location: &CibLocation) -> Result<Cluster, String> {
 
 /// The main PID of the daemon's unit. A search by name could match processes in containers.
 fn process_of(daemon: Daemon) -> Option<u32> {
-    let mut command = Command::new("systemctl");
-    command.args(["show", "--property=MainPID", "--value", daemon.unit()]);
-    let output = programs::decode("systemctl", programs::capture(command, None)).stdout;
+    let show = ["show", "--property=MainPID", "--value", daemon.unit()];
+    let output = Program::new("systemctl").args(show).text(captured::TIMEOUT).ok()?;
     output.trim().parse().ok().filter(|pid| *pid > 0)
 }
 
@@ -172,9 +173,8 @@ fn kill_args(daemon: Daemon) -> [&'static str; 4] {
 }
 
 fn kill(daemon: Daemon) -> Result<(), String> {
-    let mut command = Command::new("systemctl");
-    command.args(kill_args(daemon));
-    let output = programs::decode("systemctl", programs::capture(command, None));
+    let output =
+        Output::of(Program::new("systemctl").args(kill_args(daemon)).output(captured::TIMEOUT));
     if output.is_ok() {
         Ok(())
     } else {
@@ -195,7 +195,8 @@ fn poll(
 ) -> Result<String, String> {
     let (started, since) = (Instant::now(), now());
     let here = crate::local_node();
-    loop {
+    // The test has its own time limit.
+    wait::until(Duration::MAX, POLL_INTERVAL, || {
         let view = cluster_state(location, "crm").ok();
         let observation = Observation {
             process: daemon.and_then(process_of),
@@ -204,7 +205,7 @@ fn poll(
         };
         match test.observe(started.elapsed(), &observation) {
             Step::Wait => {}
-            Step::End(result) => return result,
+            Step::End(result) => return Break(result),
             Step::KillAgain => {
                 if let Some(daemon) = daemon {
                     let process = observation.process.unwrap_or(0);
@@ -212,12 +213,14 @@ fn poll(
                         "Process {}({process}) has restarted; killing it again",
                         daemon.process()
                     ));
-                    kill(daemon)?;
+                    if let Err(why) = kill(daemon) {
+                        return Break(Err(why));
+                    }
                 }
             }
         }
-        std::thread::sleep(POLL_INTERVAL);
-    }
+        Continue("the test did not end")
+    })?
 }
 
 /// A node that was fenced successfully at or after the Unix time `since`.
@@ -239,7 +242,7 @@ fn fence(
     let option = if cluster.action == "off" { "--fence" } else { "--reboot" };
     let started = Instant::now();
     let status =
-        programs::run_applet(&["stonith_admin", option, node, "--timeout", &limit.to_string()]);
+        builtin::run_applet(&["stonith_admin", option, node, "--timeout", &limit.to_string()]);
     let took = super::seconds(started.elapsed());
     Ok(if status == 0 {
         Ok(format!("Node \"{node}\" was fenced after {took}"))

@@ -77,7 +77,7 @@ impl Simulators {
             self.unstable
                 .crm_simulate(&self.scratch)
                 .args(arguments)
-                .output()
+                .output(10 * needs::DEADLINE)
                 .unwrap()
                 .status
                 .code()
