@@ -1,6 +1,10 @@
 //! The shell completions of `quorate`. The scripts call `quorate --complete`, which takes
 //! subcommands and options from the commands' descriptions.
 
+use std::time::Duration;
+
+use programs::Program;
+
 use crate::own;
 
 /// Prints the candidates that may follow its arguments, which are the words before the cursor.
@@ -59,19 +63,11 @@ fn lines(words: impl Iterator<Item = String>) -> String {
     std::collections::BTreeSet::from_iter(words).into_iter().map(|word| word + "\n").collect()
 }
 
-/// The options in a command's help, and the first word of each indented line, such as a scenario.
+/// Only `quorate-dev` has the lists of its options and scenarios.
 fn of_quorate_dev(name: &str) -> Vec<String> {
-    let help = base::program::command("quorate").args([name, "--help"]).output();
-    let help = help.map(|it| it.stdout).unwrap_or_default();
-    let help = String::from_utf8_lossy(&help);
-    // The second column can hold a mark.
-    let listed = help
-        .lines()
-        .filter_map(|it| it.strip_prefix(' ')?.strip_prefix([' ', '*', '+'])?.split(' ').next());
-    let options = help.split([' ', '[', ']', '\n']).filter(|word| word.starts_with("--"));
-    let is_word =
-        |word: &&str| !word.is_empty() && word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
-    listed.chain(options).chain(["--help"]).filter(is_word).map(str::to_owned).collect()
+    let words =
+        Program::new(crate::dev::program()).args([OPTION, name]).text(Duration::from_secs(60));
+    words.unwrap_or_default().lines().chain(["--help"]).map(str::to_owned).collect()
 }
 
 #[cfg(test)]

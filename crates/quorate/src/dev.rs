@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::Command;
 
 use base::{Applet, CrmExit};
@@ -25,8 +26,12 @@ pub fn commands() -> Vec<cli::Command> {
     .to_vec()
 }
 
+pub fn program() -> PathBuf {
+    base::program::path().with_file_name(install::DEV_PROGRAM)
+}
+
 fn run(args: &[String]) -> i32 {
-    let program = base::program::path().with_file_name(install::DEV_PROGRAM);
+    let program = program();
     let error = Command::new(&program).args(args).exec();
     let (name, program) = (&args[0], program.display());
     if error.kind() == ErrorKind::NotFound {

@@ -50,6 +50,15 @@ fn direct(what: &str, tree: &Path, args: &[String]) -> io::Result<bool> {
     if what == "bench" { bench::command::direct(tree, args) } else { acceptance::run(tree, args) }
 }
 
+/// The words that the shell completes after a command.
+fn candidates(command: &str) -> Vec<String> {
+    match command {
+        "acceptance" => acceptance::command::candidates(),
+        "sim" => sim::candidates(),
+        _ => Vec::new(),
+    }
+}
+
 fn main() {
     tools::output::exit_on_write_errors();
     let args: Vec<String> =
@@ -62,6 +71,9 @@ fn main() {
     }
     match name {
         "--help" | "-h" | "help" => print!("{USAGE}"),
+        "--complete" => {
+            args[1..].iter().flat_map(|it| candidates(it)).for_each(|it| println!("{it}"))
+        }
         "--version" | "-V" => println!("Quorate {}", env!("CARGO_PKG_VERSION")),
         _ => {
             eprintln!("quorate-dev: no command `{name}`; `quorate-dev --help` lists the commands");

@@ -69,6 +69,11 @@ const OPTIONS: &[Opt] = &[
     hidden_alias("talk", ' ', "verbose", Arg::None),
 ];
 
+/// The options, for the shell's completion.
+pub fn candidates() -> Vec<String> {
+    OPTIONS.iter().map(|option| format!("--{}", option.long)).collect()
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Args {
     seeds: Range<u64>,

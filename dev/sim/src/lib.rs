@@ -24,6 +24,7 @@ pub mod whole;
 pub mod world;
 
 pub use check::{Violation, check};
+pub use command::candidates;
 pub use run::{Outcome, RunConfig, run_ring};
 pub use transport::Links;
 pub use world::{Network, World};

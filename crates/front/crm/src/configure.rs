@@ -140,8 +140,7 @@ fn with_session(
     match result {
         Ok(()) => Outcome::Done,
         Err(error) => {
-            // Syntax errors already include the command name.
-            if error.starts_with("syntax in") || name.is_empty() {
+            if name.is_empty() {
                 console::error(&error);
             } else {
                 console::error(&format!("configure.{name}: {error}"));

@@ -34,6 +34,7 @@ pub fn notes(notes: Vec<Note>) {
             Note::Info(text) => info(&text),
             Note::Warning(text) => warning(&text),
             Note::Error(text) => error(&text),
+            Note::Agent(why) => error(&why.to_string()),
         }
     }
 }

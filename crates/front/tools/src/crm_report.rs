@@ -110,7 +110,8 @@ pub fn main(args: &[String]) -> i32 {
         return CrmExit::Ok.code();
     }
     let done = if parsed.has("features") {
-        features()
+        print_best_effort(&format!("{VERSION}: {}\n", pacemaker_client::FEATURES));
+        Ok(())
     } else if let Some(node) = parsed.value("collect") {
         collect_to_stdout(&parsed, node)
     } else {
@@ -120,22 +121,6 @@ pub fn main(args: &[String]) -> i32 {
         Ok(()) => CrmExit::Ok.code(),
         Err((exit, message)) => fail(exit, &format!("crm_report: {message}")),
     }
-}
-
-/// Prints the output of `pacemakerd --features` on one line.
-fn features() -> Result<(), Failure> {
-    let failed = |error: &dyn std::fmt::Display| {
-        (CrmExit::Oserr, format!("cannot get the features from `pacemakerd --features`: {error}"))
-    };
-    let output = base::program::command("pacemakerd").arg("--features").output();
-    let output = output.map_err(|error| failed(&error))?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    let list = text.split_once(" Supporting ").and_then(|(_, list)| list.split_once(": "));
-    let (_, list) = list.ok_or_else(|| {
-        failed(&"its output has no feature list; this is a bug, please report it")
-    })?;
-    print_best_effort(&format!("{VERSION}: {}\n", list.trim()));
-    Ok(())
 }
 
 fn fail(exit: CrmExit, message: &str) -> i32 {

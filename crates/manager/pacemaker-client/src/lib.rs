@@ -27,3 +27,7 @@ pub mod schedulerd;
 pub use client::{Client, ClientError};
 /// The former name of [`retry_delay`].
 pub use retry_delay as brake;
+
+/// Supported features under their upstream names. Tools and shells check for some of them.
+pub const FEATURES: &str = "agent-manpages cibsecrets corosync-ge-2 generated-manpages monotonic \
+                            ncurses remote systemd";

@@ -9,10 +9,10 @@ use base::interval;
 use xml::Element;
 
 use crate::InstalledAgents;
-use crate::Note;
 use crate::session::{REFERENCES, Session, dangling};
 use crate::show;
 use crate::spelling;
+use crate::{AgentError, Note};
 
 /// Pacemaker's default operation timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -397,7 +397,7 @@ fn check_parameters(
         .collect();
     let mut valid = true;
     for name in missing(metadata, &given, class == "stonith") {
-        notes.push(Note::Error(format!("{id}: required parameter {name} not defined")));
+        notes.push(Note::Agent(AgentError::MissingParameter { id: id.into(), name: name.into() }));
         valid = false;
     }
     for name in given {
@@ -407,7 +407,10 @@ fn check_parameters(
                 "trace_ra" | "trace_dir" | "provides" | "stonith-timeout" | "priority"
             );
         if metadata.parameter(name).is_none() && !is_common {
-            notes.push(Note::Error(format!("{id}: parameter {name} does not exist")));
+            notes.push(Note::Agent(AgentError::UnknownParameter {
+                id: id.into(),
+                name: name.into(),
+            }));
             valid = false;
         }
     }

@@ -113,12 +113,22 @@ pub fn load_objects(
 /// # Errors
 /// One message per error.
 pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<String>> {
+    let texts = |notes: Vec<Note>| notes.into_iter().map(Note::into_text).collect();
+    check_with_notes(before, after).map(texts).map_err(texts)
+}
+
+/// Like [`check`], for callers that act on the kind of a message.
+///
+/// # Errors
+/// One note per error.
+pub fn check_with_notes(before: &Element, after: &Element) -> Result<Vec<Note>, Vec<Note>> {
     let known = agents_with_paths(before);
     let paths = agents_with_paths(after).into_iter().filter(|agent| !known.contains(agent));
-    let refused: Vec<String> = paths
+    let refused: Vec<Note> = paths
         .map(|(id, agent)| {
             format!("{id}: invalid agent `{agent}`; use CLASS:[PROVIDER:]TYPE, not a path")
         })
+        .map(Note::Error)
         .collect();
     if !refused.is_empty() {
         return Err(refused);
@@ -127,14 +137,15 @@ pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<Strin
     *session.cib_mut() = after.clone();
     let agents = InstalledAgents::system();
     let state = || Cluster::of_document(before.clone().into(), "crm").ok();
-    let mut errors = running::unintended_stops(state, &session, &agents);
+    let stops = running::unintended_stops(state, &session, &agents);
+    let mut errors: Vec<Note> = stops.into_iter().map(Note::Error).collect();
     let findings = checks::semantic(&session, &agents);
     let is_valid = findings.is_valid && errors.is_empty();
     let mut warnings = Vec::new();
     for note in findings.notes {
         match note {
-            Note::Error(text) => errors.push(text),
-            Note::Warning(text) => warnings.push(text),
+            Note::Error(_) | Note::Agent(_) => errors.push(note),
+            Note::Warning(_) => warnings.push(note),
             Note::Info(_) => {}
         }
     }

@@ -4,8 +4,8 @@ use agents::class::{AgentName, Class};
 use agents::find::AgentDirs;
 use agents::meta::Metadata;
 
-use crate::Note;
 use crate::grammar::AgentResolver;
+use crate::{AgentError, Note};
 
 #[derive(Debug, Clone)]
 pub struct InstalledAgents {
@@ -68,7 +68,7 @@ impl InstalledAgents {
     /// Reads an agent's metadata.
     pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Vec<Note>> {
         agents::run::metadata(name, &self.places).map_err(|error| {
-            let missing = Note::Error(format!("{name}: got no meta-data, does this RA exist?"));
+            let missing = Note::Agent(AgentError::NoMetadata { agent: name.to_string() });
             // That line is crmsh's, and explains only a missing agent.
             let reason = self.places.exists(name).then(|| Note::Info(error.to_string()));
             [missing].into_iter().chain(reason).collect()

@@ -6,11 +6,25 @@ pub enum Note {
     Info(String),
     Warning(String),
     Error(String),
+    /// An error that an agent's metadata reveals.
+    Agent(AgentError),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum AgentError {
+    #[error("{agent}: got no meta-data, does this RA exist?")]
+    NoMetadata { agent: String },
+    #[error("{id}: required parameter {name} not defined")]
+    MissingParameter { id: String, name: String },
+    #[error("{id}: parameter {name} does not exist")]
+    UnknownParameter { id: String, name: String },
 }
 
 impl Note {
     pub fn into_text(self) -> String {
-        let (Note::Info(text) | Note::Warning(text) | Note::Error(text)) = self;
-        text
+        match self {
+            Note::Info(text) | Note::Warning(text) | Note::Error(text) => text,
+            Note::Agent(error) => error.to_string(),
+        }
     }
 }

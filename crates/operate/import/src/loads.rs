@@ -3,8 +3,7 @@
 
 use agents::{AgentDirs, AgentName, Class};
 use crm_language::embedded::{self, Format, Scope};
-use scheduler::model::Severity;
-use status::Wording;
+use crm_language::{AgentError, Note};
 use xml::Element;
 
 use crate::ledger::{Ledger, Risk};
@@ -15,7 +14,7 @@ pub const DEFINITIONS: &str = "cluster.crm";
 #[derive(Default, Debug)]
 pub struct Verdict {
     /// Why the shell would refuse the definitions. Most messages start with a resource's ID.
-    pub errors: Vec<String>,
+    pub errors: Vec<Note>,
     /// The agents whose metadata are not available here, so that their resources were not checked.
     pub unchecked: Vec<String>,
 }
@@ -41,34 +40,25 @@ pub fn check(cib: &Element) -> Verdict {
     let mut verdict = Verdict::default();
     // The shell checks only what has changed, so these go into the earlier CIB.
     let mut exempt = cib::empty(0);
-    let mut checked = Vec::new();
     for primitive in cib.descendants().filter(|one| one.name() == "primitive") {
         let Some(agent) = agent_of(primitive) else { continue };
         let has_metadata = matches!(agent.class, Class::Ocf | Class::Stonith);
         if has_metadata && installed.exists(&agent) {
-            checked.push(agent.to_string());
             continue;
         }
         verdict.unchecked.extend(has_metadata.then(|| agent.to_string()));
         exempt.child_or_new("configuration").child_or_new("resources").push(primitive.clone());
     }
-    match embedded::check(&exempt, cib) {
-        Ok(warnings) => verdict.unchecked.extend(checked.into_iter().filter(|agent| {
-            warnings.iter().any(|warning| warning.starts_with(&format!("{agent}: ")))
+    match embedded::check_with_notes(&exempt, cib) {
+        Ok(notes) => verdict.unchecked.extend(notes.into_iter().filter_map(|note| match note {
+            Note::Agent(AgentError::NoMetadata { agent }) => Some(agent),
+            _ => None,
         })),
         Err(errors) => verdict.errors = errors,
     }
     verdict.unchecked.sort();
     verdict.unchecked.dedup();
-    let found = admin::verify::verify(cib.clone(), Wording::of(cib), cib::FeatureSet::of(cib));
-    verdict.errors.extend(found.problems.iter().map(ToString::to_string));
-    // The shell accepts the scheduler's complaints while there are no resources.
-    if cib.at(&["configuration", "resources"]).is_some_and(|all| !all.is_leaf()) {
-        let is_refused =
-            |severity| matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
-        let refused = found.messages.iter().filter(|message| is_refused(message.severity));
-        verdict.errors.extend(refused.map(|message| message.text.to_string()));
-    }
+    verdict.errors.extend(setup::imported::verify(cib).into_iter().map(Note::Error));
     verdict
 }
 
@@ -104,8 +94,13 @@ pub fn report(definitions: &str, agents: Agents, ledger: &mut Ledger) {
         );
     }
     let Verdict { errors, unchecked } = match agents {
-        Agents::Installed => parse(definitions)
-            .map_or_else(|errors| Verdict { errors, ..Verdict::default() }, |cib| check(&cib)),
+        Agents::Installed => parse(definitions).map_or_else(
+            |errors| Verdict {
+                errors: errors.into_iter().map(Note::Error).collect(),
+                ..Verdict::default()
+            },
+            |cib| check(&cib),
+        ),
         Agents::Ignored => {
             let what = "the parameters were not checked against the agents' metadata";
             return ledger.to_do(
@@ -114,18 +109,20 @@ pub fn report(definitions: &str, agents: Agents, ledger: &mut Ledger) {
             );
         }
     };
-    for error in &errors {
-        let (id, what) = error.split_once(": ").unwrap_or(("", error));
-        if what.starts_with("required parameter") && incomplete.iter().any(|(known, _)| known == id)
-        {
-            continue;
+    for error in errors {
+        match &error {
+            Note::Agent(AgentError::MissingParameter { id, .. })
+                if incomplete.iter().any(|(known, _)| known == id) =>
+            {
+                continue;
+            }
+            Note::Agent(AgentError::UnknownParameter { id, name }) => {
+                ledger.reject_parameter(id, name)
+            }
+            _ => {}
         }
-        let unknown =
-            what.strip_prefix("parameter ").and_then(|rest| rest.strip_suffix(" does not exist"));
-        if let Some(name) = unknown {
-            ledger.reject_parameter(id, name);
-        }
-        let place = place(definitions, error);
+        let error = error.into_text();
+        let place = place(definitions, &error);
         ledger.headline(
             Risk::Service,
             format!("{place} does not load until you correct it: {error}"),

@@ -5,9 +5,15 @@ use std::io::Write as _;
 use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 
+use admin::change::{self, CibStore as _};
+use admin::review::Consent;
+use admin::source::{CibLocation, OpenMode};
 use corosync_conf::scratch::temp_file;
+use crm_language::session::{Scope, Session};
+use crm_language::{InstalledAgents, Note, checks, text};
+use scheduler::model::Severity;
+use status::Wording;
 
 use crate::create::{CreateOptions, Draft};
 use crate::{layout, machine};
@@ -125,23 +131,42 @@ fn try_loading(definitions: &str) -> Result<(), String> {
 
 /// Loads definitions into a CIB file, or into the running cluster.
 pub(crate) fn load(definitions: &str, file: Option<&Path>) -> Result<(), String> {
-    let mut command = base::program::command("crm");
-    command.args(["configure", "load", "update", "-"]).stdin(Stdio::piped());
-    if let Some(file) = file {
-        // The real load prints the same warnings again.
-        command.env("CIB_file", file).stdout(Stdio::null()).stderr(Stdio::piped());
+    let file = file.map(|path| path.to_string_lossy().into_owned());
+    let location = CibLocation { file, ..CibLocation::local() };
+    let store = location.open("crm", OpenMode::ReadWrite);
+    let mut store = store.map_err(|rc| format!("cannot read the CIB: {rc}"))?;
+    let (mut session, agents) = (Session::new(store.read()?), InstalledAgents::system());
+    let definitions = text::definitions(definitions, &agents)?;
+    session.load(Scope::Update, definitions).map_err(|error| error.to_string())?;
+    session.resolve_all_shared();
+    let (errors, findings) = (verify(session.cib()), checks::semantic(&session, &agents));
+    let notes = session.take_notes().into_iter().chain(findings.notes).map(Note::into_text);
+    if !findings.is_valid || !errors.is_empty() {
+        return Err(errors.into_iter().chain(notes).collect::<Vec<_>>().join("; "));
     }
-    let mut child = command.spawn().map_err(|error| error.to_string())?;
-    if let Some(mut input) = child.stdin.take() {
-        // If crm exits early, it prints its own error.
-        let _ = input.write_all(definitions.as_bytes());
+    // The real load prints the warnings, so the trial on a file does not.
+    let is_live = location.file.is_none();
+    let consent = if is_live { Consent::WARN } else { Consent::Ask(|_| true) };
+    let review = change::commit_reviewed(&mut store, session.original(), session.cib(), consent);
+    let review = review.map_err(|error| error.to_string())?;
+    if is_live {
+        notes.chain(review.warnings).for_each(|text| eprintln!("WARNING: {text}"));
     }
-    let ended = child.wait_with_output().map_err(|error| error.to_string())?;
-    if ended.status.success() {
-        return Ok(());
+    Ok(())
+}
+
+/// The findings of the schema and the scheduler for which the shell would refuse a CIB.
+pub fn verify(cib: &xml::Element) -> Vec<String> {
+    let found = admin::verify::verify(cib.clone(), Wording::of(cib), cib::FeatureSet::of(cib));
+    let mut errors: Vec<String> = found.problems.iter().map(ToString::to_string).collect();
+    // The shell accepts the scheduler's complaints while there are no resources.
+    if cib.at(&["configuration", "resources"]).is_some_and(|all| !all.is_leaf()) {
+        let is_refused =
+            |severity| matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
+        let refused = found.messages.iter().filter(|message| is_refused(message.severity));
+        errors.extend(refused.map(|message| message.text.to_string()));
     }
-    eprint!("{}", String::from_utf8_lossy(&ended.stderr));
-    Err("crm reported the errors above".into())
+    errors
 }
 
 impl Imported {
@@ -173,6 +198,19 @@ impl Imported {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_reason_why_definitions_do_not_load_is_in_the_error() {
+        assert_eq!(try_loading(crate::create::RESOURCE_DEFAULTS), Ok(()));
+        for (definitions, reason) in [
+            ("frob x", "1: syntax in frob"),
+            ("primitive a ocf:none:None", "no such resource agent"),
+            ("property no-quorum-policy=maybe", "maybe"),
+        ] {
+            let error = try_loading(definitions).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
 
     #[test]
     fn definitions_of_other_nodes_are_deferred() {

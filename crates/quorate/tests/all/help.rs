@@ -147,6 +147,7 @@ fn subcommands_and_options_are_completed() {
         ("whatif", "--node-down --ticket-revoke", "yes"),
         ("kv --json", "watch --ttl", "default"),
         ("uninstall", "--prefix", "remove"),
+        ("sim", "--seed --whole --help", "the"),
         ("acceptance", "handbook --jobs", "the"),
     ] {
         let words: Vec<&str> = ["--complete"].into_iter().chain(typed.split_whitespace()).collect();

@@ -3,6 +3,12 @@
 use lab::control::{PLAIN_HOSTS, asks_for_help, report_error, run_lab, without_plain};
 use lab::sandbox;
 
+/// The scenarios and options, for the shell's completion.
+pub(crate) fn candidates() -> Vec<String> {
+    let scenarios = super::scenarios().map(|(name, _)| name);
+    scenarios.chain(["--plain", "--jobs", "--except"]).map(str::to_owned).collect()
+}
+
 /// `quorate acceptance [--jobs N] [--except] [SCENARIO…]`.
 pub(crate) fn main(args: &[String]) -> i32 {
     if asks_for_help(args) {

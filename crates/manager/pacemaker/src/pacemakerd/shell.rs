@@ -11,6 +11,7 @@ use base::options::{Arg, Opt, VERSION, flag, hidden_alias, value};
 use base::{CrmExit, Time};
 use corosync_client::cfg::{Cfg, Shutdown};
 use corosync_client::cmap::Cmap;
+use pacemaker_client::FEATURES;
 use pacemaker_client::account;
 use pacemaker_client::pacemakerd::Pacemakerd;
 use qb::access::IpcService;
@@ -28,10 +29,6 @@ use crate::cluster::envelope;
 use crate::daemon::{self, BUILD, FEATURE_SET};
 use crate::service::{self, Request, Service};
 use crate::watchdog;
-
-/// Supported features under their upstream names. Tools and shells check for some of them.
-const FEATURES: &str = "agent-manpages cibsecrets corosync-ge-2 generated-manpages monotonic \
-                        ncurses remote systemd";
 
 /// Interval between attempts to reconnect to the engine.
 const RECONNECT: Duration = Duration::from_secs(1);

@@ -30,8 +30,12 @@ pub fn run(conf: Option<&str>, definitions: &str) -> Vec<Finding> {
     }
     let cib = loads::parse(definitions);
     match &cib {
-        Ok(cib) => found.extend(loads::check(cib).errors.iter().map(|error| {
-            (Verdict::Fails, format!("{} does not load: {error}", loads::place(definitions, error)))
+        Ok(cib) => found.extend(loads::check(cib).errors.into_iter().map(|error| {
+            let error = error.into_text();
+            (
+                Verdict::Fails,
+                format!("{} does not load: {error}", loads::place(definitions, &error)),
+            )
         })),
         Err(errors) => found.extend(errors.iter().map(|error| {
             (Verdict::Fails, format!("{} does not load: {error}", loads::DEFINITIONS))
