@@ -35,7 +35,7 @@ pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<
         index += &format!(
             "{control_file}Filename: ./{name}\nSize: {}\nSHA256: {}\n\n",
             bytes.len(),
-            hex(sum.as_ref())
+            hex::encode(sum.as_ref())
         );
         names.push(name);
     }
@@ -51,7 +51,7 @@ fn release_file(index: &str) -> String {
     let sum = ring::digest::digest(&ring::digest::SHA256, index.as_bytes());
     format!(
         "Origin: Quorate\nLabel: Quorate\nDate: Sat, 01 Jan 2000 00:00:00 UTC\nSHA256:\n {} {} Packages\n",
-        hex(sum.as_ref()),
+        hex::encode(sum.as_ref()),
         index.len()
     )
 }
@@ -165,7 +165,7 @@ fn archive(
     let sums: String = others
         .iter()
         .filter_map(|file| {
-            let sum = hex(&Md5::digest(file_bytes(file)?));
+            let sum = hex::encode(Md5::digest(file_bytes(file)?));
             Some(format!("{sum}  {}\n", packaged_path(&file.path).trim_start_matches('/')))
         })
         .collect();
@@ -227,10 +227,6 @@ fn packaged_path(path: &str) -> String {
         Some(rest) => format!("/lib/systemd/{rest}"),
         None => path.to_owned(),
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// A tar archive of files that belong to root.

@@ -44,10 +44,7 @@ pub(crate) fn field(bytes: &[u8]) -> String {
 pub(crate) fn object(members: &[(&str, &[u8])]) -> Map<String, Value> {
     let member = |(name, bytes): &(&str, &[u8])| match std::str::from_utf8(bytes) {
         Ok(text) => ((*name).to_owned(), text.into()),
-        Err(_) => {
-            let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            (format!("{name}_hex"), hex.into())
-        }
+        Err(_) => (format!("{name}_hex"), hex::encode(bytes).into()),
     };
     members.iter().map(member).collect()
 }
@@ -57,10 +54,7 @@ pub(crate) fn member(object: &Value, name: &str) -> Option<Vec<u8>> {
     if let Some(text) = object.get(name) {
         return Some(text.as_str()?.into());
     }
-    let (pairs, rest) = object.get(format!("{name}_hex"))?.as_str()?.as_bytes().as_chunks();
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    let bytes = pairs.iter().map(|[high, low]| Some((digit(*high)? * 16 + digit(*low)?) as u8));
-    bytes.collect::<Option<_>>().filter(|_| rest.is_empty())
+    hex::decode(object.get(format!("{name}_hex"))?.as_str()?).ok()
 }
 
 #[cfg(test)]

@@ -587,7 +587,7 @@ impl Bus {
 /// # Errors
 /// An I/O error, a rejection, or an invalid reply.
 pub fn authenticate(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
-    let hex: String = uid.to_string().bytes().map(|byte| format!("{byte:02x}")).collect();
+    let hex = hex::encode(uid.to_string());
     bus.write_all(format!("\0AUTH EXTERNAL {hex}\r\n").as_bytes())?;
     let mut answer = Vec::new();
     let mut byte = [0];

@@ -12,7 +12,7 @@ use xml::Element;
 
 use crate::config::{Entry, Medium, Name, Target};
 use crate::formats::Format;
-use crate::message::{Content, hex};
+use crate::message::Content;
 use crate::settings::{Settings, key};
 use crate::{sender, webhook};
 
@@ -172,7 +172,7 @@ fn new_key() -> Result<String, Error> {
                 .into(),
         )
     })?;
-    Ok(hex(&bytes))
+    Ok(hex::encode(bytes))
 }
 
 fn add(

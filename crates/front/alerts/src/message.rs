@@ -104,7 +104,7 @@ impl Message {
             _ => json!([self.cluster, self.node, self.at]),
         };
         let digest = ring::digest::digest(&ring::digest::SHA256, identity.to_string().as_bytes());
-        hex(&digest.as_ref()[..16])
+        hex::encode(&digest.as_ref()[..16])
     }
 
     /// The body for a webhook. `events` has one object per change. The fields of the first one are
@@ -176,10 +176,6 @@ fn begun_json(problem: &Problem) -> Value {
         "command": problem.command,
         "away": problem.unavailable,
     })
-}
-
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

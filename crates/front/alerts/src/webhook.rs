@@ -11,7 +11,7 @@ use rustls::pki_types::pem::PemObject;
 
 use crate::formats::{Format, Post};
 use crate::http::{self, Address};
-use crate::message::{Message, hex};
+use crate::message::Message;
 use crate::settings::{Settings, key};
 use crate::undelivered::{Retry, Undelivered};
 
@@ -94,7 +94,8 @@ impl Webhook {
             // Sign the current time, also on a retry, because receivers reject old signatures.
             let (key, time) =
                 (hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), status::clock::now());
-            let signature = hex(hmac::sign(&key, format!("{time}.{body}").as_bytes()).as_ref());
+            let signature =
+                hex::encode(hmac::sign(&key, format!("{time}.{body}").as_bytes()).as_ref());
             headers.push(("Quorate-Signature", format!("t={time},v1={signature}")));
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -183,7 +184,10 @@ mod tests {
         let signature = head.lines().find_map(|line| line.strip_prefix("Quorate-Signature: t="));
         let (time, signature) = signature.unwrap().split_once(",v1=").unwrap();
         let key = hmac::Key::new(hmac::HMAC_SHA256, b"key");
-        assert_eq!(signature, hex(hmac::sign(&key, format!("{time}.{body}").as_bytes()).as_ref()));
+        assert_eq!(
+            signature,
+            hex::encode(hmac::sign(&key, format!("{time}.{body}").as_bytes()).as_ref())
+        );
         let body: serde_json::Value = serde_json::from_str(&body).unwrap();
         assert_eq!(body["problem"], "resource_stopped:web");
         assert_eq!(body["says"], "<!channel> übel");

@@ -166,7 +166,7 @@ impl Form {
         writer.text.push_str(self.after);
         let mut hasher = writer.hasher.unwrap_or_default();
         hasher.update(writer.text.as_bytes());
-        (digits(&hasher.finalize()), writer.is_common)
+        (hex::encode(hasher.finalize()), writer.is_common)
     }
 
     fn is_sum(&self, element: &Element, digest: &str) -> bool {
@@ -177,16 +177,7 @@ impl Form {
 }
 
 fn hex(text: &str) -> String {
-    digits(&Md5::digest(text.as_bytes()))
-}
-
-fn digits(sum: &[u8]) -> String {
-    let mut digits = String::with_capacity(32);
-    for byte in sum {
-        // Writing to a String cannot fail.
-        let _ = write!(digits, "{byte:02x}");
-    }
-    digits
+    hex::encode(Md5::digest(text.as_bytes()))
 }
 
 /// Text is hashed in pieces of about this size, so that it stays in the processor's cache.

@@ -164,11 +164,7 @@ pub(crate) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
 }
 
 fn digest(bytes: &[u8]) -> String {
-    hex(&Md5::digest(bytes))
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Md5::digest(bytes))
 }
 
 /// Hashes a link's target. The `->` prefix distinguishes it from a file's digest.

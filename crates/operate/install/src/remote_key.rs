@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 
-use crate::files::{hex, temp_path, with_path, write};
+use crate::files::{temp_path, with_path, write};
 
 pub(crate) const PATH: &str = "/etc/pacemaker/authkey";
 /// The size of a new key, in bytes.
@@ -27,7 +27,7 @@ pub fn mark_path(key_file: &Path) -> PathBuf {
 
 /// The content of the mark for `key`.
 pub fn mark(key: &[u8]) -> String {
-    hex(digest(&SHA256, key).as_ref()) + "\n"
+    hex::encode(digest(&SHA256, key).as_ref()) + "\n"
 }
 
 /// The key in `key_file`, if there is one that Quorate did not write.

@@ -142,7 +142,7 @@ impl fmt::Display for Value {
             Value::F32(v) => v.fmt(f),
             Value::F64(v) => v.fmt(f),
             Value::Str(_) => f.write_str(&self.as_text().unwrap_or_default()),
-            Value::Bin(bytes) => bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}")),
+            Value::Bin(bytes) => f.write_str(&hex::encode(bytes)),
         }
     }
 }

@@ -21,7 +21,7 @@ impl Default for Store {
 
 /// The MD5 digest in hexadecimal.
 pub(super) fn digest(text: &str) -> String {
-    Md5::digest(text.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Md5::digest(text.as_bytes()))
 }
 
 /// Whether a name is safe both as a file name and as an unquoted word in a remote shell.

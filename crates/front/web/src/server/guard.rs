@@ -13,6 +13,7 @@ use futures_util::StreamExt;
 use futures_util::stream::unfold;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::Body as _;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::timeout;
 
 use super::connections::HEADERS_MAX;
@@ -148,13 +149,9 @@ fn unauthenticated(parts: &Parts, error: &AuthError) -> Response {
     if target == "/" || parts.method != Method::GET {
         return Redirect::to("/login").into_response();
     }
-    let encode = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'/' | b'-' | b'.' | b'_' => {
-            char::from(byte).to_string()
-        }
-        _ => format!("%{byte:02X}"),
-    };
-    let target: String = target.bytes().map(encode).collect();
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
+    let target = utf8_percent_encode(target, ENCODED);
     Redirect::to(&format!("/login?next={target}")).into_response()
 }
 

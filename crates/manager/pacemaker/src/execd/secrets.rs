@@ -65,7 +65,7 @@ fn read(file: &Path, resource: &str, name: &str) -> Result<String, String> {
     let sign = file.with_file_name(format!("{name}.sign"));
     let signed = first_line(&sign).map_err(|why| format!("{}: {why}", sign.display()))?;
     let digest = Md5::digest(secret.as_bytes());
-    let digest: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex::encode(digest);
     if digest == signed {
         Ok(secret)
     } else {

@@ -126,7 +126,7 @@ fn run(scratch: &Path, cib: &str, simulate: impl FnOnce(&[String]) -> Option<i32
 
 /// Unlike [`hash`], it is the same with every compiler.
 pub fn digest(text: &str) -> String {
-    Md5::digest(text)[..5].iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Md5::digest(text)[..5])
 }
 
 fn hash(value: &impl Hash) -> String {
