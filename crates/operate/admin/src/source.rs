@@ -205,6 +205,12 @@ pub fn user_name(uid: u32) -> Option<String> {
     account::user_name(uid)
 }
 
+/// The name of this process's user, or else its number.
+pub fn own_user() -> String {
+    let uid = rustix::process::geteuid().as_raw();
+    user_name(uid).unwrap_or_else(|| uid.to_string())
+}
+
 /// The result code that tools report for an IPC error.
 pub fn result_code(error: ClientError) -> ResultCode {
     match error {

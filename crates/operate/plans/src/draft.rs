@@ -13,7 +13,7 @@ use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
 use status::model::{ResourceRole, Time};
-use status::turn::Stage;
+use status::turn::Holder;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
@@ -173,9 +173,8 @@ impl Draft<'_> {
                     )));
                 }
                 self.end_transient_mode(&Op::Online { node: node.clone() })?;
-                let (cib, notes) = turns::end_standby(&seen, node, Stage::Returning)?;
-                self.cib = cib;
-                self.warnings.extend(notes);
+                self.cib = turns::undrain(&seen, node, self.force != Force::No)?;
+                self.warnings.extend(turns::notes(&seen.cib, &self.cib));
                 Ok(())
             }
             Op::Fence { node, action, .. } => {
@@ -281,9 +280,18 @@ impl Draft<'_> {
 
     fn drain(&mut self, node: &str) -> Result<()> {
         let seen = self.seen()?;
-        self.cib = turns::take(&seen, node, Stage::Drained, turns::DEFAULT_TIMEOUT_S)?;
         let id = seen.model.node(node).and_then(|it| it.id).filter(|_| self.host.votes().is_some());
         let votes = id.and_then(admin::problems::votes_of).unwrap_or(1);
+        let request = turns::Request {
+            node: node.to_owned(),
+            holder: Holder::Hand,
+            owner: self.host.owner(),
+            timeout_s: turns::DEFAULT_TIMEOUT_S,
+            votes,
+            is_forced: self.force != Force::No,
+        };
+        self.cib = turns::take(&seen, &request)?;
+        self.warnings.extend(turns::warnings(&seen, node));
         match turns::obstacle(&seen, node, votes) {
             Some(why) if self.force == Force::No => {
                 let mut error = refused(format!("Cannot drain {node}. {why}"))

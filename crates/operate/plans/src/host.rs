@@ -29,6 +29,11 @@ pub trait Host {
         self.client()
     }
 
+    /// The owner of the caller's jobs.
+    fn owner(&self) -> String {
+        format!("{} on {}", self.author(), base::paths::host_name())
+    }
+
     /// The user and groups whose ACLs restrict the caller in `real`.
     fn restricted(&self, _real: &Element) -> Option<(&str, &[String])> {
         None
@@ -73,6 +78,11 @@ impl Host for Local {
 
     fn client(&self) -> String {
         "quorate".into()
+    }
+
+    fn owner(&self) -> String {
+        let user = self.0.user.clone().unwrap_or_else(admin::source::own_user);
+        format!("{user} on {}", base::paths::host_name())
     }
 }
 

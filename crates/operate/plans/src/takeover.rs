@@ -10,6 +10,7 @@ use crate::error::{Error, Result};
 use crate::jobs::{Step, Watch};
 use crate::relocation::Relocation;
 use crate::trial::Trial;
+use crate::turns::Here;
 use crate::{Seen, turns};
 
 /// How long [`serve`] leaves a step to the job's command: on the DC, and on the other nodes.
@@ -17,13 +18,23 @@ const DELAY_ON_DC: Duration = Duration::from_secs(3);
 const DELAY: Duration = Duration::from_secs(8);
 
 /// The first change that a job needs. An unreadable job is left to a node that can read it.
-fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
+pub fn due(seen: &Seen, here: &Here) -> Option<Step> {
     let steps = [
         Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
-        Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, own)),
+        Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, here)),
     ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))
+}
+
+/// For how long a step must have been due before this node performs it.
+pub fn delay(seen: &Seen, here: &Here) -> Duration {
+    match seen.model.status.dc.as_ref() == Some(&here.node) {
+        // No other node can notice that, and a successor of the command may be waiting.
+        _ if here.is_command_gone => Duration::ZERO,
+        true => DELAY_ON_DC,
+        false => DELAY,
+    }
 }
 
 /// Finishes the jobs whose commands are gone. Returns when the cluster has no job.
@@ -32,13 +43,13 @@ fn due(seen: &Seen, own: (&str, &str)) -> Option<Step> {
 /// The cluster has stopped on this node, or rejects a change.
 pub fn serve() -> Result<()> {
     let mut watch = Watch::open(&CibLocation::local())?;
-    let (node, boot) = (admin::nodes::local_name().map_err(Error::unreachable)?, turns::boot_id());
+    let node = admin::nodes::local_name().map_err(Error::unreachable)?;
     let mut due_since: Option<Instant> = None;
     while status::jobs::has_any(&watch.seen.cib) {
-        let is_dc = watch.seen.model.status.dc.as_ref() == Some(&node);
-        let step = due(&watch.seen, (&node, &boot));
+        let here = Here::read(&node, &watch.seen.cib);
+        let step = due(&watch.seen, &here);
         due_since = step.as_ref().map(|_| due_since.unwrap_or_else(Instant::now));
-        let delay = if is_dc { DELAY_ON_DC } else { DELAY };
+        let delay = delay(&watch.seen, &here);
         if let Some(step) = step.filter(|_| due_since.is_some_and(|it| it.elapsed() >= delay)) {
             watch.perform(step, &mut |_| {})?;
         }

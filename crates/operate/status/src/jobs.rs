@@ -7,9 +7,14 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xml::Element;
 
+use crate::model::Time;
+
 pub const PROGRAM: &str = "quorate-alert-jobs";
 const PREFIX: &str = "quorate-job-";
 const SUMMARY: &str = "summary";
+const OWNER: &str = "owner";
+const SINCE: &str = "since";
+const STUCK_AT: &str = "stuck_at";
 const ALERTS: [&str; 2] = ["configuration", "alerts"];
 
 /// A job that is stored, but damaged, written by a later release, or hidden by access control. Its
@@ -39,41 +44,71 @@ pub trait Job: Serialize + DeserializeOwned {
     /// One line for `quorate changes`, without secrets.
     fn summary(&self) -> String;
 
+    /// When the job counts as stuck, unless it has been stored again or has ended.
+    fn stuck_at(&self) -> Option<Time> {
+        None
+    }
+
     fn of(cib: &Element) -> Result<Option<Self>, Unreadable> {
         let id = id_of::<Self>();
-        let Some(entry) = entries(cib).find(|it| it.id() == Some(&id)) else { return Ok(None) };
-        let pair = entry.descendants().find(|it| it.get("name") == Some(Self::ATTRIBUTE));
-        let job = pair.and_then(|it| serde_json::from_str(it.get("value")?).ok());
+        let Some(entry) = entry(cib, &id) else { return Ok(None) };
+        let job = value(entry, Self::ATTRIBUTE).and_then(|it| serde_json::from_str(it).ok());
         job.map(Some).ok_or(Unreadable { id })
     }
 
-    /// Adds or replaces the job.
+    /// Adds or replaces the job, and records the user and node that started it.
+    fn store_as(&self, cib: &mut Element, owner: &str, since: Time) {
+        write(self, cib, Some(owner.to_owned()), Some(since.s().to_string()));
+    }
+
+    /// Adds or replaces the job. It keeps its owner.
     fn store(&self, cib: &mut Element) {
-        let id = id_of::<Self>();
-        let pair = |name: &str, value: &str| {
-            let pair = Element::new("nvpair").with("id", format!("{id}-{name}"));
-            pair.with("name", name).with("value", base::text::for_xml(value))
-        };
-        let set = Element::new("meta_attributes")
-            .with("id", format!("{id}-meta"))
-            .with_child(pair(SUMMARY, &self.summary()))
-            .with_child(pair(Self::ATTRIBUTE, &serde_json::to_string(self).unwrap_or_default()));
-        let program = base::program::path();
-        let entry = Element::new("alert")
-            .with("id", &id)
-            .with("path", program.with_file_name(PROGRAM).to_string_lossy())
-            .with_child(Element::new("select").with_child(Element::new("select_nodes")))
-            .with_child(set);
-        let alerts = cib.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]);
-        match alerts.child_with_id_mut("alert", &id) {
-            Some(old) => *old = entry,
-            None => alerts.push(entry),
-        }
+        let old = entry(cib, &id_of::<Self>());
+        let [owner, since] = [OWNER, SINCE].map(|name| Some(value(old?, name)?.to_owned()));
+        write(self, cib, owner, since);
     }
 
     fn remove(cib: &mut Element) {
         remove_if(cib, |entry| entry.id() == Some(&id_of::<Self>()));
     }
+}
+
+fn write<J: Job>(job: &J, cib: &mut Element, owner: Option<String>, since: Option<String>) {
+    let id = id_of::<J>();
+    let values = [
+        (SUMMARY, Some(job.summary())),
+        (J::ATTRIBUTE, serde_json::to_string(job).ok()),
+        (OWNER, owner),
+        (SINCE, since),
+        (STUCK_AT, job.stuck_at().map(|it| it.s().to_string())),
+    ];
+    let pairs = values.into_iter().filter_map(|(name, value)| {
+        let pair = Element::new("nvpair").with("id", format!("{id}-{name}"));
+        Some(pair.with("name", name).with("value", base::text::for_xml(&value?)))
+    });
+    write_alert(cib, &id, pairs);
+}
+
+fn write_alert(cib: &mut Element, id: &str, pairs: impl Iterator<Item = Element>) {
+    let set = Element::new("meta_attributes").with("id", format!("{id}-meta"));
+    let entry = Element::new("alert")
+        .with("id", id)
+        .with("path", base::program::path().with_file_name(PROGRAM).to_string_lossy())
+        .with_child(Element::new("select").with_child(Element::new("select_nodes")))
+        .with_child(pairs.fold(set, Element::with_child));
+    let alerts = cib.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]);
+    match alerts.child_with_id_mut("alert", id) {
+        Some(old) => *old = entry,
+        None => alerts.push(entry),
+    }
+}
+
+fn entry<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
+    entries(cib).find(|it| it.id() == Some(id))
+}
+
+fn value<'a>(entry: &'a Element, name: &str) -> Option<&'a str> {
+    entry.descendants().find(|it| it.get("name") == Some(name))?.get("value")
 }
 
 fn id_of<J: Job>() -> String {

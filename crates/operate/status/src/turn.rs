@@ -5,12 +5,14 @@ use serde::{Deserialize, Serialize};
 use crate::jobs::Job;
 use crate::model::Time;
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// Release 0.3.0 takes a turn with any other stage for absent.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum Stage {
     /// An administrator works on the node by hand, without a time limit.
+    #[default]
     Drained,
     Draining,
-    /// The command of `quorate maintain` runs.
+    /// The command of `quorate maintain` runs, or a job takes the node away.
     Working,
     /// `boot` is the kernel's boot id before the reboot.
     Rebooting {
@@ -32,7 +34,55 @@ pub struct Replicas {
     pub promotable: usize,
 }
 
+/// Identifies a process on the turn's node, even if its number is used again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Process {
+    /// The kernel's boot id.
+    pub boot: String,
+    pub pid: u32,
+    /// In clock ticks since the boot.
+    pub started: u64,
+}
+
+/// How a job of the node service takes a node away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Absence {
+    Restart,
+    Removal,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub enum Holder {
+    /// Release 0.3.0 has written the turn last. Its commands perform their own steps.
+    #[default]
+    Unknown,
+    /// `quorate drain`, whose turn outlasts the command.
+    Hand,
+    /// `quorate maintain`.
+    Command { process: Process, reboots: bool },
+    /// A job of the node service. `earlier` is the stage of a turn that it has taken over.
+    Job { id: String, absence: Absence, earlier: Option<Stage> },
+}
+
+/// What the work has done to the node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Progress {
+    Untouched,
+    /// The node may be half updated.
+    #[default]
+    Begun,
+    Succeeded,
+}
+
+/// A service that must run elsewhere before the node counts as drained.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Expected {
+    pub resource: String,
+    pub is_promoted: bool,
+}
+
+/// Release 0.3.0 drops the fields that have a default.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Turn {
     pub node: String,
     pub since: Time,
@@ -40,9 +90,24 @@ pub struct Turn {
     pub stage_since: Time,
     /// How long each stage may take.
     pub timeout_s: u32,
-    /// The node was in standby before its turn, and stays so.
+    /// If the node is in standby, the turn has not set that, and does not end it.
     pub keeps_standby: bool,
     pub replicas: Vec<Replicas>,
+    #[serde(default)]
+    pub holder: Holder,
+    #[serde(default)]
+    pub progress: Progress,
+    #[serde(default)]
+    pub expected: Vec<Expected>,
+    /// The node's votes.
+    #[serde(default)]
+    pub votes: u32,
+    /// The work continues although the cluster needs the node.
+    #[serde(default)]
+    pub is_forced: bool,
+    /// When the cluster was last made to connect to the remote node.
+    #[serde(default)]
+    pub reconnected: Option<Time>,
 }
 
 impl Job for Turn {
@@ -59,7 +124,17 @@ impl Turn {
         match &self.stage {
             Stage::Drained => "it is drained for work by hand",
             Stage::Draining => "its services are moving away",
-            Stage::Working => "it runs its command",
+            Stage::Working => match (&self.holder, self.progress) {
+                (Holder::Job { absence: Absence::Restart, .. }, _) => {
+                    "its cluster services restart"
+                }
+                (Holder::Job { absence: Absence::Removal, .. }, _) => "it is being removed",
+                (Holder::Command { reboots: true, .. }, Progress::Succeeded) => {
+                    "it waits to reboot"
+                }
+                (_, Progress::Succeeded) => "it has not joined the cluster again",
+                _ => "it runs its command",
+            },
             Stage::Rebooting { .. } => "it reboots",
             Stage::Returning => "its services and replicas are not healthy yet",
             Stage::Failed { why } => why,
@@ -89,15 +164,8 @@ mod tests {
     #[test]
     fn a_step_of_the_clock_does_not_hide_a_stuck_turn() {
         let (node, since, stage) = ("n1".into(), Time::from_s(50_000), Stage::Working);
-        let turn = Turn {
-            node,
-            since,
-            stage,
-            stage_since: since,
-            timeout_s: 60,
-            keeps_standby: false,
-            replicas: Vec::new(),
-        };
+        let turn =
+            Turn { node, since, stage, stage_since: since, timeout_s: 60, ..Turn::default() };
         let are_stuck =
             [14_000, 49_990, 50_010, 50_061].map(|now| turn.is_stuck(Time::from_s(now)));
         assert_eq!(are_stuck, [true, false, false, true]);

@@ -106,6 +106,7 @@ fn turn(node: &str, now: i64) -> Element {
         timeout_s: TURN_TIMEOUT_S,
         keeps_standby: false,
         replicas,
+        ..Turn::default()
     }
     .store(&mut cib);
     // The path of this program must not change the run.

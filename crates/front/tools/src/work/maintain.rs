@@ -5,7 +5,7 @@ use std::process;
 use admin::source::CibLocation;
 use cli::{Command, flag, operands};
 use status::model::NodeKind;
-use status::turn::Stage;
+use status::turn::{Holder, Stage};
 
 use super::failed;
 use super::turn::{self, Work};
@@ -38,22 +38,24 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
                 "run this on the node, without CIB_file, CIB_shadow and CIB_server",
             ));
         }
-        let mut work = Work::new(location, parsed, None)?;
+        let process = plans::turns::this_process().map_err(|error| {
+            failed(format!("cannot read /proc/self/stat: {error}. Mount /proc"))
+        })?;
+        let mut work = Work::new(location, parsed, None, Holder::Command { process, reboots })?;
         if parsed.has("release") {
             return work.release().map(|()| 0);
         }
         if reboots {
             check_reboot(&work)?;
         }
-        work.drain(&Stage::Draining)?;
-        if !parsed.rest.is_empty() {
-            perform(&mut work, &Stage::Working, &parsed.rest)?;
-        }
+        work.drain()?;
+        perform(&mut work, &parsed.rest)?;
+        work.report(None)?;
         if !reboots {
-            return work.undrain().map(|()| 0);
+            return work.wait_for_return().map(|()| 0);
         }
-        let stage = Stage::Rebooting { boot: plans::turns::boot_id() };
-        perform(&mut work, &stage, &["systemctl".into(), "reboot".into()])?;
+        work.wait_during(&Stage::Working)?;
+        perform(&mut work, &["systemctl".into(), "reboot".into()])?;
         work.console
             .line("The node reboots. `quorate status` on another node shows when it is back.");
         Ok(0)
@@ -78,9 +80,8 @@ fn check_reboot(work: &Work) -> Result<(), Fail> {
 }
 
 /// Runs a program. If that fails, the node keeps the turn.
-fn perform(work: &mut Work, stage: &Stage, words: &[String]) -> Result<(), Fail> {
+fn perform(work: &mut Work, words: &[String]) -> Result<(), Fail> {
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
-    work.enter(stage)?;
     // The arguments may contain secrets.
     work.console.line(&format!("Running {program}"));
     let why = match process::Command::new(program).args(arguments).status() {
@@ -88,10 +89,12 @@ fn perform(work: &mut Work, stage: &Stage, words: &[String]) -> Result<(), Fail>
         Ok(status) => format!("{program} has failed ({status})"),
         Err(error) => format!("cannot run {program} ({})", base::text::strerror(&error)),
     };
-    let recorded = work.enter(&Stage::Failed { why: why.clone() });
+    let recorded = work.report(Some(&why));
+    let is_in_standby = work.node().is_some_and(|it| it.standby);
+    let state = if is_in_standby { "stays in standby" } else { "is online again" };
     Err(failed(match recorded {
         Ok(()) => format!(
-            "{why}. This node stays in standby and keeps the turn, so no other node starts. Repeat \
+            "{why}. This node {state} and keeps the turn, so no other node starts. Repeat \
              the command, or run `quorate undrain`"
         ),
         Err(fail) => format!("{why}, and {}", fail.message),

@@ -1,21 +1,25 @@
-//! The steps of a node's turn, which `maintain`, `drain` and `undrain` share.
+//! Asks for a node's turn and follows it, for `maintain`, `drain` and `undrain`.
+//!
+//! The cluster would perform each [step](turns::next) without these commands, a few seconds later.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use admin::source::CibLocation;
 use cli::{Arg, Parsed, flag, value};
-use plans::jobs::{QUIET, Step, Watch};
-use plans::{ErrorKind, Seen, turns};
+use plans::jobs::{Step, Watch};
+use plans::turns::{self, Answer, Here, Request};
+use plans::{ErrorKind, Host, Local, Seen};
 use status::jobs::Job;
-use status::turn::{Stage, Turn};
+use status::model::NodeKind;
+use status::turn::{Holder, Stage, Turn};
 use xml::Element;
 
 use super::{Console, failed, seconds};
 use crate::output::Fail;
 
 const DEFAULT_WAIT_S: u32 = 4 * 3600;
-/// An agent may need a few monitors before it allows a promotion.
-const LOST_FOR: Duration = Duration::from_secs(30);
+/// A step that is late ends with its own reason, which is better than the command's timeout.
+const GRACE_S: u32 = 2;
 
 pub(super) fn timeout_option() -> Arg {
     value("timeout", ' ', "TIME", "how long each step may take (default 30min)")
@@ -41,18 +45,24 @@ pub(super) struct Work {
     location: CibLocation,
     watch: Watch,
     pub console: Console,
-    node: String,
-    timeout_s: u32,
+    /// The name of this host, if it is a node.
+    local: String,
+    request: Request,
     wait_s: u32,
-    is_forced: bool,
 }
 
 impl Work {
     /// `node` defaults to this node.
-    pub fn new(location: &CibLocation, parsed: &Parsed, node: Option<&str>) -> Result<Work, Fail> {
+    pub fn new(
+        location: &CibLocation,
+        parsed: &Parsed,
+        node: Option<&str>,
+        holder: Holder,
+    ) -> Result<Work, Fail> {
         let timeout_s = seconds(parsed, "timeout", turns::DEFAULT_TIMEOUT_S)?;
         let wait_s = seconds(parsed, "wait", DEFAULT_WAIT_S)?;
         let watch = super::watch(location)?;
+        let local = location.is_local().then(admin::nodes::local_name).and_then(Result::ok);
         let node = match node {
             Some(node) => node.to_owned(),
             None => admin::nodes::local_name().map_err(plans::Error::unreachable)?,
@@ -61,27 +71,61 @@ impl Work {
         if model.node(&node).is_none() {
             return Err(plans::Error::unknown("node", &node, model.node_names()).into());
         }
-        let (location, console, is_forced) =
-            (location.clone(), Console::new(parsed), parsed.has("force"));
-        Ok(Work { location, watch, console, node, timeout_s, wait_s, is_forced })
+        let votes = model.node(&node).and_then(|it| admin::problems::votes_of(it.id?)).unwrap_or(1);
+        let (owner, is_forced) = (Local(location.clone()).owner(), parsed.has("force"));
+        Ok(Work {
+            location: location.clone(),
+            watch,
+            console: Console::new(parsed),
+            local: local.unwrap_or_default(),
+            request: Request { node, holder, owner, timeout_s, votes, is_forced },
+            wait_s,
+        })
     }
 
     pub fn node(&self) -> Option<&status::model::Node> {
-        self.watch.seen.model.node(&self.node)
+        self.watch.seen.model.node(&self.request.node)
     }
 
-    /// Repeats `step` for up to `limit_s`. An update may restart the cluster on this node meanwhile.
+    /// Performs the turn's step, if one is due. Otherwise, returns what the turn waits for.
+    fn advance(&mut self) -> Option<String> {
+        let seen = &self.watch.seen;
+        let Ok(Some(turn)) = Turn::of(&seen.cib) else { return Some(seen.activity()) };
+        // The user's roles may not allow the step.
+        let left = |_| "the cluster to perform the next step".to_owned();
+        let cib = match turns::next(&turn, seen, &Here::read(&self.local, &seen.cib)) {
+            Step::Wait(what) => return Some(what),
+            Step::Change(requests, cib) if requests.is_empty() => cib,
+            step @ Step::Change(..) => {
+                return self.watch.perform(step, &mut |_| {}).err().map(left);
+            }
+        };
+        let is_own = turn.node == self.request.node && turn.stage == Stage::Working;
+        let notes = if is_own { turns::notes(&seen.cib, &cib) } else { Vec::new() };
+        match self.watch.write(&cib) {
+            Ok(true) => notes.iter().for_each(|note| self.console.line(note)),
+            Ok(false) => {}
+            Err(error) => return Some(left(error)),
+        }
+        None
+    }
+
+    /// Repeats `step` for up to `limit_s`, with what the turn waits for. An update may restart the
+    /// cluster on this node meanwhile.
     fn repeat(
         &mut self,
         limit_s: u32,
-        mut step: impl FnMut(&Seen) -> Result<Then, Fail>,
+        mut step: impl FnMut(&Seen, String) -> Result<Then, Fail>,
     ) -> Result<(), Fail> {
         let began = Instant::now();
         loop {
             let then = match self.watch.update() {
                 // A node that has not joined has only its stored configuration.
                 Ok(()) if !self.watch.seen.model.status.live => Then::Wait("quorum".into()),
-                Ok(()) => step(&self.watch.seen)?,
+                Ok(()) => match self.advance() {
+                    Some(what) => step(&self.watch.seen, what)?,
+                    None => continue,
+                },
                 Err(_) => {
                     if let Ok(watch) = Watch::open(&self.location) {
                         self.watch = watch;
@@ -107,108 +151,92 @@ impl Work {
         }
     }
 
-    /// Why the cluster cannot do without the node, to follow "Waiting for".
-    fn obstacle(&self) -> impl Fn(&Seen) -> Option<String> + use<> {
-        let votes = self.node().and_then(|it| it.id).and_then(admin::problems::votes_of);
-        let (node, is_forced) = (self.node.clone(), self.is_forced);
-        move |seen| {
-            let why = (!is_forced).then(|| turns::obstacle(seen, &node, votes.unwrap_or(1)))??;
-            Some(format!("the cluster to be able to do without {node}. {why}"))
-        }
-    }
-
-    /// Waits for the turn, and moves the services away.
-    pub fn drain(&mut self, stage: &Stage) -> Result<(), Fail> {
-        let (node, timeout_s, obstacle) = (self.node.clone(), self.timeout_s, self.obstacle());
-        let (mut free_since, mut placement) = (None, None);
-        self.repeat(self.wait_s, |seen| {
-            let is_over = |it: &Turn| matches!(it.stage, Stage::Drained | Stage::Failed { .. });
-            let holder = Turn::of(&seen.cib)?.filter(|it| it.node != node || !is_over(it));
-            if let Some(turn) = holder.as_ref().filter(|it| it.is_stuck(seen.now)) {
-                return Err(failed(format!(
-                    "{node} does not start, because the work on {} has failed or takes too long: {}. \
-                     `quorate status` shows what to do",
-                    turn.node,
-                    turn.activity()
-                )));
-            }
-            let turn = holder.map(|it| format!("the turn, which {} has: {}", it.node, it.activity()));
-            if let Some(what) = turn.or_else(|| obstacle(seen)) {
-                free_since = None;
-                return Ok(Then::Wait(what));
-            }
+    /// Waits for the turn, and until the services have moved away.
+    pub fn drain(&mut self) -> Result<(), Fail> {
+        let request = self.request.clone();
+        let (node, mut free_since, mut warnings) = (&request.node, None, Vec::new());
+        self.repeat(self.wait_s, |seen, _| {
+            let cib = match turns::ask(seen, &request)? {
+                Answer::Take(cib) => cib,
+                Answer::Wait(what) => {
+                    free_since = None;
+                    return Ok(Then::Wait(what));
+                }
+            };
             let free_for = free_since.get_or_insert_with(Instant::now).elapsed();
-            if *stage != Stage::Drained && free_for < turns::delay(seen, &node) {
+            if request.holder != Holder::Hand && free_for < turns::delay(seen, node) {
                 return Ok(Then::Wait("nodes with fewer services to go first".into()));
             }
-            placement = Some(turns::placement_without(seen, &node)?);
-            Ok(Then::Write(turns::take(seen, &node, stage.clone(), timeout_s)?))
+            warnings = turns::warnings(seen, node);
+            Ok(Then::Write(cib))
         })?;
         self.console.line(&format!("{node} has the turn."));
-        let (placement, is_forced, mut lost) =
-            (placement.unwrap_or_default(), self.is_forced, None);
-        self.repeat(timeout_s, |seen| {
-            own_turn(seen, &node)?;
-            let remaining =
-                seen.model.node(&node).and_then(|it| it.ran.first()).filter(|_| !is_forced);
-            let missing = seen.missing_from(&placement);
-            let missing = missing.into_iter().find(|it| seen.enabled(&it.resource).is_some());
-            Ok(match (missing, remaining) {
-                _ if !seen.is_idle_for(QUIET) => Then::Wait(seen.activity()),
-                (Some(it), _) if seen.is_idle_for(LOST_FOR) || has_failed(seen, &it.resource) => {
-                    let why = format!("{} did not run on another node", it.resource);
-                    lost = Some(format!(
-                        "{why}, so {node} is online again and keeps the turn. {}",
-                        it.why
-                    ));
-                    Then::Write(turns::end_standby(seen, &node, Stage::Failed { why })?.0)
-                }
-                (Some(it), _) => Then::Wait(format!("{} to run on another node", it.resource)),
-                (None, Some(id)) => Then::Wait(format!("{id} to stop on {node}")),
-                (None, None) => Then::End,
-            })
-        })?;
-        lost.map_or(Ok(()), |why| Err(failed(why)))?;
+        self.console.section("Warnings", warnings);
+        self.wait_during(&Stage::Draining)?;
         self.console.line(&format!("{node} is drained."));
         Ok(())
     }
 
-    /// Records the stage. Before a reboot, waits until the cluster can still do without the node.
-    pub fn enter(&mut self, stage: &Stage) -> Result<(), Fail> {
-        let (node, obstacle) = (self.node.clone(), self.obstacle());
-        self.repeat(self.timeout_s, |seen| {
-            let turn = own_turn(seen, &node)?;
-            if let (Stage::Rebooting { .. }, Some(what)) = (stage, obstacle(seen)) {
-                return Ok(Then::Wait(what));
+    /// Waits until the command's turn has reached the next stage.
+    pub fn wait_during(&mut self, stage: &Stage) -> Result<(), Fail> {
+        let request = self.request.clone();
+        self.repeat(request.timeout_s.saturating_add(GRACE_S), |seen, what| {
+            let turn = own_turn(seen, &request)?;
+            match &turn.stage {
+                Stage::Failed { why } => Err(failure(&turn, why, seen)),
+                now if now == stage => Ok(Then::Wait(what)),
+                _ => Ok(Then::End),
             }
-            let mut cib = seen.cib.clone();
-            turn.at(stage.clone(), seen.now).store(&mut cib);
-            Ok(Then::Write(cib))
         })
     }
 
-    /// Ends the standby, and the turn when the node's replicas are healthy.
+    /// Records the end of a program. `failure` is a clause.
+    pub fn report(&mut self, failure: Option<&str>) -> Result<(), Fail> {
+        let request = self.request.clone();
+        self.repeat(request.timeout_s, |seen, _| {
+            let turn = own_turn(seen, &request)?;
+            Ok(match seen.model.status.dc {
+                Some(_) => Then::Write(turns::report(&turn, seen, failure)?),
+                None => Then::Wait(seen.activity()),
+            })
+        })
+    }
+
+    /// Ends the standby, and waits for the end of the turn.
     pub fn undrain(&mut self) -> Result<(), Fail> {
-        let (node, mut notes) = (self.node.clone(), Vec::new());
-        self.repeat(self.timeout_s, |seen| {
-            if !turns::is_online(seen, &node) {
+        let Request { node, timeout_s, is_forced, .. } = self.request.clone();
+        let mut notes = Vec::new();
+        self.repeat(timeout_s, |seen, _| {
+            // A remote node cannot join by itself.
+            let is_remote = seen.model.node(&node).is_some_and(|it| it.kind == NodeKind::Remote);
+            if !is_remote && !turns::is_online(seen, &node) {
                 return Ok(Then::Wait(format!("{node} to join the cluster")));
             }
-            let cib;
-            (cib, notes) = turns::end_standby(seen, &node, Stage::Returning)?;
+            let cib = turns::undrain(seen, &node, is_forced)?;
+            notes = turns::notes(&seen.cib, &cib);
             Ok(Then::Write(cib))
         })?;
         notes.iter().for_each(|note| self.console.line(note));
-        self.repeat(self.timeout_s, |seen| {
-            let turn =
-                Turn::of(&seen.cib)?.filter(|it| it.node == node && it.stage == Stage::Returning);
-            Ok(match turn.map(|turn| turns::next(&turn, seen, ("", ""))) {
-                Some(Step::Wait(what)) => Then::Wait(what),
-                Some(Step::Change(_, cib)) => Then::Write(cib),
-                None if seen.idle_for.is_none() => Then::Wait(seen.activity()),
-                None => Then::End,
-            })
-        })?;
+        self.wait_for_return()
+    }
+
+    /// Waits until the node is online and its replicas are healthy.
+    pub fn wait_for_return(&mut self) -> Result<(), Fail> {
+        let Request { node, timeout_s, holder, .. } = self.request.clone();
+        for stage in [Stage::Working, Stage::Returning] {
+            self.repeat(timeout_s, |seen, what| {
+                let Some(turn) = Turn::of(&seen.cib)? else {
+                    return Ok(if seen.idle_for.is_some() { Then::End } else { Then::Wait(what) });
+                };
+                let is_own =
+                    turn.node == node && (turn.holder == holder || turn.stage == Stage::Returning);
+                match &turn.stage {
+                    Stage::Failed { why } if is_own => Err(failure(&turn, why, seen)),
+                    now if is_own && *now == stage => Ok(Then::Wait(what)),
+                    _ => Ok(Then::End),
+                }
+            })?;
+        }
         self.console.line(&match self.node().is_some_and(|it| it.standby) {
             true => format!("{node} has finished, and stays in its earlier standby. To end that: crm node online {node}"),
             false => format!("{node} is back."),
@@ -219,7 +247,7 @@ impl Work {
     /// Ends the turn of any node, and changes nothing else.
     pub fn release(&mut self) -> Result<(), Fail> {
         let mut turn = Ok(None);
-        self.repeat(self.timeout_s, |seen| {
+        self.repeat(self.request.timeout_s, |seen, _| {
             let mut cib = seen.cib.clone();
             turn = Turn::of(&cib);
             Turn::remove(&mut cib);
@@ -238,12 +266,27 @@ impl Work {
     }
 }
 
-fn has_failed(seen: &Seen, id: &str) -> bool {
-    seen.model.resource(id).is_some_and(|it| it.failures.iter().any(|it| it.is_final))
+fn failure(turn: &Turn, why: &str, seen: &Seen) -> Fail {
+    let node = &turn.node;
+    let is_in_standby = seen.model.node(node).is_some_and(|it| it.standby);
+    let state = if is_in_standby { "stays in standby" } else { "is online again" };
+    let expected = turn.expected.iter().filter_map(|it| seen.enabled(&it.resource));
+    // The service may already run on the node again.
+    let mut failing = expected
+        .filter(|it| it.failures.iter().any(|it| it.at.is_some_and(|at| at.s() >= turn.since.s())));
+    let cause = failing.next().or_else(|| turns::missing(turn, seen).next());
+    let help = cause.map_or("`quorate status` shows what to do".into(), |it| seen.explain(it).why);
+    failed(format!("{why}, so {node} {state} and keeps the turn. {help}"))
 }
 
-fn own_turn(seen: &Seen, node: &str) -> Result<Turn, Fail> {
-    let turn = Turn::of(&seen.cib)?.filter(|it| it.node == node && it.stage != Stage::Returning);
+fn own_turn(seen: &Seen, request: &Request) -> Result<Turn, Fail> {
+    let node = &request.node;
+    let turn = Turn::of(&seen.cib)?.filter(|it| match it.stage {
+        _ if it.node != *node => false,
+        Stage::Drained => request.holder == Holder::Hand,
+        Stage::Returning => false,
+        _ => it.holder == request.holder,
+    });
     turn.ok_or_else(|| {
         failed(format!(
             "an administrator has ended the turn of {node}; `quorate status` shows its state"

@@ -1,0 +1,129 @@
+//! The turn of a job of the node service that restarts or removes a node.
+
+use status::jobs::{Job, Unreadable};
+use status::model::{NodeKind, NodeState};
+use status::turn::{Absence, Holder, Stage, Turn};
+use xml::Element;
+
+use super::need::{self, Hindrance};
+use super::taking::DEFAULT_TIMEOUT_S;
+use crate::Seen;
+use crate::trial::Trial;
+
+/// The CIB in which `job` holds the turn for the node. It sets no standby, because stopping
+/// Pacemaker moves the services. `votes` are those of the node.
+///
+/// Removing a node whose Pacemaker does not run stops no service. That needs no turn, so the CIB
+/// stays as it is if another node has the turn.
+pub fn take_for_job(
+    seen: &Seen,
+    node: &str,
+    votes: u32,
+    job: &str,
+    absence: Absence,
+) -> Result<Element, Hindrance> {
+    if !seen.model.status.live || seen.model.status.dc.is_none() {
+        return Err(Hindrance::Busy("The cluster has no quorum or no DC yet.".into()));
+    }
+    let current = Turn::of(&seen.cib)
+        .map_err(|it| Hindrance::Needed(format!("{it} {}", Unreadable::HELP)))?;
+    let state = seen.model.node(node).map(|it| it.state);
+    let is_harmless = absence == Absence::Removal
+        && matches!(state, None | Some(NodeState::Offline | NodeState::Lost));
+    let holder = |earlier| Holder::Job { id: job.to_owned(), absence, earlier };
+    let may_pass = |it: &Turn| {
+        it.stage == Stage::Drained || absence == Absence::Removal && it.is_stuck(seen.now)
+    };
+    let mut cib = seen.cib.clone();
+    match current {
+        Some(turn) if turn.node == node && is_held_by(&turn, job) => {}
+        Some(turn) if turn.node == node && may_pass(&turn) => {
+            let holder = holder(Some(turn.stage.clone()));
+            let turn = turn.at(Stage::Working, seen.now);
+            Turn { holder, timeout_s: DEFAULT_TIMEOUT_S, ..turn }.store(&mut cib);
+        }
+        Some(turn) if turn.node != node && is_harmless => {}
+        Some(turn) => return Err(occupied(&turn, seen)),
+        None if state.is_none() => {}
+        None => {
+            let turn = Turn {
+                node: node.to_owned(),
+                since: seen.now,
+                timeout_s: DEFAULT_TIMEOUT_S,
+                keeps_standby: true,
+                replicas: need::replicas_on(seen, node),
+                holder: holder(None),
+                ..Turn::default()
+            };
+            turn.at(Stage::Working, seen.now).store_as(&mut cib, &format!("job {job}"), seen.now);
+        }
+    }
+    if !is_harmless {
+        check(seen, node, votes, absence)?;
+    }
+    Ok(cib)
+}
+
+fn is_held_by(turn: &Turn, job: &str) -> bool {
+    turn.stage == Stage::Working && matches!(&turn.holder, Holder::Job { id, .. } if id == job)
+}
+
+fn occupied(turn: &Turn, seen: &Seen) -> Hindrance {
+    let (summary, node) = (turn.summary(), &turn.node);
+    match turn.stage == Stage::Drained || turn.is_stuck(seen.now) {
+        true => Hindrance::Needed(format!(
+            "{summary} Finish the work there, then run `quorate undrain {node}`."
+        )),
+        false => Hindrance::Busy(summary),
+    }
+}
+
+fn check(seen: &Seen, node: &str, votes: u32, absence: Absence) -> Result<(), Hindrance> {
+    let needed = |why: Option<String>, help: &str| {
+        why.map_or(Ok(()), |why| Err(Hindrance::Needed(format!("{why} {help}"))))
+    };
+    let model = &seen.model;
+    let is_frozen = model.status.maintenance || model.node(node).is_some_and(|it| it.maintenance);
+    let frozen = is_frozen.then(|| format!("In maintenance, resources cannot move off {node}."));
+    needed(frozen, "End it first.")?;
+    if !matches!(Trial::of(&seen.cib), Ok(None)) {
+        return Err(Hindrance::Busy("A change is on trial.".into()));
+    }
+    if seen.idle_for.is_none() {
+        return Err(Hindrance::Busy("The cluster is not idle.".into()));
+    }
+    if absence == Absence::Restart {
+        if model.nodes.iter().all(|it| it.kind != NodeKind::Member || it.name == node) {
+            return Ok(());
+        }
+        needed(
+            need::for_quorum(seen, node, votes),
+            "Start the missing nodes or the witness first.",
+        )?;
+    }
+    needed(need::for_services(seen, node), "Let another node take it over, or stop it first.")
+}
+
+/// The CIB in which `job` no longer holds the turn. After a restart, the next node still waits for
+/// the replicas. A turn that the job has taken over continues.
+pub fn end_for_job(seen: &Seen, job: &str) -> Element {
+    let mut cib = seen.cib.clone();
+    let Some(turn) = Turn::of(&cib).ok().flatten().filter(|it| is_held_by(it, job)) else {
+        return cib;
+    };
+    match turn.holder.clone() {
+        _ if seen.model.node(&turn.node).is_none() => Turn::remove(&mut cib),
+        Holder::Job { earlier: Some(stage), .. } => {
+            let stage = match stage {
+                Stage::Drained | Stage::Failed { .. } => stage,
+                _ => Stage::Failed { why: "its work did not end in time".into() },
+            };
+            Turn { holder: Holder::Hand, ..turn.at(stage, seen.now) }.store(&mut cib);
+        }
+        Holder::Job { absence: Absence::Restart, .. } => {
+            turn.at(Stage::Returning, seen.now).store(&mut cib);
+        }
+        _ => Turn::remove(&mut cib),
+    }
+    cib
+}
