@@ -22,7 +22,7 @@ pub mod xpath;
 
 pub use element::{Element, Node, Nodes};
 pub use input::{InputError, decode, read, read_bytes};
-pub use parse::{ParseError, Parsed, parse, parse_counting_escapes, parse_unsanitized};
+pub use parse::{Malformed, ParseError, Parsed, parse, parse_counting_escapes, parse_unsanitized};
 pub use path::NodePath;
 pub use write::{escape_attr, escape_text};
 pub use xpath::XPath;

@@ -26,7 +26,31 @@ pub struct ParseError {
     /// 1-based column, in bytes.
     pub column: u32,
     /// What was expected or found.
-    pub what: String,
+    pub what: Malformed,
+}
+
+/// What is wrong with a document. The tools have libxml2's wording for the named kinds.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum Malformed {
+    #[error("the document ends inside `<{0}>`; its end tag is missing")]
+    Unclosed(String),
+    #[error("expected `</{expected}>`, but `</{found}>` was found")]
+    WrongEndTag { expected: String, found: String },
+    #[error("unknown entity `&{0};`; write `&` as `&amp;`")]
+    UnknownEntity(String),
+    #[error("a second root element")]
+    SecondRoot,
+    #[error("text outside the root element")]
+    TextOutsideRoot,
+    #[error("{0}")]
+    Other(String),
+}
+
+impl<T: Into<String>> From<T> for Malformed {
+    fn from(what: T) -> Malformed {
+        Malformed::Other(what.into())
+    }
 }
 
 /// A parsed document and the number of characters that had to be escaped.
@@ -100,8 +124,7 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         })?;
     }
     if let Some(unclosed) = builder.open.last() {
-        let what =
-            format!("the document ends inside `<{}>`; its end tag is missing", unclosed.name());
+        let what = Malformed::Unclosed(unclosed.name().into());
         return Err(error_at(text, text.len(), what));
     }
     let escaped_count = builder.resolver.escaped_count;
@@ -118,11 +141,11 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
 
 /// An error in a token, with an optional offset from the token's start.
 struct TokenError {
-    what: String,
+    what: Malformed,
     at: Option<usize>,
 }
 
-impl<T: Into<String>> From<T> for TokenError {
+impl<T: Into<Malformed>> From<T> for TokenError {
     fn from(what: T) -> TokenError {
         TokenError { what: what.into(), at: None }
     }
@@ -193,7 +216,7 @@ impl Builder<'_> {
         reader.config_mut().check_end_names = false;
         reader.config_mut().allow_unmatched_ends = true;
         let event = reader.read_event().map_err(|error| TokenError {
-            what: error_text(&error),
+            what: error_text(&error).into(),
             at: Some(reader.error_position() as usize),
         })?;
         self.at += reader.buffer_position() as usize;
@@ -215,10 +238,10 @@ impl Builder<'_> {
                 }
                 let found = found.to_owned();
                 let error = match expected.map(str::to_owned) {
-                    Some(expected) => IllFormedError::MismatchedEndTag { expected, found },
-                    None => IllFormedError::UnmatchedEndTag(found),
+                    Some(expected) => Malformed::WrongEndTag { expected, found },
+                    None => IllFormedError::UnmatchedEndTag(found).to_string().into(),
                 };
-                Err(error_text(&Error::IllFormed(error)).into())
+                Err(error.into())
             }
             Event::Text(ref raw) => self.add_text(&normalize_newlines(raw)),
             Event::CData(ref raw) => self.add_text(&normalize_newlines(raw)),
@@ -248,10 +271,10 @@ impl Builder<'_> {
         position: usize,
         name: &str,
         empty: bool,
-        attrs: impl FnOnce(&mut Packer, &mut Resolver) -> Result<Attrs, String>,
+        attrs: impl FnOnce(&mut Packer, &mut Resolver) -> Result<Attrs, Malformed>,
     ) -> Result<(), TokenError> {
         if self.root.is_some() && self.open.is_empty() {
-            return Err("a second root element".into());
+            return Err(Malformed::SecondRoot.into());
         }
         if self.open.len() >= DEPTH_MAX {
             return Err(format!("elements are nested more than {DEPTH_MAX} levels deep").into());
@@ -285,7 +308,7 @@ impl Builder<'_> {
         if !self.open.is_empty() {
             self.content.push_str(text);
         } else if !text.trim_start_matches('\u{feff}').trim().is_empty() {
-            return Err("text outside the root element".into());
+            return Err(Malformed::TextOutsideRoot.into());
         }
         Ok(())
     }
@@ -317,12 +340,12 @@ fn read_attrs(
     tag: &BytesStart<'_>,
     packer: &mut Packer,
     resolver: &mut Resolver,
-) -> Result<Attrs, String> {
+) -> Result<Attrs, Malformed> {
     for attr in tag.attributes() {
         let attr = attr.map_err(|error| error.to_string())?;
         let key: &str = attr.key.as_ref();
         if !begins_name(key) {
-            return Err(format!("`{key}` is not a valid attribute name"));
+            return Err(format!("`{key}` is not a valid attribute name").into());
         }
         packer.push(key, &resolver.unescape_attr(&attr.value)?);
     }
@@ -339,7 +362,7 @@ struct Resolver {
 impl Resolver {
     /// Unescapes and normalizes an attribute value. Literal tabs and newlines become spaces (XML
     /// 1.0 §3.3.3); references such as `&#10;` keep their character.
-    fn unescape_attr(&mut self, raw: &str) -> Result<EcoString, String> {
+    fn unescape_attr(&mut self, raw: &str) -> Result<EcoString, Malformed> {
         if !raw.bytes().any(|b| matches!(b, b'&' | b'\t' | b'\n' | b'\r')) {
             return Ok(raw.into());
         }
@@ -366,7 +389,7 @@ impl Resolver {
     }
 
     /// Expands one of XML's five predefined entities, or a character reference.
-    fn resolve(&mut self, name: &str) -> Result<EcoString, String> {
+    fn resolve(&mut self, name: &str) -> Result<EcoString, Malformed> {
         let named = match name {
             "lt" => '<',
             "gt" => '>',
@@ -379,7 +402,7 @@ impl Resolver {
                     self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());
                 }
-                None => return Err(format!("unknown entity `&{name};`; write `&` as `&amp;`")),
+                None => return Err(Malformed::UnknownEntity(name.into())),
             },
         };
         Ok(EcoString::from(named))
@@ -421,7 +444,7 @@ impl LineCounter<'_> {
     }
 }
 
-fn error_at(text: &str, position: usize, what: String) -> ParseError {
+fn error_at(text: &str, position: usize, what: Malformed) -> ParseError {
     let before = &text.as_bytes()[..position.min(text.len())];
     let line = 1 + before.iter().filter(|b| **b == b'\n').count();
     let column = 1 + before.iter().rev().take_while(|b| **b != b'\n').count();

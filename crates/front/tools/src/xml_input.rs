@@ -5,7 +5,7 @@
 
 use admin::source::CibLocation;
 use base::options::Parsed;
-use xml::{Element, ParseError};
+use xml::{Element, Malformed, ParseError};
 
 /// The file that `--xml-file` names, as if it were `CIB_file`; without that option, `default`.
 pub fn location(default: &CibLocation, parsed: &Parsed) -> CibLocation {
@@ -43,39 +43,26 @@ fn explain(text: &str, error: &ParseError) -> [String; 3] {
     [format!("Entity: line {line}: parser error : {reason}"), shown, caret]
 }
 
-/// Translates our parser's error message `what` to libxml2's. `text` is the document.
-fn reason(text: &str, what: &str) -> String {
-    let quoted = |from: &str| -> Vec<String> {
-        from.split('`').skip(1).step_by(2).map(str::to_owned).collect()
-    };
+/// Translates our parser's error to libxml2's message. `text` is the document.
+fn reason(text: &str, what: &Malformed) -> String {
     let opening_line = |name: &str| {
         let at = text.rfind(&format!("<{name}")).unwrap_or(0);
         text[..at].matches('\n').count() + 1
     };
-    let bare = |tag: &str| tag.trim_matches(['<', '>', '/', '&', ';']).to_owned();
-    let names = quoted(what);
-    if what.starts_with("the document ends inside")
-        && let Some(tag) = names.first()
-    {
-        let name = bare(tag);
-        return format!("Premature end of data in tag {name} line {}", opening_line(&name));
+    match what {
+        Malformed::Unclosed(name) => {
+            format!("Premature end of data in tag {name} line {}", opening_line(name))
+        }
+        Malformed::WrongEndTag { expected, found } => {
+            let line = opening_line(expected);
+            format!("Opening and ending tag mismatch: {expected} line {line} and {found}")
+        }
+        Malformed::UnknownEntity(name) => format!("Entity '{name}' not defined"),
+        Malformed::SecondRoot | Malformed::TextOutsideRoot => {
+            "Extra content at the end of the document".to_owned()
+        }
+        Malformed::Other(text) => text.clone(),
     }
-    if let (true, Some(expected), Some(found)) =
-        (what.contains("expected `</"), names.first(), names.get(1))
-    {
-        let (expected, found) = (bare(expected), bare(found));
-        let line = opening_line(&expected);
-        return format!("Opening and ending tag mismatch: {expected} line {line} and {found}");
-    }
-    if what.starts_with("unknown entity")
-        && let Some(entity) = names.first()
-    {
-        return format!("Entity '{}' not defined", bare(entity));
-    }
-    if what == "a second root element" || what.starts_with("text outside the root") {
-        return "Extra content at the end of the document".to_owned();
-    }
-    what.to_owned()
 }
 
 #[cfg(test)]
