@@ -12,8 +12,8 @@ use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
 
-pub(crate) use execute::execute_with_fencing;
 pub use execute::{Execution, execute};
+pub(crate) use execute::{History, execute_with_fencing};
 pub use inject::{Injections, inject};
 pub use step::Step;
 
@@ -150,6 +150,7 @@ pub(crate) struct Record<'a> {
     /// Type and operation of a notification.
     pub(crate) notify: Option<(&'a str, &'a str)>,
     pub(crate) now: i64,
+    pub(crate) history: History,
 }
 
 /// The path from a `node_state` to its resource histories (`lrm_resource` elements).
@@ -288,6 +289,7 @@ pub(crate) fn record_op(
             op.set("op-digest", digest.as_str());
         }
         match history.child_with_id_mut("lrm_rsc_op", &op_id) {
+            Some(old) if record.history == History::Replaced => *old = op,
             // Attributes missing from the new record keep their old values.
             Some(old) => op.attrs().for_each(|(name, value)| old.set(name, value)),
             None => history.push(op),

@@ -11,7 +11,7 @@ use xml::Element;
 
 use crate::ids::RscIx;
 use crate::model::{Role, Variant};
-use crate::simulate::{Injections, OpSpec, Step, execute_with_fencing, inject};
+use crate::simulate::{History, Injections, OpSpec, Step, execute_with_fencing, inject};
 use crate::status_text::Line;
 use crate::survive::exemption;
 use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
@@ -164,8 +164,14 @@ pub fn settle_with_fencing(
             settled.not_fenced.extend(new.cloned());
             found.is_none()
         };
-        let done =
-            execute_with_fencing(&mut cib, &plan, settings.op_fail, settings.input.now, can_fence);
+        let done = execute_with_fencing(
+            &mut cib,
+            &plan,
+            settings.op_fail,
+            settings.input.now,
+            History::Replaced,
+            can_fence,
+        );
         if settled.not_fenced.is_empty()
             && done.steps.iter().all(|step| matches!(step, Step::Pseudo { .. }))
         {

@@ -9,7 +9,7 @@ use hashbrown::HashMap;
 use xml::Element;
 
 use super::inject::{add_failcount, erase_node_status, set_state};
-use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
+use super::{HISTORIES, HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
 use crate::ids::Id;
 use crate::model::Attrs;
 use crate::score::INFINITY;
@@ -22,6 +22,15 @@ pub struct Execution {
     pub steps: Vec<Step>,
     /// The graph could not be completed.
     pub invalid: bool,
+}
+
+/// What remains of the history that an action outdates.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum History {
+    /// As in `crm_simulate`. A further transition would restart a changed resource again.
+    Merged,
+    /// As in a cluster: the old agent and the old digests go.
+    Replaced,
 }
 
 /// An action of the graph with its inputs, and its progress.
@@ -46,6 +55,7 @@ struct Engine<'a> {
     /// failure sets the fail count to infinity.
     failed_offsets: (EcoString, EcoString),
     now: i64,
+    history: History,
     steps: Vec<Step>,
     /// By node name.
     history_index: HashMap<EcoString, HistoryIndex>,
@@ -60,7 +70,7 @@ fn number(xml: &Element, name: &str) -> i64 {
 
 /// Applies the plan to `cib`. Operations listed in `fails` return the given result.
 pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) -> Execution {
-    execute_with_fencing(cib, plan, fails, now, &mut |_| true)
+    execute_with_fencing(cib, plan, fails, now, History::Merged, &mut |_| true)
 }
 
 /// Like [`execute`]. The fencing of a node for which `can_fence` is false never ends.
@@ -69,6 +79,7 @@ pub(crate) fn execute_with_fencing(
     plan: &Plan,
     fails: &[OpSpec],
     now: i64,
+    history: History,
     can_fence: &mut dyn FnMut(&str) -> bool,
 ) -> Execution {
     let graph = &plan.graph;
@@ -81,6 +92,7 @@ pub(crate) fn execute_with_fencing(
         fails,
         failed_offsets: (offset("failed-start-offset"), offset("failed-stop-offset")),
         now,
+        history,
         steps: Vec::new(),
         history_index: HashMap::new(),
         abort_priority: 0,
@@ -208,6 +220,12 @@ impl Engine<'_> {
             interval,
             node: node.as_str().into(),
         });
+        if task == "delete" && self.history == History::Replaced {
+            self.history_index.remove(node.as_str());
+            if let Some(all) = node_state(self.cib, &node, None).at_mut(HISTORIES) {
+                all.retain_children(|it| it.id() != Some(&rsc) && it.id() != Some(&config_id));
+            }
+        }
         if matches!(task.as_str(), "delete" | "meta-data") {
             return true;
         }
@@ -268,6 +286,7 @@ impl Engine<'_> {
             migrate,
             notify,
             now: self.now,
+            history: self.history,
         };
         let state = node_state(self.cib, &node, id);
         let history_index = self.history_index.entry(node.as_str().into()).or_default();

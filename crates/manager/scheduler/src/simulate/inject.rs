@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ecow::EcoString;
 use xml::Element;
 
-use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
+use super::{History, HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
 use crate::Cluster;
 use crate::text::parse_bool;
 
@@ -296,6 +296,7 @@ fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &Cluster, now: i64)
         migrate: None,
         notify: None,
         now,
+        history: History::Merged,
     };
     record_op(state, &spec.node, &record, &mut HistoryIndex::default());
     count_change(cib, false);
