@@ -15,6 +15,7 @@ pub mod error;
 pub mod file_cib;
 mod heap;
 pub mod history;
+pub mod idle;
 mod in_place;
 pub mod insight;
 pub mod leftovers;

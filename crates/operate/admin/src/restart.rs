@@ -18,13 +18,14 @@ use status::{View, clock};
 
 use crate::cluster::Cluster;
 use crate::error::AdminError;
+use crate::idle::Idle;
 use crate::moves;
 use crate::params::{self, Kind, Parameter};
 use crate::progress::{OnProgress, Progress};
 use crate::wait_idle::{self, IdleWatcher};
 
-/// Give up on pending actions after the controller was idle for this many consecutive polls.
-const IDLE_POLLS_MAX: u32 = 20;
+/// Give up on pending actions after the DC was idle for this time.
+const REACTION_TIME: std::time::Duration = std::time::Duration::from_secs(10);
 
 pub struct Restart<'a> {
     pub resource: &'a str,
@@ -252,7 +253,8 @@ fn wait(
     is_pending: impl Fn(&InstanceCounts, &ResourceOnNode) -> bool,
     to_error: fn(Vec<String>) -> AdminError,
 ) -> Result<(), AdminError> {
-    let mut watcher = IdleWatcher::watch(&cluster.source, cluster.tool, IDLE_POLLS_MAX)?;
+    let idle = Idle::with_reaction_time(REACTION_TIME);
+    let mut watcher = IdleWatcher::watch(&cluster.source, cluster.tool, idle)?;
     let mut attempt = || {
         // Check for idleness before reading the CIB, so that no final action is missed.
         let is_finished = watcher.is_finished(&mut cluster.source)?;

@@ -1,4 +1,4 @@
-//! Waits until the cluster has no pending actions.
+//! Waits until the cluster is [idle](crate::idle).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,12 +10,12 @@ use status::clock;
 use xml::Element;
 
 use crate::error::AdminError;
+use crate::idle::{DcState, Idle};
 use crate::source::{CibLocation, OpenMode, STARTUP_TIMEOUT, Source, result_code};
 
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(3600);
-/// Ignore pending actions after the controller was idle for this many consecutive polls.
-const IDLE_POLLS_MAX: u32 = 4;
+const PING_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens the CIB and calls [`until_idle`].
 pub fn wait(
@@ -37,7 +37,7 @@ pub fn until_idle(
     tool: &'static str,
     deadline: Instant,
 ) -> Result<(), AdminError> {
-    let mut watcher = IdleWatcher::watch(source, tool, IDLE_POLLS_MAX)?;
+    let mut watcher = IdleWatcher::watch(source, tool, Idle::default())?;
     while !watcher.is_finished(source)? {
         if Instant::now() >= deadline {
             return Err(AdminError::NotIdle(watcher.pending));
@@ -47,56 +47,72 @@ pub fn until_idle(
     Ok(())
 }
 
-/// Polls the DC's state and runs the scheduler on the current CIB. Neither is enough alone: an idle
-/// DC may not have received a CIB change yet, and some scheduled actions are never executed.
-pub(crate) struct IdleWatcher {
-    /// `None` if the CIB is a file.
+/// Asks the DC for its state, through the local controller.
+pub struct Dc {
+    is_asked: bool,
     controller: Option<Controld>,
-    /// The number of consecutive polls at which the DC was idle.
-    idle_polls: u32,
-    idle_polls_max: u32,
+    created: Instant,
+}
+
+impl Dc {
+    /// `is_asked` is false for a CIB that is not the local cluster's.
+    pub fn new(is_asked: bool) -> Dc {
+        Dc { is_asked, controller: None, created: Instant::now() }
+    }
+
+    /// The monotonic time for [`Idle::observe`].
+    pub fn now(&self) -> base::Time {
+        base::Time::ZERO + self.created.elapsed()
+    }
+
+    /// # Errors
+    /// The controller does not run. The next call connects again.
+    pub fn ask(&mut self) -> Result<DcState, ResultCode> {
+        if !self.is_asked {
+            return Ok(DcState::NotAsked);
+        }
+        let connected = self.controller.take().map_or_else(|| Controld::connect("quorate"), Ok);
+        let mut controller = connected.map_err(result_code)?;
+        let state = match controller.ping(None, PING_TIMEOUT).map_err(result_code) {
+            Ok(ping) if ping.state == "S_IDLE" => DcState::Idle,
+            Ok(_) => DcState::Busy,
+            // The cluster has no DC; an election will follow.
+            Err(ResultCode::ETIMEDOUT) => DcState::Unknown,
+            Err(rc) => return Err(rc),
+        };
+        self.controller = Some(controller);
+        Ok(state)
+    }
+}
+
+/// Polls the DC's state and runs the scheduler on the current CIB.
+pub(crate) struct IdleWatcher {
+    dc: Dc,
+    idle: Idle,
     /// The pending actions at the last poll.
     pub(crate) pending: Vec<String>,
 }
 
 impl IdleWatcher {
-    /// Pending actions are ignored once the DC has been idle for `idle_polls_max` consecutive
-    /// polls.
     pub(crate) fn watch(
         source: &Source,
         tool: &'static str,
-        idle_polls_max: u32,
+        idle: Idle,
     ) -> Result<IdleWatcher, AdminError> {
-        let controller = match source.is_live() {
-            true => Some(
-                Controld::connect_patiently(tool, STARTUP_TIMEOUT)
-                    .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?,
-            ),
-            false => None,
-        };
-        Ok(IdleWatcher { controller, idle_polls: 0, idle_polls_max, pending: Vec::new() })
+        let mut dc = Dc::new(source.is_live());
+        let connected = dc.is_asked.then(|| Controld::connect_patiently(tool, STARTUP_TIMEOUT));
+        dc.controller = (connected.transpose())
+            .map_err(|error| AdminError::ControllerRequestFailed(result_code(error)))?;
+        Ok(IdleWatcher { dc, idle, pending: Vec::new() })
     }
 
     /// Polls once. Returns whether the cluster has finished all actions that it is going to
     /// execute.
     pub(crate) fn is_finished(&mut self, source: &mut Source) -> Result<bool, AdminError> {
-        let ping = self.controller.as_mut().map(|controller| {
-            controller
-                .ping(None, Duration::from_secs(5))
-                .map(|ping| ping.state)
-                .map_err(result_code)
-        });
-        let is_idle = match ping {
-            None => true,
-            Some(Ok(state)) => state == "S_IDLE",
-            // The cluster has no DC; an election will follow.
-            Some(Err(ResultCode::ETIMEDOUT)) => false,
-            Some(Err(rc)) => return Err(AdminError::ControllerRequestFailed(rc)),
-        };
-        self.idle_polls = if is_idle { self.idle_polls + 1 } else { 0 };
-        self.pending = pending_actions(source.document().map_err(AdminError::ReadFailed)?);
-        let has_given_up = source.is_live() && self.idle_polls >= self.idle_polls_max;
-        Ok(is_idle && (self.pending.is_empty() || has_given_up))
+        let state = self.dc.ask().map_err(AdminError::ControllerRequestFailed)?;
+        let cib = source.document().map_err(AdminError::ReadFailed)?;
+        self.pending = pending_actions(cib.clone());
+        Ok(self.idle.observe(self.dc.now(), state, &cib, !self.pending.is_empty()).is_some())
     }
 }
 

@@ -51,9 +51,7 @@ pub fn write(
     // Another change may have removed the node's other fence device since the plan was made.
     propose::review(host, (&real, &merged), proposal.force, &secrets)?;
     let (read, wanted) = match proposal.trial {
-        Some(limits) => {
-            (Element::clone(&real), on_trial(host, &real, merged.clone(), proposal, limits)?)
-        }
+        Some(limits) => (Element::clone(&real), on_trial(host, &real, merged.clone(), limits)?),
         None => (proposal.read.clone(), proposal.wanted.clone()),
     };
     let (reader, writer) = (host.open_complete()?, host.open_as_caller()?);
@@ -77,15 +75,8 @@ fn on_trial(
     host: &dyn Host,
     real: &Element,
     mut merged: Element,
-    proposal: &Proposal,
     limits: Limits,
 ) -> Result<Element> {
-    if Trial::of(real)?.is_some() {
-        let detail = "Another change is still on trial. Nothing was committed.";
-        return Err(
-            Error::new(ErrorKind::Busy, detail).with_help("Retry when the cluster is idle.")
-        );
-    }
     if host.restricted(real).is_some() {
         let detail = "The automatic revert is not available under access-control roles.";
         return Err(
@@ -93,7 +84,7 @@ fn on_trial(
         );
     }
     let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
-    Trial::new(&seen, &merged, &proposal.placement, limits).store(&mut merged);
+    Trial::begin(&seen, &merged, limits)?.store(&mut merged);
     Ok(merged)
 }
 

@@ -7,7 +7,9 @@
 use std::time::{Duration, Instant};
 
 use admin::change::{CibStore, PatchError};
+use admin::idle::{DcState, Idle};
 use admin::source::{AGENT_SEPARATOR, Call, CibLocation, OpenMode, Source, call};
+use admin::wait_idle::Dc;
 use cib::{CibVersion, merge};
 use status::model::Time;
 use xml::Element;
@@ -47,7 +49,9 @@ pub struct Watch {
     location: CibLocation,
     source: Source,
     read_at: Instant,
-    idle_since: Option<Instant>,
+    dc: Dc,
+    dc_state: DcState,
+    idle: Idle,
     pub seen: Seen,
 }
 
@@ -58,7 +62,10 @@ impl Watch {
         let mut source = location.open(&client, OpenMode::ReadWrite).map_err(Error::unreachable)?;
         let seen = read(location, &mut source)?;
         let (location, read_at) = (location.clone(), Instant::now());
-        Ok(Watch { location, source, read_at, idle_since: None, seen })
+        let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
+        let mut watch = Watch { location, source, read_at, dc, dc_state, idle, seen };
+        watch.observe(true);
+        Ok(watch)
     }
 
     /// Pauses, then updates `seen`.
@@ -70,9 +77,19 @@ impl Watch {
         if !is_same || self.read_at.elapsed() > REREAD_INTERVAL {
             self.reread()?;
         }
-        self.idle_since = self.seen.idle_for.map(|_| self.idle_since.unwrap_or_else(Instant::now));
-        (self.seen.now, self.seen.idle_for) = (Time::now(), self.idle_since.map(|it| it.elapsed()));
+        self.observe(!is_same);
         Ok(())
+    }
+
+    /// A drain may last for days, so an idle DC is asked again only after a change.
+    fn observe(&mut self, has_changed: bool) {
+        if !self.seen.can_decide() {
+            self.dc_state = DcState::Unknown;
+        } else if has_changed || self.dc_state != DcState::Idle || !self.seen.model.status.at_rest {
+            self.dc_state = self.dc.ask().unwrap_or(DcState::Unknown);
+        }
+        self.seen.now = Time::now();
+        self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
     }
 
     fn reread(&mut self) -> Result<()> {
@@ -91,8 +108,11 @@ impl Watch {
                 return Err(Error::new(ErrorKind::Refused, detail));
             }
         };
-        self.idle_since = self.idle_since.filter(|_| !is_written);
+        if is_written {
+            self.idle = Idle::default();
+        }
         self.reread()?;
+        self.observe(true);
         Ok(is_written)
     }
 

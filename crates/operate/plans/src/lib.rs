@@ -6,6 +6,7 @@
 //! rest" once it has no action left to execute. The "complete" CIB, `real`, is the one that no ACLs
 //! have filtered.
 
+mod affected;
 mod commands;
 pub mod commit;
 mod configure;

@@ -44,7 +44,7 @@ impl Relocation {
     ///
     /// # Errors
     /// The resource would not stay on its new node without them.
-    pub(crate) fn begin(seen: &Seen, moved: &mut Element, resource: &str) -> Result<Vec<String>> {
+    pub fn begin(seen: &Seen, moved: &mut Element, resource: &str) -> Result<Vec<String>> {
         let mut all = Relocation::of(moved)?.map(|it| it.constraints).unwrap_or_default();
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
@@ -89,9 +89,14 @@ impl Relocation {
         }
     }
 
+    /// Removes the constraints now. The resource stays where its scores then place it.
+    pub fn cancel(&self, seen: &Seen) -> Step {
+        Step::edit(seen, |cib| self.end(cib))
+    }
+
     pub fn next(&self, seen: &Seen) -> Step {
         match seen.is_idle_for(QUIET) || seen.model.status.live && seen.now >= self.deadline {
-            true => Step::edit(seen, |cib| self.end(cib)),
+            true => self.cancel(seen),
             false => Step::Wait(seen.activity()),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use admin::idle::{DcState, Idle};
 use agents::systemd::WATCH_TIME;
 use scheduler::model::Role;
 use scheduler::whatif::Placement;
@@ -50,13 +51,36 @@ impl Count {
 }
 
 impl Seen {
+    /// Without [`observe`](Self::observe), the scheduler alone decides whether the cluster is idle.
     pub fn new(cib: Element, votes: Option<Votes>, secrets: &Secrets) -> Seen {
-        let mut readings = Readings::of_cib(cib.clone(), &base::paths::host_name());
+        Seen::at(&base::paths::host_name(), Time::now(), cib, votes, secrets)
+    }
+
+    /// Like [`new`](Self::new), for any node and time.
+    pub fn at(
+        node: &str,
+        now: Time,
+        cib: Element,
+        votes: Option<Votes>,
+        secrets: &Secrets,
+    ) -> Seen {
+        let mut readings = Readings { as_of: now, ..Readings::of_cib(cib.clone(), node) };
         readings.observed.votes = votes;
         let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
-        let status = &model.status;
-        let is_idle = status.live && status.at_rest && status.dc.is_some();
-        Seen { cib, model, now: Time::now(), idle_for: is_idle.then_some(Duration::ZERO) }
+        let mut seen = Seen { cib, model, now, idle_for: None };
+        seen.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
+        seen
+    }
+
+    /// Whether the partition has quorum and a DC.
+    pub fn can_decide(&self) -> bool {
+        self.model.status.live && self.model.status.dc.is_some()
+    }
+
+    /// Sets `idle_for` from the DC's answer.
+    pub fn observe(&mut self, idle: &mut Idle, now: base::Time, dc: DcState) {
+        let dc = if self.can_decide() { dc } else { DcState::Unknown };
+        self.idle_for = idle.observe(now, dc, &self.cib, !self.model.status.at_rest);
     }
 
     pub fn is_idle_for(&self, time: Duration) -> bool {
@@ -114,7 +138,7 @@ impl Seen {
 
     /// What keeps the cluster from being idle, to follow "Waiting for".
     pub fn activity(&self) -> String {
-        if !self.model.status.live || self.model.status.dc.is_none() {
+        if !self.can_decide() {
             return "quorum and a DC".into();
         }
         let describe = |it: &Resource| {

@@ -2,14 +2,14 @@
 
 use crate::TOOL;
 use crate::{Effect, Forecast, NotRunning, Op, Outcome, changed_objects, forecast, warnings};
-use status::model::{Location, build};
+use status::model::{Location, Time, build};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use admin::cluster::Cluster;
 use admin::insight::Report;
 use scheduler::text::base_id;
-use scheduler::whatif::{self, Events, ExecutedAction};
+use scheduler::whatif::{self, Events, ExecutedAction, SettleOptions, Settled};
 use scheduler::{ClusterState, Input};
 use xml::Element;
 
@@ -147,6 +147,18 @@ fn simulate(
         }
     }
     (forecast, report)
+}
+
+/// Simulates `cib` until it is idle, after a cleanup of each resource on its node.
+pub(crate) fn settled(mut cib: Element, cleared: &[(&str, &str)], now: Time) -> Settled {
+    let input = build::input(&cib, now.s());
+    if !cleared.is_empty() {
+        let state = scheduler::status(&Arc::new(cib.clone()), input);
+        for (id, node) in cleared {
+            clear_failures(&mut cib, &state, Some(&cleaned_primitives(&state, id)), Some(node));
+        }
+    }
+    whatif::settle(&Arc::new(cib), SettleOptions { input, ..SettleOptions::default() })
 }
 
 /// Adds the resources that the plan names, and that do not start although they should.

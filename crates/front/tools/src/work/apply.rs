@@ -50,6 +50,7 @@ enum End {
     Differs,
     Applied,
     Reverted,
+    Replaced,
 }
 
 #[derive(Default)]
@@ -67,6 +68,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         let limits = Limits {
             settle_s: seconds(parsed, "settle", Limits::default().settle_s)?,
             timeout_s: seconds(parsed, "timeout", Limits::default().timeout_s)?,
+            covers_monitors: !parsed.has("settle"),
         };
         let (host, (op, warnings)) = (Local(location.clone()), operation(parsed)?);
         let force = parsed.has("force").into();
@@ -104,7 +106,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         if parsed.has("json") {
             let document = json!({
                 "result": report.end,
-                "changed": report.end == End::Applied,
+                "changed": matches!(report.end, End::Applied | End::Replaced),
                 "change": report.change,
                 "at_rest": report.change.map(|_| !report.is_busy),
                 "reverted_because": report.reverted_because,
@@ -115,7 +117,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         }
         Ok(match report.end {
             End::Differs => DRIFT,
-            End::Reverted => CrmExit::Error.code(),
+            End::Reverted | End::Replaced => CrmExit::Error.code(),
             _ => i32::from(report.is_busy || !report.not_running.is_empty()),
         })
     })
@@ -160,6 +162,10 @@ fn follow(
     report.is_busy = watch.seen.idle_for.is_none();
     report.not_running = match verdict {
         Verdict::Kept => watch.seen.missing_from(&proposal.placement),
+        Verdict::Replaced => {
+            report.end = End::Replaced;
+            Vec::new()
+        }
         Verdict::NotReverted(lost) => {
             console.line("Cannot revert the change: a later change has edited the same settings.");
             lost
@@ -187,6 +193,7 @@ impl Report {
             (End::Reverted, false) => {
                 "The change was reverted; `quorate status` shows what is left to do."
             }
+            (End::Replaced, _) => trial::REPLACED,
             (_, true) => "The change is applied.",
             (_, false) => "The change stays in place; `quorate undo` reverts it.",
         });

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use admin::idle::{DcState, Idle};
+use admin::wait_idle::{Dc, POLL_INTERVAL};
 use cib::CibVersion;
 use plans::jobs::Watch;
 use plans::trial::{self, Verdict};
@@ -87,6 +89,7 @@ pub(super) async fn run(
                 version = last;
                 match verdict {
                     Verdict::Kept => {}
+                    Verdict::Replaced => commit.errors.push(trial::REPLACED.into()),
                     Verdict::Reverted { lost, .. } => {
                         (commit.reverted, commit.reverted_because) = (true, lost)
                     }
@@ -101,13 +104,8 @@ pub(super) async fn run(
             }
         }
     }
-    let is_at_rest = |snapshot: &Arc<Snapshot>| {
-        let has_change =
-            snapshot.readings.cib.as_ref().is_some_and(|it| CibVersion::of(it) >= version);
-        has_change && snapshot.live && snapshot.model.status.at_rest
-    };
-    let mut snapshots = state.subscribe();
-    if tokio::time::timeout(REST_TIMEOUT, snapshots.wait_for(is_at_rest)).await.is_err() {
+    if !matches!(tokio::time::timeout(REST_TIMEOUT, until_idle(&state, version)).await, Ok(Ok(())))
+    {
         return;
     }
     commit.at_rest = true;
@@ -116,6 +114,25 @@ pub(super) async fn run(
         commit.not_running = not_running(&entry.plan, &visible.model);
     }
     entry.progress.send_replace(Progress::Committed(commit));
+}
+
+/// Waits until a snapshot has `version`, and the cluster is idle.
+async fn until_idle(state: &AppState, version: CibVersion) -> Result<()> {
+    let (mut dc, mut idle) = (Dc::new(state.backend().cib.is_local()), Idle::default());
+    let mut snapshots = state.subscribe();
+    loop {
+        let answer;
+        (answer, dc) = blocking(move || Ok((dc.ask(), dc))).await?;
+        let snapshot = snapshots.borrow_and_update().clone();
+        let answer = answer.ok().filter(|_| snapshot.live).unwrap_or(DcState::Unknown);
+        if let Some(cib) = snapshot.readings.cib.as_ref().filter(|it| CibVersion::of(it) >= version)
+            && idle.observe(dc.now(), answer, cib, !snapshot.model.status.at_rest).is_some()
+        {
+            return Ok(());
+        }
+        // The DC becomes idle without a change of the CIB.
+        _ = tokio::time::timeout(POLL_INTERVAL, snapshots.changed()).await;
+    }
 }
 
 /// The CIB's current version. A CIB in a file sends no notifications, so in that case this also

@@ -108,7 +108,8 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
     Model { status, problems, nodes, resources }
 }
 
-/// Whether the cluster is idle: only pseudo-actions are planned, and no action is pending.
+/// Whether only pseudo-actions are planned, and no action is pending. The DC may disagree, so code
+/// that waits passes this to `admin::idle`.
 fn is_at_rest(plan: &Plan) -> bool {
     use scheduler::action::flag;
     let is_real = |it: &scheduler::action::Action| it.is(flag::ADDED) && it.not(flag::PSEUDO);
