@@ -1,5 +1,6 @@
 //! Waits until the cluster is [idle](crate::idle).
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -38,13 +39,12 @@ pub fn until_idle(
     deadline: Instant,
 ) -> Result<(), AdminError> {
     let mut watcher = IdleWatcher::watch(source, tool, Idle::default())?;
-    while !watcher.is_finished(source)? {
-        if Instant::now() >= deadline {
-            return Err(AdminError::NotIdle(watcher.pending));
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    Ok(())
+    let limit = deadline.saturating_duration_since(Instant::now());
+    let ended = programs::wait::until(limit, POLL_INTERVAL, || match watcher.is_finished(source) {
+        Ok(false) => Continue(()),
+        result => Break(result.map(drop)),
+    });
+    ended.unwrap_or(Err(AdminError::NotIdle(watcher.pending)))
 }
 
 /// Asks the DC for its state, through the local controller.

@@ -84,7 +84,7 @@ fn on_trial(
         );
     }
     let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
-    Trial::begin(&seen, &merged, limits)?.store(&mut merged);
+    Trial::begin(&seen, &merged, limits)?.store_as(&mut merged, &host.owner(), seen.now);
     Ok(merged)
 }
 

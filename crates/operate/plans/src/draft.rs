@@ -160,7 +160,12 @@ impl Draft<'_> {
                 let goal =
                     Op::Move { resource: resource.clone(), to: to.clone(), role, until: None };
                 self.edit_resource(&goal)?;
-                self.warnings.extend(Relocation::begin(&seen, &mut self.cib, resource)?);
+                self.warnings.extend(Relocation::begin(
+                    &seen,
+                    &mut self.cib,
+                    resource,
+                    &self.host.owner(),
+                )?);
                 self.goals.push(goal);
                 Ok(())
             }

@@ -40,6 +40,9 @@ impl Step {
     }
 }
 
+/// The nodes end a stage at its deadline. If they have not after this time, they cannot.
+pub(crate) const OVERDUE_S: u32 = 60;
+
 pub(crate) fn after(now: Time, seconds: u32) -> Time {
     Time::from_s(now.s() + i64::from(seconds))
 }
@@ -49,6 +52,7 @@ pub struct Watch {
     location: CibLocation,
     source: Source,
     read_at: Instant,
+    polled_at: Instant,
     dc: Dc,
     dc_state: DcState,
     idle: Idle,
@@ -63,14 +67,17 @@ impl Watch {
         let seen = read(location, &mut source)?;
         let (location, read_at) = (location.clone(), Instant::now());
         let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
-        let mut watch = Watch { location, source, read_at, dc, dc_state, idle, seen };
+        let mut watch =
+            Watch { location, source, read_at, polled_at: read_at, dc, dc_state, idle, seen };
         watch.observe(true);
         Ok(watch)
     }
 
-    /// Pauses, then updates `seen`.
+    /// Updates `seen`, at most four times in each second.
     pub fn update(&mut self) -> Result<()> {
-        std::thread::sleep(POLL_INTERVAL);
+        let is_due = || self.polled_at.elapsed() >= POLL_INTERVAL;
+        programs::wait::until_true(POLL_INTERVAL, POLL_INTERVAL, is_due);
+        self.polled_at = Instant::now();
         let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
         let root = self.source.call(&query).map_err(Error::unreachable)?.output;
         let is_same = root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.seen.cib));
@@ -88,7 +95,7 @@ impl Watch {
         } else if has_changed || self.dc_state != DcState::Idle || !self.seen.model.status.at_rest {
             self.dc_state = self.dc.ask().unwrap_or(DcState::Unknown);
         }
-        self.seen.now = Time::now();
+        (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
         self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
     }
 

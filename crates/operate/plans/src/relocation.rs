@@ -7,7 +7,7 @@ use status::model::Time;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::{QUIET, Step, after};
+use crate::jobs::{OVERDUE_S, QUIET, Step, after};
 use crate::{Seen, staying};
 
 const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
@@ -23,6 +23,10 @@ pub struct Relocation {
 
 impl Job for Relocation {
     const NAME: &str = "move";
+
+    fn stuck_at(&self) -> Option<Time> {
+        Some(after(self.deadline, OVERDUE_S))
+    }
 
     fn summary(&self) -> String {
         "A move is in progress; its constraint ends with it.".into()
@@ -44,7 +48,12 @@ impl Relocation {
     ///
     /// # Errors
     /// The resource would not stay on its new node without them.
-    pub fn begin(seen: &Seen, moved: &mut Element, resource: &str) -> Result<Vec<String>> {
+    pub fn begin(
+        seen: &Seen,
+        moved: &mut Element,
+        resource: &str,
+        owner: &str,
+    ) -> Result<Vec<String>> {
         let mut all = Relocation::of(moved)?.map(|it| it.constraints).unwrap_or_default();
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
@@ -78,7 +87,7 @@ impl Relocation {
         if needs_default {
             staying::add_default(moved);
         }
-        job.store(moved);
+        job.store_as(moved, owner, seen.now);
         Ok(notes)
     }
 

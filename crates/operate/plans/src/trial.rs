@@ -18,7 +18,7 @@ use xml::Element;
 use self::judge::Judge;
 use self::scope::{Run, Scope};
 use crate::error::Result;
-use crate::jobs::{QUIET, Step, Watch, after};
+use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
 use crate::seen::Count;
 use crate::{Effect, NotRunning, Proposal, Seen};
 
@@ -92,6 +92,10 @@ impl Job for Trial {
     const NAME: &str = "trial";
     // The tools of all releases mask a value whose name begins with `passw`.
     const ATTRIBUTE: &str = "password_state";
+
+    fn stuck_at(&self) -> Option<Time> {
+        Some(after(self.deadline, OVERDUE_S))
+    }
 
     fn summary(&self) -> String {
         let reasons =
