@@ -38,6 +38,7 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
   --whole           simulate whole nodes: the engine, the witness's client and all daemons. The
                     seed chooses the layout, the fencing and the faults. All safety rules must hold
   --witness         like --whole, but every layout has a witness
+  --jobs            with --whole: also run jobs, such as a trial or a drain, two at a time
   --coverage        with --whole: print how many runs reached each rare state, and fail if none did
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
                     20 ms to 12 s apart; with --whole, 8 that overlap
@@ -61,6 +62,7 @@ const OPTIONS: &[Opt] = &[
     flag("fencing", ' ', "", ""),
     flag("remotes", ' ', "", ""),
     flag("whole", ' ', "", ""),
+    flag("jobs", ' ', "", ""),
     flag("coverage", ' ', "", ""),
     flag("witness", ' ', "", ""),
     flag("gray", ' ', "", ""),
@@ -86,6 +88,7 @@ struct Args {
     gray: bool,
     witness: bool,
     whole: bool,
+    jobs: bool,
     coverage: bool,
     stack: bool,
     fencing: bool,
@@ -155,6 +158,7 @@ impl Args {
             gray: parsed.has("gray"),
             witness: parsed.has("witness"),
             whole: parsed.has("whole") || parsed.has("witness"),
+            jobs: parsed.has("jobs"),
             coverage: parsed.has("coverage"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
@@ -202,6 +206,9 @@ impl Args {
                 "--whole and --witness cannot be combined with --gray, --knet, --stack or --nodes"
                     .into(),
             );
+        }
+        if settings.jobs && !settings.whole {
+            return Err("--jobs requires --whole".into());
         }
         if settings.coverage && !settings.whole {
             return Err("--coverage requires --whole".into());
@@ -334,11 +341,12 @@ fn run(settings: &Args) -> Totals {
                 let outcome = crate::gray::run_gray(seed, settings.nodes, settings.verbose);
                 report_of(outcome, format!("quorate sim --gray --seed {seed}{nodes}"))
             } else if settings.whole {
-                let Args { witness: needs_witness, verbose, .. } = *settings;
+                let Args { witness: needs_witness, jobs: has_jobs, verbose, .. } = *settings;
                 let faults = settings.faults.unwrap_or(8);
-                let config = WholeConfig { seed, faults, needs_witness, verbose };
+                let config = WholeConfig { seed, faults, needs_witness, has_jobs, verbose };
                 let option = if needs_witness { "--witness" } else { "--whole" };
-                let replay = format!("quorate sim {option} --seed {seed} --faults {faults}");
+                let jobs = if has_jobs { " --jobs" } else { "" };
+                let replay = format!("quorate sim {option}{jobs} --seed {seed} --faults {faults}");
                 report_of(run_whole(&config, &mut coverage), replay)
             } else {
                 ring(&settings.ring_config(seed))
@@ -546,6 +554,7 @@ mod tests {
             gray: false,
             witness: false,
             whole: false,
+            jobs: false,
             coverage: false,
             stack: false,
             fencing: false,
@@ -566,6 +575,7 @@ mod tests {
             "--wrong 1",
             "--fencing",
             "--coverage",
+            "--jobs",
             "--whole --stack",
             "--stack --remotes",
         ] {

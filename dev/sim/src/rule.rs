@@ -52,6 +52,10 @@ pub enum Rule {
     ActionRepeats,
     /// A job neither ends nor is reported as stuck.
     JobStuck,
+    /// What a job has changed is there without the job.
+    JobLost,
+    /// A revert stops a service that would have kept running.
+    RevertHarms,
     /// The status reassures while a service stays down.
     StatusUntrue,
 }

@@ -3,14 +3,16 @@
 //! a model.
 //!
 //! A seed draws a `mix` of layout and features, and `faults` that overlap. The `cluster` runs them,
-//! and the `judge` compares what the cores do with the `facts`. A host is identified by its index,
-//! usually called `at`; host 0 is named `n1`.
+//! and the `judge` compares what the cores do with the `facts`. A `driver` adds jobs. A host is
+//! identified by its index, usually called `at`; host 0 is named `n1`.
 
 mod availability;
 mod changes;
+mod cib_jobs;
 mod cluster;
 mod commands;
 mod coverage;
+mod driver;
 mod facts;
 mod faults;
 mod fencing;
@@ -26,6 +28,7 @@ mod run;
 mod sbd;
 mod tcp;
 mod voter;
+mod watch;
 mod witness;
 
 pub use coverage::Coverage;

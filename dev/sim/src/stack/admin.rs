@@ -6,7 +6,7 @@ use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
 use xml::Element;
 
-use super::host::{ADMIN, Env, Host, Port, Queued, WAITING};
+use super::host::{ADMIN, Env, Host, PATCHING, Port, Queued, WAITING};
 
 /// `cibadmin`, as the client `who`.
 pub(crate) fn configure(
@@ -26,6 +26,18 @@ pub(crate) fn configure(
     };
     let (_, command) = calls.command(op, &request, request.options);
     host.put(env, Port::ToCib(who), Queued::Xml(command));
+}
+
+/// Sends a patch as a new client, and returns that client.
+pub(crate) fn patch(host: &mut Host, env: &mut Env<'_>, patch: Element) -> u64 {
+    host.next_pid += 1;
+    let client = PATCHING + u64::from(host.next_pid);
+    if let Some(mut calls) = host.connect_cib(env, client, "quorate", &[]) {
+        let request = Request { data: Some(patch), ..Request::default() };
+        let (_, command) = calls.command(Op::Patch, &request, request.options);
+        host.put(env, Port::ToCib(client), Queued::Xml(command));
+    }
+    client
 }
 
 /// Adds a constraint with score 0, which affects no resource, and waits for the reply.
@@ -83,6 +95,13 @@ pub(crate) fn fence(
 pub(crate) fn clear_failures(host: &mut Host, env: &mut Env<'_>, resource: &str) {
     let request = [("t", "attrd"), ("task", "clear-failure"), ("attr_resource", resource)];
     host.update_attribute(env, &element("create_attrd_op", &request));
+}
+
+/// `crm_resource --cleanup` of a Dummy resource that has failed on one node.
+pub(crate) fn clean_up(host: &mut Host, env: &mut Env<'_>, resource: &str, node: &str) {
+    let request = [("t", "attrd"), ("task", "clear-failure"), ("attr_resource", resource)];
+    host.update_attribute(env, &element("create_attrd_op", &request).with("attr_host", node));
+    refresh(host, env, resource, node, true);
 }
 
 /// `crm_resource --refresh` of a Dummy resource on one node.

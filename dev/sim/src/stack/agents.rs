@@ -10,6 +10,8 @@ use super::document::CLONED;
 
 /// The agents reject this parameter if it is `true`.
 pub(crate) const INVALID: &str = "invalid";
+/// Likewise, for a change on trial.
+pub(crate) const BROKEN: &str = "broken";
 
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -109,7 +111,8 @@ impl Running {
         // nothing.
         let is_checked = call.action == "start"
             || call.action == "monitor" && self.resources.contains(&call.resource);
-        if is_checked && call.params.get(INVALID).is_some_and(|it| it == "true") {
+        let is_set = |name| call.params.get(name).is_some_and(|it| it == "true");
+        if is_checked && (is_set(INVALID) || is_set(BROKEN)) {
             return Outcome::new(ocf::NOT_CONFIGURED, ExecStatus::Done);
         }
         if !matches!(call.action.as_str(), "monitor" | "meta-data" | "notify") {

@@ -47,6 +47,8 @@ pub(crate) const FENCER: u64 = 4;
 pub(crate) const EXECD: u64 = 5;
 /// The first client number for administrators who wait for a reply.
 pub(crate) const WAITING: u64 = 100;
+/// The clients from this number on are jobs, which send patches.
+pub(crate) const PATCHING: u64 = 1 << 40;
 
 /// Identifies a queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -208,6 +210,8 @@ pub(crate) struct Host {
     pub(crate) failed_stops: u64,
     /// The client numbers of administrators whose CIB change succeeded.
     pub(crate) acknowledged: Vec<u64>,
+    /// By client, whether its patch was applied.
+    pub(crate) patch_replies: BTreeMap<u64, bool>,
     /// The exit status of the controller.
     pub(crate) exit_code: Option<i32>,
     /// The controller's outputs that need the real engine.
@@ -252,6 +256,7 @@ impl Host {
             started: Vec::new(),
             failed_stops: 0,
             acknowledged: Vec::new(),
+            patch_replies: BTreeMap::new(),
             remote_requests: Vec::new(),
         }
     }
@@ -660,9 +665,10 @@ impl Host {
 
     /// Records that an administrator's change was acknowledged.
     fn on_admin_reply(&mut self, client: u64, xml: &Element) {
-        if let Event::Reply { rc, .. } = calls::read_event(xml.clone())
-            && rc.is_ok()
-        {
+        let Event::Reply { rc, .. } = calls::read_event(xml.clone()) else { return };
+        if client >= PATCHING {
+            self.patch_replies.insert(client, rc.is_ok());
+        } else if rc.is_ok() {
             self.acknowledged.push(client);
         }
     }

@@ -8,6 +8,7 @@ use base::Time;
 use status::problems::{Kind, Level, headline};
 use xml::Element;
 
+use super::cib_jobs::{keeps_off, may_end_standby};
 use super::cluster::Cluster;
 use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
 use super::coverage::Rare;
@@ -57,7 +58,10 @@ fn places(cluster: &Cluster, nodes: &Nodes, service: &str) -> Nodes {
         let is_blocked = !is_wanted(cib, service)
             || cluster.all().any(|at| is_unmanaged(cib, service, at))
             || service == SERVICE && Setting::InvalidParameter.is_on(cib);
-        places.retain(|at| !is_blocked && !Setting::Standby(*at).is_on(cib));
+        let is_in_standby = |at| Setting::Standby(at).is_on(cib) && !may_end_standby(cib, at);
+        places.retain(|at| {
+            !(is_blocked || is_in_standby(*at) || service == SERVICE && keeps_off(cib, *at))
+        });
     }
     places.retain(|at| {
         let machine = &cluster.machines[*at];
@@ -180,7 +184,9 @@ impl Availability {
                 self.check_status(cluster, service);
             }
         }
-        self.check_job(cluster, disturbed);
+        if !cluster.has_jobs {
+            self.check_job(cluster, disturbed);
+        }
     }
 
     fn check_recovery(&self, cluster: &mut Cluster, facts: &Facts, service: &str, from: Time) {

@@ -60,6 +60,8 @@ pub(super) enum Event {
     Exited(i32),
     Acknowledged(u64),
     Scheduled,
+    /// A job does something that may stop or move a service.
+    JobActs,
 }
 
 #[derive(Clone, Copy)]
@@ -73,6 +75,8 @@ enum Source {
 
 pub(super) struct Cluster {
     pub mix: Mix,
+    /// Whether a driver runs real jobs.
+    pub has_jobs: bool,
     pub timeouts: Timeouts,
     device: Option<Device>,
     pub random: StdRng,
@@ -126,6 +130,7 @@ impl Cluster {
             device: Device::read(&conf, watchdog_s).expect("the generated device is valid"),
             witness: Witness::new(paths, millis(pick(&mut random, &[2, 20, 400])), verbose),
             mix,
+            has_jobs: false,
             timeouts,
             random,
             verbose,

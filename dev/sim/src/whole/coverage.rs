@@ -39,31 +39,48 @@ states! {
     RecoveredInFault = "a service starts while a split lasts",
     StatusChecked = "the status is read while a service stays down",
     JobOverdue = "a job is overdue",
+    // Only runs with jobs reach the states from here on.
+    TwoJobs = "two jobs are stored at the same time",
+    JobTakenOver = "a node performs a step in place of the command",
+    JobReboots = "a node reboots in its turn",
+    Reverted = "the cluster reverts a change",
+    TrialReplaced = "a correction replaces a trial",
 }
 
 #[derive(Debug, Default)]
-pub struct Coverage(BTreeMap<Rare, u64>);
+pub struct Coverage {
+    runs: BTreeMap<Rare, u64>,
+    pub(super) has_jobs: bool,
+}
 
 impl Coverage {
     /// A state counts once in each run.
     pub(super) fn reach(&mut self, state: Rare) {
-        self.0.insert(state, 1);
+        self.runs.insert(state, 1);
     }
 
     pub fn add(&mut self, other: &Coverage) {
-        for (state, runs) in &other.0 {
-            *self.0.entry(*state).or_default() += runs;
+        self.has_jobs |= other.has_jobs;
+        for (state, runs) in &other.runs {
+            *self.runs.entry(*state).or_default() += runs;
         }
     }
 
     pub fn is_complete(&self) -> bool {
-        self.0.len() == ALL.len()
+        self.states().all(|(state, _)| self.runs.contains_key(state))
+    }
+
+    /// The states that these runs are meant to reach.
+    fn states(&self) -> impl Iterator<Item = &(Rare, &str)> {
+        ALL.iter().filter(|it| {
+            if self.has_jobs { it.0 >= Rare::JobOverdue } else { it.0 <= Rare::JobOverdue }
+        })
     }
 }
 
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        ALL.iter().try_for_each(|(state, text)| match self.0.get(state) {
+        self.states().try_for_each(|(state, text)| match self.runs.get(state) {
             Some(runs) => writeln!(f, "{runs:>7}  {text}"),
             None => writeln!(f, "  NEVER  {text}"),
         })

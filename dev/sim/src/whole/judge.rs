@@ -197,7 +197,7 @@ impl Judge {
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
                 }
-                Event::PacemakerStarted | Event::Booted => self.disturb(now),
+                Event::PacemakerStarted | Event::Booted | Event::JobActs => self.disturb(now),
                 _ => {}
             }
         }

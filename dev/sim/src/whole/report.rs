@@ -1,7 +1,7 @@
 //! `quorate status` on a simulated node.
 
 use base::NodeId;
-use corosync_client::votequorum::FLAG_QDEVICE_CAST_VOTE;
+use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, Info};
 use pacemaker_client::fenced::options;
 use status::problems::{Observed, Problem, Votes, Witness, problems};
 use status::{FenceEvent, View};
@@ -11,6 +11,20 @@ use super::cluster::Cluster;
 use super::facts::ring_of;
 use crate::stack::engine::id_of;
 use crate::stack::host::{ADMIN, Env, Host, Port, Queued};
+
+fn votes_of(own: &Info, quorate: bool) -> Votes {
+    Votes {
+        quorate,
+        total: own.total_votes,
+        expected: own.expected_votes,
+        highest_expected: own.highest_expected,
+        needed: own.quorum,
+    }
+}
+
+pub(super) fn votes(cluster: &mut Cluster, at: usize) -> Option<Votes> {
+    Some(votes_of(&cluster.votes(at, NodeId(0))?, cluster.is_quorate(at)))
+}
 
 pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
     let (own, ring) = (cluster.votes(at, NodeId(0))?, ring_of(cluster, at));
@@ -28,13 +42,7 @@ pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
     });
     let observed = Observed {
         node: Some(name(at)),
-        votes: Some(Votes {
-            quorate: cluster.is_quorate(at),
-            total: own.total_votes,
-            expected: own.expected_votes,
-            highest_expected: own.highest_expected,
-            needed: own.quorum,
-        }),
+        votes: Some(votes_of(&own, cluster.is_quorate(at))),
         witness,
         fencing: cluster.with_host(at, fencing_history),
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),

@@ -1,5 +1,8 @@
 //! One run: the start, faults that overlap, and the recovery.
 
+#[cfg(test)]
+mod script;
+
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -9,9 +12,11 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::availability::recovery_time;
+use super::cib_jobs::CibJobs;
 use super::cluster::Cluster;
 use super::commands::Setting;
 use super::coverage::Coverage;
+use super::driver::Driver;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::judge::Judge;
@@ -35,11 +40,15 @@ pub struct WholeConfig {
     pub seed: u64,
     pub faults: usize,
     pub needs_witness: bool,
+    pub has_jobs: bool,
     pub verbose: bool,
 }
 
-struct Run {
-    cluster: Cluster,
+pub(super) struct Run<D> {
+    pub cluster: Cluster,
+    pub driver: D,
+    /// Draws the jobs. The known seeds rely on the sequence of `cluster.random`.
+    job_random: Option<StdRng>,
     judge: Judge,
     planned: Vec<Planned>,
     active: Vec<Planned>,
@@ -48,24 +57,27 @@ struct Run {
 
 /// Adds the rare states that the run has reached to `coverage`.
 pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
+    match config.has_jobs {
+        true => run_with(config, CibJobs::default(), coverage),
+        false => run_with(config, (), coverage),
+    }
+}
+
+fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) -> Outcome {
     let mut random = StdRng::seed_from_u64(config.seed);
     let mix = Mix::draw(&mut random, config.needs_witness);
     let all = faults::families(&mix);
     let families: Vec<Family> =
         (0..random.random_range(2..=5)).map(|_| pick(&mut random, &all)).collect();
-    let mut run = Run {
-        cluster: Cluster::new(mix, random, config.verbose),
-        judge: Judge::new(mix.nodes),
-        planned: Vec::new(),
-        active: Vec::new(),
-        next_round: Time::ZERO,
-    };
+    let cluster = Cluster::new(mix, random, config.verbose);
+    let mut run = Run::new(cluster, driver, config.has_jobs.then_some(!config.seed));
     if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
         run.cluster
             .found
             .report(Rule::DaemonCrashed, "a core has panicked; see standard error".into());
     }
     let Cluster { found, world, .. } = run.cluster;
+    coverage.has_jobs = config.has_jobs;
     coverage.add(&found.coverage);
     Outcome {
         summary: format!(
@@ -79,7 +91,31 @@ pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
     }
 }
 
-impl Run {
+impl<D: Driver> Run<D> {
+    fn new(mut cluster: Cluster, driver: D, job_seed: Option<u64>) -> Run<D> {
+        cluster.has_jobs = job_seed.is_some();
+        Run {
+            judge: Judge::new(cluster.mix.nodes),
+            cluster,
+            driver,
+            job_random: job_seed.map(StdRng::seed_from_u64),
+            planned: Vec::new(),
+            active: Vec::new(),
+            next_round: Time::ZERO,
+        }
+    }
+
+    /// Starts two jobs shortly before a fault.
+    fn draw_jobs(&mut self) {
+        for _ in 0..2 {
+            let Some(random) = &mut self.job_random else { return };
+            self.driver.draw(&mut self.cluster, random);
+            let most = pick(random, &[10, 2000, 10_000]);
+            let pause = millis(random.random_range(0..most));
+            self.run_for(pause);
+        }
+    }
+
     fn play(&mut self, families: &[Family], faults: usize) {
         faults::apply(&mut self.cluster, &[]);
         self.await_calm();
@@ -91,8 +127,12 @@ impl Run {
             self.await_calm();
         }
         for _ in 0..faults {
+            self.draw_jobs();
             let family = pick(&mut self.cluster.random, families);
             self.planned.extend(faults::draw(&mut self.cluster, family));
+            if self.cluster.has_jobs {
+                self.planned.retain(|it| it.fault != Fault::Setting(Setting::Turn));
+            }
             let has_reacted = self.cluster.random.random() && self.await_reaction();
             if !has_reacted {
                 self.pause();
@@ -104,8 +144,6 @@ impl Run {
             }
         }
         self.end_all_faults();
-        let last = self.planned.iter().chain(&self.active).map(|it| it.until).max();
-        self.run_for(last.unwrap_or_default().since(self.cluster.now()) + ROUND);
         self.recover();
     }
 
@@ -180,6 +218,8 @@ impl Run {
 
     /// After the last fault, the administrator turns off what is still on, and all must be well.
     fn recover(&mut self) {
+        let last = self.planned.iter().chain(&self.active).map(|it| it.until).max();
+        self.run_for(last.unwrap_or_default().since(self.cluster.now()) + ROUND);
         let end = self.cluster.now() + RECOVERY_MAX;
         while !self.has_failed() {
             self.run_for(seconds(5));
@@ -190,7 +230,12 @@ impl Run {
                 (&mut cluster.hosts, &cluster.remotes, cluster.mix.has_remote);
             let mut problems =
                 check(&mut Nodes { hosts, remotes, now, has_remote, has_guest: false });
-            for setting in Setting::all(cluster.mix.nodes) {
+            let jobs = self.driver.finish(cluster);
+            // A job must end its own standby.
+            let is_own = |it: &Setting| {
+                matches!(it, Setting::Turn | Setting::Standby(_)) && !jobs.is_empty()
+            };
+            for setting in Setting::all(cluster.mix.nodes).filter(|it| !is_own(it)) {
                 if cluster.hosts.iter().filter_map(|it| it.document()).any(|cib| setting.is_on(cib))
                 {
                     self.judge.disturb(now);
@@ -198,6 +243,7 @@ impl Run {
                     problems.push(format!("{setting:?} is still on"));
                 }
             }
+            problems.extend(jobs);
             if problems.is_empty() {
                 return;
             } else if now > end {
@@ -206,7 +252,7 @@ impl Run {
         }
     }
 
-    fn run_for(&mut self, span: Duration) {
+    pub fn run_for(&mut self, span: Duration) {
         let end = self.cluster.now() + span;
         while self.cluster.now() < end && !self.has_failed() {
             let changes =
@@ -216,6 +262,10 @@ impl Run {
             if self.change_faults() || now >= self.next_round {
                 self.next_round = now + ROUND;
                 self.cluster.all().for_each(|at| self.cluster.run_units(at));
+                self.driver.on_event(&mut self.cluster);
+                self.judge.check_events(&mut self.cluster);
+                self.driver.on_round(&mut self.cluster, &self.active);
+                self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);
                 self.judge.check_round(&mut self.cluster, &self.active);
             }
@@ -224,7 +274,12 @@ impl Run {
 
     fn run_until(&mut self, until: Time) {
         let (mut instant, mut events) = (self.cluster.now(), 0);
-        while !self.has_failed() && self.cluster.step(until) {
+        while !self.has_failed() {
+            let due = self.driver.next_event(&self.cluster).filter(|it| *it < until);
+            if !self.cluster.step(due.unwrap_or(until)) && due.is_none() {
+                break;
+            }
+            self.driver.on_event(&mut self.cluster);
             self.judge.check_events(&mut self.cluster);
             events = if self.cluster.now() == instant { events + 1 } else { 0 };
             instant = self.cluster.now();
@@ -271,7 +326,13 @@ mod tests {
     #[test]
     fn a_seed_replays_exactly() {
         let run = |seed| {
-            let config = WholeConfig { seed, faults: 2, needs_witness: true, verbose: false };
+            let config = WholeConfig {
+                seed,
+                faults: 2,
+                needs_witness: true,
+                has_jobs: true,
+                verbose: false,
+            };
             let outcome = run_whole(&config, &mut Coverage::default());
             assert!(outcome.problems.is_empty(), "{outcome:?}");
             (outcome.events, outcome.summary)

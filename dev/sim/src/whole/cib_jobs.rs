@@ -1,0 +1,187 @@
+//! Runs the jobs that the CIB stores: the trial, the move and the turn.
+//!
+//! A `terminal` begins a job and performs its steps. The finisher on each node performs those that
+//! stay undone. The `rules` see each step.
+
+mod change;
+mod rules;
+mod terminal;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use base::Time;
+use pacemaker::pacemakerd::core::Input;
+use plans::takeover;
+use plans::turns::Here;
+use rand::RngExt;
+use rand::rngs::StdRng;
+use status::jobs::{Job, has_any};
+use status::turn::{Holder, Stage, Turn};
+use xml::Element;
+
+use self::change::Change;
+use self::rules::Rules;
+pub(super) use self::rules::{keeps_off, may_end_standby};
+use self::terminal::{Command, Terminal, Then, Work};
+use super::cluster::{Cause, Cluster, Event};
+use super::coverage::Rare;
+use super::driver::Driver;
+use super::facts::{Nodes, has_joined};
+use super::faults::Planned;
+use super::mix::pick;
+use super::watch::Watch;
+
+/// The limit of each stage of a trial or turn.
+const TIMEOUT_S: u32 = 90;
+
+/// Mirrors `takeover::serve`.
+struct Finisher {
+    watch: Watch,
+    due_since: Option<Time>,
+}
+
+#[derive(Default)]
+pub(super) struct CibJobs {
+    terminals: Vec<Terminal>,
+    finishers: BTreeMap<usize, Finisher>,
+    /// How often each node has been reset.
+    resets: BTreeMap<usize, u32>,
+    rebooting: Nodes,
+    last_pid: u32,
+    /// The number of acknowledged writes.
+    steps: usize,
+    rules: Rules,
+}
+
+fn turn_of(cib: &Element) -> Option<Turn> {
+    Turn::of(cib).expect("the turn is readable")
+}
+
+impl CibJobs {
+    fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
+        self.last_pid += 1;
+        cluster.log(format_args!("n{}: command {} is {command:?}", at + 1, self.last_pid));
+        self.terminals.push(Terminal::new(at, self.last_pid, command, cluster.now()));
+    }
+
+    fn here(&self, cluster: &Cluster, at: usize) -> Here {
+        let node = cluster.hosts[at].name.clone();
+        let turn = cluster.hosts[at].document().and_then(turn_of).filter(|it| it.node == node);
+        let is_command_gone = matches!(turn.map(|it| it.holder), Some(Holder::Command { process, .. })
+            if self.terminals.iter().all(|it| it.pid != process.pid));
+        Here { node, boot: self.resets.get(&at).unwrap_or(&0).to_string(), is_command_gone }
+    }
+
+    fn run_terminal(&mut self, cluster: &mut Cluster, index: usize) {
+        let at = self.terminals[index].watch.at;
+        let here = self.here(cluster, at);
+        let terminal = &mut self.terminals[index];
+        if !cluster.machines[at].is_awake() {
+            return;
+        }
+        self.steps += usize::from(terminal.take_reply(cluster));
+        match terminal.advance(cluster, &here, &mut self.rules) {
+            Then::Continue => return,
+            Then::Exit => {}
+            Then::Reboot => {
+                cluster.events.push((at, Event::JobActs));
+                cluster.found.reach(Rare::JobReboots, true);
+                cluster.with_pacemakerd(at, |it, env, host| it.input(env, host, Input::Stop));
+                self.rebooting.insert(at);
+            }
+        }
+        cluster.log(format_args!("command {} ends", self.terminals.remove(index).pid));
+    }
+
+    fn run_finisher(&mut self, cluster: &mut Cluster, at: usize) {
+        if !cluster.responds(at) {
+            self.finishers.remove(&at);
+            return;
+        }
+        let (here, now) = (self.here(cluster, at), cluster.now());
+        let new = || Finisher { watch: Watch::new(at), due_since: None };
+        let Finisher { watch, due_since } = self.finishers.entry(at).or_insert_with(new);
+        if watch.reply(cluster) == Some(true) {
+            self.steps += 1;
+            cluster.found.reach(Rare::JobTakenOver, true);
+        }
+        if !cluster.hosts[at].document().is_some_and(has_any) {
+            self.finishers.remove(&at);
+            return;
+        }
+        let Some(seen) = watch.update(cluster) else { return };
+        self.rules.check_progress(cluster, at, seen);
+        let step = takeover::due(seen, &here);
+        *due_since = step.as_ref().map(|_| due_since.unwrap_or(now));
+        let is_due = due_since.is_some_and(|it| now.since(it) >= takeover::delay(seen, &here));
+        if let Some(step) = step.filter(|_| is_due) {
+            self.rules.on_step(cluster, at, seen, &step);
+            watch.perform(cluster, step);
+        }
+    }
+}
+
+impl Driver for CibJobs {
+    fn draw(&mut self, cluster: &mut Cluster, random: &mut StdRng) {
+        let [at, node] = [(); 2].map(|()| random.random_range(cluster.all()));
+        let banned = Some(node).filter(|_| cluster.mix.nodes > 1 && random.random_bool(0.3));
+        let work =
+            pick(random, &[Work::Succeeds, Work::Reboots, Work::Reboots, Work::Fails, Work::Hangs]);
+        let command = match random.random_range(0..12) {
+            0..4 => Command::Apply(Change { is_broken: random.random(), banned }),
+            4 | 5 => Command::Move(node),
+            6 => Command::Drain(node),
+            7 | 8 => Command::Maintain(work),
+            9 => Command::Undrain,
+            10 => Command::Cancel,
+            _ => {
+                cluster.log("the terminals are lost");
+                return self.terminals.clear();
+            }
+        };
+        if cluster.responds(at) {
+            self.start(cluster, at, command);
+        }
+    }
+
+    fn on_event(&mut self, cluster: &mut Cluster) {
+        let is_down = |at: &usize| cluster.machines[*at].pacemakerd.is_none();
+        if let Some(at) = self.rebooting.iter().copied().find(is_down) {
+            self.rebooting.remove(&at);
+            cluster.events.push((at, Event::JobActs));
+            cluster.reset(at, Cause::Fault);
+        }
+        for (at, _) in cluster.events.iter().filter(|it| matches!(it.1, Event::Reset(_))) {
+            *self.resets.entry(*at).or_default() += 1;
+            self.terminals.retain(|it| it.watch.at != *at);
+            self.finishers.remove(at);
+        }
+    }
+
+    fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
+        self.rules.check_round(cluster, active);
+        (0..self.terminals.len()).rev().for_each(|index| self.run_terminal(cluster, index));
+        cluster.all().for_each(|at| self.run_finisher(cluster, at));
+    }
+
+    fn finish(&mut self, cluster: &mut Cluster) -> Vec<String> {
+        let Some(at) = cluster.all().find(|at| has_joined(cluster, *at)) else {
+            return vec!["no node can show the jobs".into()];
+        };
+        let host = &cluster.hosts[at];
+        let cib = host.document().unwrap_or(&host.disk);
+        let now = status::model::Time::from_s(host.clock.at(cluster.now()).unix_seconds);
+        match turn_of(cib) {
+            Some(turn) if turn.stage == Stage::Drained => self.start(cluster, at, Command::Undrain),
+            Some(turn) if turn.is_stuck(now) => self.start(cluster, at, Command::Cancel),
+            _ if !has_any(cib) && Change::of(cib).is_broken => {
+                self.start(cluster, at, Command::Apply(Change::default()));
+            }
+            _ => {}
+        }
+        let commands = self.terminals.iter().map(|it| format!("command {} still runs", it.pid));
+        commands.chain(has_any(cib).then(|| "a job is left".into())).collect()
+    }
+}

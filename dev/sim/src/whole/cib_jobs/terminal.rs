@@ -1,0 +1,172 @@
+//! Mirrors the commands of `tools::work`.
+
+use base::Time;
+use plans::Seen;
+use plans::jobs::Step;
+use plans::relocation::Relocation;
+use plans::trial::{Limits, Trial};
+use plans::turns::{self, Answer, Here, Request};
+use status::jobs::Job;
+use status::turn::{Holder, Process, Progress, Stage};
+use xml::Element;
+
+use super::change::{self, Change};
+use super::rules::Rules;
+use super::{TIMEOUT_S, turn_of};
+use crate::whole::cluster::Cluster;
+use crate::whole::mix::{SERVICE, seconds};
+use crate::whole::watch::Watch;
+
+const OWNER: &str = "root";
+/// How long a command tries to begin its job.
+const WAIT_S: u32 = 60;
+const WORK_S: u64 = 3;
+
+/// What the program of `quorate maintain` does.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Work {
+    Succeeds,
+    Reboots,
+    Fails,
+    Hangs,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Command {
+    Apply(Change),
+    Move(usize),
+    Drain(usize),
+    Maintain(Work),
+    /// Of the node that has the turn.
+    Undrain,
+    /// Of any one job.
+    Cancel,
+}
+
+pub(super) enum Then {
+    Continue,
+    Exit,
+    Reboot,
+}
+
+pub(super) struct Terminal {
+    pub watch: Watch,
+    pub pid: u32,
+    command: Command,
+    started: Time,
+    has_begun: bool,
+}
+
+fn write(cib: Element) -> Step {
+    Step::Change(Vec::new(), cib)
+}
+
+impl Terminal {
+    pub fn new(at: usize, pid: u32, command: Command, started: Time) -> Terminal {
+        Terminal { watch: Watch::new(at), pid, command, started, has_begun: false }
+    }
+
+    /// Returns whether a write was acknowledged.
+    pub fn take_reply(&mut self, cluster: &mut Cluster) -> bool {
+        let is_written = self.watch.reply(cluster) == Some(true);
+        self.has_begun |= is_written;
+        is_written
+    }
+
+    pub fn advance(&mut self, cluster: &mut Cluster, here: &Here, rules: &mut Rules) -> Then {
+        let (at, command) = (self.watch.at, self.command);
+        if !self.has_begun && cluster.now().since(self.started) > seconds(WAIT_S) {
+            return Then::Exit;
+        }
+        let Some(seen) = self.watch.update(cluster).filter(|it| it.model.status.live) else {
+            return Then::Continue;
+        };
+        let holder = command.holder(self.pid, here);
+        let step = match self.has_begun {
+            true => command.follow(seen, here, &holder),
+            false => command.begin(seen, here, holder, self.pid).ok_or(Then::Exit),
+        };
+        let step = match step {
+            Ok(step) => step,
+            Err(then) => return then,
+        };
+        match self.has_begun {
+            true => rules.on_step(cluster, at, seen, &step),
+            false => rules.on_command(cluster, at, seen, &step),
+        }
+        self.watch.perform(cluster, step);
+        Then::Continue
+    }
+}
+
+impl Command {
+    fn holder(self, pid: u32, here: &Here) -> Holder {
+        let Command::Maintain(work) = self else { return Holder::Hand };
+        let process = Process { boot: here.boot.clone(), pid, started: 0 };
+        Holder::Command { process, reboots: work == Work::Reboots }
+    }
+
+    /// `None` if the command is refused, or has nothing to do.
+    fn begin(self, seen: &Seen, here: &Here, holder: Holder, pid: u32) -> Option<Step> {
+        let ask = |node| {
+            let (owner, timeout_s) = (OWNER.into(), TIMEOUT_S);
+            let request = Request { node, holder, owner, timeout_s, votes: 1, is_forced: false };
+            Some(match turns::ask(seen, &request).ok()? {
+                Answer::Take(cib) => write(cib),
+                Answer::Wait(what) => Step::Wait(what),
+            })
+        };
+        let mut cib = seen.cib.clone();
+        match self {
+            Command::Apply(change) => {
+                change.apply(&mut cib, pid);
+                let limits = Limits { timeout_s: TIMEOUT_S, ..Limits::default() };
+                Trial::begin(seen, &cib, limits).ok()?.store_as(&mut cib, OWNER, seen.now);
+            }
+            Command::Move(to) => {
+                change::add_move(&mut cib, to);
+                Relocation::begin(seen, &mut cib, SERVICE, OWNER).ok()?;
+            }
+            Command::Drain(at) => return ask(format!("n{}", at + 1)),
+            Command::Maintain(_) => return ask(here.node.clone()),
+            Command::Undrain => cib = turns::undrain(seen, &turn_of(&cib)?.node, false).ok()?,
+            Command::Cancel => match (turn_of(&cib), Trial::of(&cib).ok()?) {
+                (Some(turn), _) => {
+                    cib = turns::cancel(&turn, seen, turn.is_stuck(seen.now)).ok()?
+                }
+                (_, Some(trial)) => return Some(trial.cancel(seen)),
+                _ => return Some(Relocation::of(&cib).ok()??.cancel(seen)),
+            },
+        }
+        Some(write(cib))
+    }
+
+    fn follow(self, seen: &Seen, here: &Here, holder: &Holder) -> Result<Step, Then> {
+        let cib = &seen.cib;
+        let step = match (self, turn_of(cib)) {
+            (Command::Apply(_), _) => Trial::of(cib).ok().flatten().map(|it| it.next(seen)),
+            (Command::Move(_), _) => Relocation::of(cib).ok().flatten().map(|it| it.next(seen)),
+            (Command::Maintain(work), Some(turn)) if turn.holder == *holder => {
+                let has_ended = work != Work::Hangs
+                    && seen.can_decide()
+                    && seen.now.s().abs_diff(turn.stage_since.s()) >= WORK_S;
+                let failure = (work == Work::Fails).then_some("its program has failed");
+                match (&turn.stage, turn.progress) {
+                    (Stage::Rebooting { .. }, _) => return Err(Then::Reboot),
+                    (Stage::Failed { .. }, _) => None,
+                    (Stage::Working, Progress::Begun) if has_ended => {
+                        turns::report(&turn, seen, failure).ok().map(write)
+                    }
+                    (Stage::Working, Progress::Begun) => Some(Step::Wait("its program".into())),
+                    _ => Some(turns::next(&turn, seen, here)),
+                }
+            }
+            (Command::Drain(_) | Command::Undrain, Some(turn)) => {
+                matches!(turn.stage, Stage::Draining | Stage::Returning)
+                    .then(|| turns::next(&turn, seen, here))
+            }
+            _ => None,
+        };
+        step.ok_or(Then::Exit)
+    }
+}

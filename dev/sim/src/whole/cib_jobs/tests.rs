@@ -1,0 +1,92 @@
+//! Interrupts each job after each of its steps.
+
+use std::time::Duration;
+
+use super::change::version;
+use super::*;
+use crate::whole::faults::Fault;
+use crate::whole::mix::{Fencing, Mix, Votes, seconds};
+use crate::whole::run::Run;
+
+const GOOD: Command = Command::Apply(Change { is_broken: false, banned: None });
+const BAD: Command = Command::Apply(Change { is_broken: true, banned: None });
+/// Each command with the number of its steps. Those of a drain include `undrain`.
+const JOBS: [(Command, usize); 5] = [
+    (GOOD, 2),
+    (BAD, 4),
+    (Command::Move(1), 2),
+    (Command::Drain(0), 4),
+    (Command::Maintain(Work::Reboots), 6),
+];
+
+/// Waits until a step is written, but its writer has not got the reply.
+fn run_until_step(run: &mut Run<CibJobs>, step: usize) {
+    run.wait_for(|run| {
+        let mut replies = run.cluster.hosts.iter().flat_map(|it| it.patch_replies.values());
+        run.driver.steps + usize::from(replies.any(|is_written| *is_written)) >= step
+    });
+}
+
+/// Cuts the power of the nodes `off`. Without any, stops the command.
+fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[usize]) {
+    let case = format!("{command:?}, step {step}, without {off:?}, {mix:?}");
+    println!("{case}");
+    let mut run = Run::scripted(mix, CibJobs::default());
+    run.driver.start(&run.cluster, 0, command);
+    run_until_step(&mut run, 1);
+    run.inject(Fault::Change, Duration::ZERO);
+    if matches!(command, Command::Drain(_)) && step > 2 {
+        run.wait_for(|run| run.driver.terminals.is_empty());
+        run.driver.start(&run.cluster, 0, Command::Undrain);
+    }
+    run_until_step(&mut run, step);
+    let has_job = run.cluster.hosts.iter().filter_map(|it| it.document()).all(has_any);
+    assert!(step < steps || !has_job, "more steps follow: {case}");
+    if off.is_empty() {
+        run.driver.terminals.clear();
+    } else if off.len() == mix.nodes {
+        // The CIB manager answers before the disks have the change.
+        run.wait_for(|run| run.cluster.hosts.iter().all(|it| !it.has_unsynced_data()));
+    }
+    off.iter().for_each(|at| run.inject(Fault::PowerCut(*at), seconds(20)));
+    assert_eq!(run.end(), None, "{case}");
+    let is_good = matches!(command, Command::Apply(it) if !it.is_broken);
+    for host in &run.cluster.hosts {
+        assert_eq!(version(&host.disk), is_good.then_some(1), "{case}");
+    }
+}
+
+fn interrupt_each_step(mix: Mix, job: (Command, usize)) {
+    let all = Vec::from_iter(0..mix.nodes);
+    for step in 1..=job.1 {
+        all.chunks(1).chain([&[][..], &all]).for_each(|off| interrupt(mix, job, step, off));
+    }
+}
+
+fn pair() -> Mix {
+    Mix { fencing: Fencing::PowerEach(500), ..Mix::plain(2) }
+}
+
+#[test]
+fn a_trial_survives_each_interruption() {
+    JOBS[..2].iter().for_each(|job| interrupt_each_step(pair(), *job));
+}
+
+#[test]
+fn a_move_and_a_drain_survive_each_interruption() {
+    JOBS[2..4].iter().for_each(|job| interrupt_each_step(pair(), *job));
+}
+
+#[test]
+fn a_reboot_survives_each_interruption() {
+    interrupt_each_step(pair(), JOBS[4]);
+}
+
+#[test]
+#[ignore = "long"]
+fn long_jobs_survive_each_interruption_in_other_layouts() {
+    let with_witness = Mix { votes: Votes::Ffsplit, fencing: Fencing::Watchdog, ..Mix::plain(2) };
+    for mix in [Mix::plain(3), with_witness] {
+        JOBS.into_iter().for_each(|job| interrupt_each_step(mix, job));
+    }
+}
