@@ -7,10 +7,24 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 pub use base::paths::COROSYNC_KEY as PATH;
+
+use crate::text::Conf;
+
 /// Valid key sizes in bytes.
 pub const SIZES: RangeInclusive<usize> = 128..=4096;
 /// The default key size in bytes.
 pub const SIZE: usize = 256;
+
+/// The key file that this `corosync.conf` uses.
+pub fn path_in(conf: &[u8]) -> String {
+    let named = Conf::parse(conf).ok().and_then(|conf| conf.get("totem.keyfile").ok()?.pop());
+    named.unwrap_or_else(|| PATH.to_owned())
+}
+
+/// This node's key. Empty if it does not exist or cannot be read.
+pub fn current() -> Vec<u8> {
+    std::fs::read(path_in(&crate::file::read().unwrap_or_default())).unwrap_or_default()
+}
 
 /// Reads a key from a random source. After a short read, calls `wait` with the number of missing
 /// bytes.

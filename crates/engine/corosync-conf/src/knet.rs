@@ -14,7 +14,7 @@ use super::totem::{Node, parse_error};
 use crate::cmap::{Map, Value};
 
 /// The default port of link 0. Other links add their number.
-const PORT: u16 = 5405;
+pub const PORT: u16 = 5405;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
@@ -76,9 +76,8 @@ impl CryptoConfig {
     }
 }
 
-/// Reads the cipher, hash and key. Returns `None` if packets are neither encrypted nor signed.
 /// `secauth: on` only changes the defaults, to aes256 and sha256.
-pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, String> {
+pub(crate) fn read_algorithms(map: &Map) -> Result<(Cipher, Hash), String> {
     let secauth = map.get_text("totem.secauth").as_deref() == Some("on");
     let word = |key: &str, secure: &str| {
         map.get_text(key).unwrap_or_else(|| if secauth { secure.into() } else { "none".into() })
@@ -90,6 +89,12 @@ pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, S
     if cipher != Cipher::None && hash == Hash::None {
         return Err("crypto_cipher requires crypto_hash with value other than none".into());
     }
+    Ok((cipher, hash))
+}
+
+/// Reads the cipher, hash and key. Returns `None` if packets are neither encrypted nor signed.
+pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, String> {
+    let (cipher, hash) = read_algorithms(map)?;
     if hash == Hash::None {
         return Ok(None);
     }

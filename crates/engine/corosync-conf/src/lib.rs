@@ -8,6 +8,7 @@
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1–§5.
 
+pub mod accepted;
 pub mod cmap;
 pub mod dscp;
 pub mod file;

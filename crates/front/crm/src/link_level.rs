@@ -7,7 +7,8 @@ use crate::outcome::Outcome;
 use crate::{conf_file, console};
 
 pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Outcome {
-    let apply = |change| links::apply(&change).map(|done| console::info(&done));
+    let apply =
+        |change| links::apply(&change).map(|done| console::info(&done)).map_err(String::from);
     let result = match (cmd, args) {
         (Cmd::Show, []) => show(),
         (Cmd::Add, [_, ..]) => settings(args).map(Change::Add).and_then(apply),

@@ -13,7 +13,7 @@ const PARTS: [&str; 3] = ["disk_metadata", "sysconfig", "property"];
 
 pub(crate) fn run(location: &CibLocation, cmd: SbdCmd, name: &str, args: &[String]) -> Outcome {
     let words = Vec::from_iter(args.iter().map(String::as_str));
-    let change = |request: Request| sbd::change(&request, &console::info);
+    let change = |request: Request| sbd::change(&request, &console::info).map_err(String::from);
     let disks = |words: &[&str]| {
         let all = words.iter().flat_map(|it| it.split(';')).filter(|it| !it.is_empty());
         all.map(str::to_owned).collect()
@@ -35,7 +35,7 @@ pub(crate) fn run(location: &CibLocation, cmd: SbdCmd, name: &str, args: &[Strin
         (SbdCmd::Purge, ["crashdump"]) => {
             change(Request { crashdump_s: Some(0), ..Request::default() })
         }
-        (SbdCmd::Purge, []) => sbd::purge(&console::info),
+        (SbdCmd::Purge, []) => sbd::purge(&console::info).map_err(String::from),
         (SbdCmd::Status | SbdCmd::Configure | SbdCmd::Device | SbdCmd::Purge, _) => {
             return crate::usage("sbd", name);
         }

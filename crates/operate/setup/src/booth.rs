@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use std::net::IpAddr;
 
 use crate::layout::is_valid_name;
+use member::Error;
 
 pub use base::paths::BOOTH_CONF as CONF;
 pub use base::paths::BOOTH_KEY as KEY;
@@ -28,22 +29,24 @@ fn split_list(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Parses an IP address that other hosts can reach.
-pub fn address(text: &str) -> Result<IpAddr, String> {
+pub fn address(text: &str) -> Result<IpAddr, Error> {
     let address: Option<IpAddr> = text.parse().ok();
     address
         .filter(|ip| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast())
         .ok_or_else(|| format!("expected an IP address that other hosts can reach, found `{text}`"))
+        .map_err(Error::Refused)
 }
 
 /// Parses `"NAME=IP NAME=IP"`.
-pub fn sites(text: &str) -> Result<Vec<Site>, String> {
+pub fn sites(text: &str) -> Result<Vec<Site>, Error> {
     let mut sites: Vec<Site> = Vec::new();
     for word in split_list(text) {
         let Some((name, ip)) = word.split_once('=').filter(|(name, _)| is_valid_name(name)) else {
             return Err(format!(
                 "expected NAME=IP for each cluster (NAME may contain letters, digits, dots, \
                  dashes and underscores), found `{word}`"
-            ));
+            )
+            .into());
         };
         let address = address(ip).map_err(|reason| format!("{name}: {reason}"))?;
         if let Some(duplicate) =
@@ -52,27 +55,30 @@ pub fn sites(text: &str) -> Result<Vec<Site>, String> {
             return Err(format!(
                 "each cluster needs a unique name and address, found `{}={}` and `{word}`",
                 duplicate.name, duplicate.address
-            ));
+            )
+            .into());
         }
         sites.push(Site { name: name.to_owned(), address });
     }
     if sites.len() < 2 {
         return Err(format!(
             "expected two clusters or more, as in \"paris=10.1.0.9 rome=10.2.0.9\", found `{text}`"
-        ));
+        )
+        .into());
     }
     Ok(sites)
 }
 
 /// Parses `"TICKET TICKET"`.
-pub fn tickets(text: &str) -> Result<Vec<String>, String> {
+pub fn tickets(text: &str) -> Result<Vec<String>, Error> {
     let mut tickets: Vec<String> = Vec::new();
     for word in split_list(text) {
         if !is_ticket(word) {
             return Err(format!(
                 "expected the name of a ticket (letters, digits and dashes, 63 at most), found \
                  `{word}`"
-            ));
+            )
+            .into());
         }
         if !tickets.iter().any(|known| known == word) {
             tickets.push(word.to_owned());
@@ -132,7 +138,7 @@ pub struct Members {
 
 impl Members {
     /// Parses `booth.conf`. It must list at least one site.
-    pub fn parse(conf: &[u8]) -> Result<Members, String> {
+    pub fn parse(conf: &[u8]) -> Result<Members, Error> {
         let text = std::str::from_utf8(conf)
             .map_err(|_| "its booth.conf is not valid UTF-8; correct the file there".to_owned())?;
         let mut members = Members::default();
@@ -155,20 +161,22 @@ impl Members {
     }
 
     /// Checks that the file either uses no key, or an existing key at the default path.
-    pub fn check_key(&self, has_key: bool) -> Result<(), String> {
+    pub fn check_key(&self, has_key: bool) -> Result<(), Error> {
         match &self.key {
             Some(path) if *path != *KEY => Err(format!(
                 "its booth.conf uses the key file {path} instead of {KEY}: copy both files manually"
-            )),
+            )
+            .into()),
             Some(_) if !has_key => Err(format!(
                 "its booth.conf refers to {KEY}, which does not exist; restore the key there, or \
                  repeat `crm cluster geo_init`"
-            )),
+            )
+            .into()),
             _ => Ok(()),
         }
     }
 
-    pub fn check_site(&self, site: &Site) -> Result<(), String> {
+    pub fn check_site(&self, site: &Site) -> Result<(), Error> {
         if contains_address(&self.sites, site.address) {
             return Ok(());
         }
@@ -178,11 +186,12 @@ impl Members {
             site.address,
             site.name,
             self.sites.join(", ")
-        ))
+        )
+        .into())
     }
 
     /// Checks that one of these addresses is listed as an arbitrator.
-    pub fn check_arbitrator(&self, own: &[IpAddr]) -> Result<(), String> {
+    pub fn check_arbitrator(&self, own: &[IpAddr]) -> Result<(), Error> {
         if own.iter().any(|ip| contains_address(&self.arbitrators, *ip)) {
             return Ok(());
         }
@@ -197,7 +206,8 @@ impl Members {
                  of these addresses",
                 all.join(", "),
                 own.join(", ")
-            ),
+            )
+            .into(),
         })
     }
 }
@@ -237,7 +247,7 @@ mod tests {
             ("paris=10.1.0.9 rome=10.1.0.9", "each cluster needs a unique name and address"),
             ("paris=10.1.0.9 paris=10.1.0.8", "each cluster needs a unique name and address"),
         ] {
-            let error = sites(text).unwrap_err();
+            let error = sites(text).unwrap_err().to_string();
             assert!(error.starts_with(reason), "{text}: {error}");
         }
         for text in ["a\"b", "a.b", "__defaults__", "a=b", "-a", &"x".repeat(64)] {
@@ -273,13 +283,15 @@ mod tests {
         let members = Members::parse(conf).unwrap();
         let site = |ip: &str| Site { name: "x".into(), address: ip.parse().unwrap() };
         assert_eq!(members.check_site(&site("10.1.0.9")), Ok(()));
-        let reason = members.check_site(&site("10.9.9.9")).unwrap_err();
+        let reason = members.check_site(&site("10.9.9.9")).unwrap_err().to_string();
         assert!(
             reason.contains("no site 10.9.9.9 (x), only ::ffff:10.1.0.9, 10.2.0.9"),
             "{reason}"
         );
-        assert!(members.check_key(true).unwrap_err().contains("uses the key file /k"));
-        assert!(members.check_arbitrator(&[]).unwrap_err().contains("lists no arbitrator"));
+        assert!(members.check_key(true).unwrap_err().to_string().contains("uses the key file /k"));
+        assert!(
+            members.check_arbitrator(&[]).unwrap_err().to_string().contains("lists no arbitrator")
+        );
         assert!(Members::parse(b"\xff").is_err() && Members::parse(b"ticket=a\n").is_err());
     }
 }

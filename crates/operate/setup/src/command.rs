@@ -5,15 +5,16 @@ use std::io::{IsTerminal as _, Write as _};
 use cli::{Command, Parsed, flag, operand, operands, value};
 use doctor::finding::{self, Finding, Level};
 use doctor::token;
+use member::Error;
 
 use crate::code::{self, JoinCode};
+use crate::host::ThisHost;
 use crate::message::Role;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
 use crate::witness;
 use crate::{
-    create, fence, imported, join, join_listener, machine, member, remote, remove, rename, sbd,
-    units,
+    create, fence, imported, join, join_listener, machine, remote, remove, rename, sbd, units,
 };
 
 pub(crate) fn command() -> Command {
@@ -68,7 +69,7 @@ pub(crate) fn command() -> Command {
             flag(
                 "force",
                 'f',
-                "confirm that they are powered off, although the cluster could not fence them",
+                "confirm that they are powered off, although the cluster could not fence them; stop running ones even if a service needs them",
             ),
         ]),
         cli::command("rename", "rename the cluster")
@@ -105,6 +106,7 @@ pub(crate) fn command() -> Command {
         cli::command("force-quorum", "continue without the missing nodes, although the witness gives no vote").arg(yes()),
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
+        cli::command("remove-on-request", "").hide(true).arg(operand("NODE", "").required(true)),
         cli::command("door", "").hide(true),
         cli::command("sbd-start", "").hide(true),
         cli::command("sbd-restart", "").hide(true).arg(operand("SETTINGS", "").required(true)),
@@ -202,7 +204,7 @@ fn check_and_perform(args: &Args) -> i32 {
         return usage_error("`--token` can only be used with `create NAME`, without `--from`");
     }
     if let Err(reason) = token_timeout(args) {
-        return usage_error(&reason);
+        return usage_error(&reason.to_string());
     }
     if args.remote && args.command != "join" {
         return usage_error("`--remote` can only be used with `join`");
@@ -217,13 +219,13 @@ fn check_and_perform(args: &Args) -> i32 {
     match perform(args) {
         Ok(()) => OK,
         Err(reason) => {
-            eprintln!("quorate cluster: {}", base::text::escape_lines(&reason));
+            eprintln!("quorate cluster: {}", base::text::escape_lines(&reason.to_string()));
             FAILED
         }
     }
 }
 
-fn perform(args: &Args) -> Result<(), String> {
+fn perform(args: &Args) -> Result<(), Error> {
     let first = args.words.first().map_or("", String::as_str);
     match args.command.as_str() {
         "create" => match &args.from {
@@ -278,12 +280,13 @@ fn perform(args: &Args) -> Result<(), String> {
         .map(|done| println!("{done}")),
         "sbd-start" => sbd::restart::before_start(),
         "sbd-restart" => sbd::restart::perform(first),
-        "member" => member::run(),
+        "member" => member::daemon::run(&ThisHost),
+        "remove-on-request" => remove::on_request(first),
         _ => join_listener::run(),
     }
 }
 
-fn rotate_key(args: &Args) -> Result<(), String> {
+fn rotate_key(args: &Args) -> Result<(), Error> {
     let ring = rotate::rotate(|ring| {
         println!(
             "A new cluster key has these effects:\n  \
@@ -313,19 +316,19 @@ fn usage_error(reason: &str) -> i32 {
 }
 
 /// Prints the findings. Fails on a problem, or on a warning that the user does not confirm.
-fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
+fn review_findings(findings: &[Finding], yes: bool) -> Result<(), Error> {
     let worst = findings.iter().map(|finding| finding.level).max();
     if worst > Some(Level::Good) {
         print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::preflight_error(findings)),
+        Some(Level::Problem) => Err(create::preflight_error(findings).into()),
         Some(Level::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
 }
 
-fn confirm(question: &str) -> Result<(), String> {
+fn confirm(question: &str) -> Result<(), Error> {
     if !std::io::stdin().is_terminal() {
         return Err(
             "cannot ask for confirmation without a terminal; nothing was changed. Add --yes to \
@@ -361,17 +364,17 @@ fn ask(prompt: &str) -> String {
     answer.trim().to_owned()
 }
 
-fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
+fn draft(cluster: &str, args: &Args) -> Result<create::Draft, Error> {
     let request = create::CreateOptions {
         cluster: cluster.to_owned(),
         links: args.links.clone(),
         ..create::CreateOptions::default()
     };
-    create::draft(&request).map_err(|error| error.to_string())
+    create::draft(&request).map_err(Error::refused)
 }
 
 /// Cleans up after a `create` or `join` that was killed.
-fn clear_unfinished() -> Result<(), String> {
+fn clear_unfinished() -> Result<(), Error> {
     if machine::clear_unfinished()? {
         println!(
             "an earlier `quorate cluster` command was interrupted; its changes were rolled back"
@@ -380,8 +383,8 @@ fn clear_unfinished() -> Result<(), String> {
     Ok(())
 }
 
-fn token_timeout(args: &Args) -> Result<u32, String> {
-    args.token.as_deref().map_or(Ok(token::LAN_MS), token::parse_timeout)
+fn token_timeout(args: &Args) -> Result<u32, Error> {
+    args.token.as_deref().map_or(Ok(token::LAN_MS), token::parse_timeout).map_err(Error::Refused)
 }
 
 /// Prints the findings about the token timeout that the administrator can act on.
@@ -391,10 +394,10 @@ fn print_token_advice() {
     print!("{}", finding::lines(&findings, false));
 }
 
-fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
+fn create_cluster(name: &str, args: &Args) -> Result<(), Error> {
     clear_unfinished()?;
     let timeout_ms = token_timeout(args)?;
-    let draft = draft(name, args)?.with_token(timeout_ms).map_err(|error| error.to_string())?;
+    let draft = draft(name, args)?.with_token(timeout_ms).map_err(Error::refused)?;
     review_findings(&create::preflight(&draft.conf)?, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
@@ -412,7 +415,7 @@ fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
 }
 
 /// Creates the cluster from the output folder of `quorate import`.
-fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> {
+fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), Error> {
     clear_unfinished()?;
     let links = args.links.clone();
     let request = create::CreateOptions {
@@ -461,7 +464,7 @@ fn print_join_command(code: &str) {
     println!("    quorate cluster join {} {code}\n", create::own_address());
 }
 
-fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> {
+fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), Error> {
     let code = if code.is_empty() { ask_code() } else { code.concat() };
     let code: JoinCode = code.parse().map_err(|error| format!("{error}"))?;
     clear_unfinished()?;
@@ -500,7 +503,7 @@ fn fence_usage_error(args: &Args) -> Option<&'static str> {
     }
 }
 
-fn add_fence(args: &Args) -> Result<(), String> {
+fn add_fence(args: &Args) -> Result<(), Error> {
     let Some((agent, words)) = args.words.split_first() else {
         print!("{}", fence::propose());
         return Ok(());
@@ -520,7 +523,7 @@ fn add_fence(args: &Args) -> Result<(), String> {
     Ok(())
 }
 
-fn leave(args: &Args) -> Result<(), String> {
+fn leave(args: &Args) -> Result<(), Error> {
     if !args.yes {
         confirm(
             "This moves all resources off this host and removes it from the cluster. Continue",
@@ -585,6 +588,7 @@ mod tests {
         assert!(
             review_findings(&[warning, problem], true)
                 .unwrap_err()
+                .to_string()
                 .contains("nothing was changed: taken")
         );
     }

@@ -7,6 +7,7 @@ use corosync_conf::key;
 use corosync_conf::scratch::temp_file;
 use doctor::finding::{Finding, Level};
 use install::remote_key;
+use member::Error;
 use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::existing::{self, Conflict};
@@ -66,7 +67,7 @@ pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
 ///
 /// # Errors
 /// The temporary folder is not writable, or Proxmox VE manages the cluster.
-pub fn preflight(conf: &str) -> Result<Vec<Finding>, String> {
+pub fn preflight(conf: &str) -> Result<Vec<Finding>, Error> {
     corosync_conf::proxmox::check_change(None)?;
     let mut found = host_findings();
     let file = temp_file(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
@@ -106,8 +107,9 @@ fn host_findings() -> Vec<Finding> {
 
 /// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
 fn firewall() -> Option<Finding> {
+    let limit = std::time::Duration::from_secs(60);
     let run = |program: &str, words: &[&str]| {
-        let output = std::process::Command::new(program).args(words).output().ok()?;
+        let output = programs::Program::new(program).args(words).output(limit).ok()?;
         Some((output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned()))
     };
     let succeeds =
@@ -144,7 +146,7 @@ fn firewall() -> Option<Finding> {
 
 /// Generates the first node's keys and validates its files. Keeps a Pacemaker Remote key that
 /// the administrator has put on this host.
-fn files(draft: &Draft) -> Result<Files, String> {
+fn files(draft: &Draft) -> Result<Files, Error> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];
         let filled = SystemRandom::new().fill(&mut bytes);
@@ -170,17 +172,17 @@ fn files(draft: &Draft) -> Result<Files, String> {
 }
 
 /// Makes this host the first node. On failure, all changes are rolled back.
-pub fn create(draft: &Draft) -> Result<(), String> {
+pub fn create(draft: &Draft) -> Result<(), Error> {
     machine::become_node(&files(draft)?)
 }
 
 /// Writes the first node's files without starting services. On failure, no file is changed.
-pub fn write(draft: &Draft) -> Result<(), String> {
+pub fn write(draft: &Draft) -> Result<(), Error> {
     machine::write(&files(draft)?)
 }
 
 /// Starts the one-node cluster after [`write`].
-pub fn start() -> Result<(), String> {
+pub fn start() -> Result<(), Error> {
     machine::start()
 }
 
@@ -189,7 +191,7 @@ pub fn is_running() -> bool {
 }
 
 /// Restarts the join server and returns its join code. This invalidates earlier codes.
-pub fn new_code() -> Result<String, String> {
+pub fn new_code() -> Result<String, Error> {
     if !units::is_active("corosync.service") {
         return Err(
             "cannot create a join code: corosync is not running on this host. Start the cluster \
@@ -201,7 +203,8 @@ pub fn new_code() -> Result<String, String> {
         return Err(format!(
             "cannot create a join code while {name} is joining. Wait until it has joined; it then \
              prints the next code"
-        ));
+        )
+        .into());
     }
     units::systemctl(&["stop", units::JOIN])?;
     TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {

@@ -12,6 +12,7 @@ use admin::source::{CibLocation, OpenMode};
 use corosync_conf::scratch::temp_file;
 use crm_language::session::{Scope, Session};
 use crm_language::{InstalledAgents, Note, checks, text};
+use member::Error;
 use scheduler::model::Severity;
 use status::Wording;
 
@@ -40,7 +41,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-fn only_own_node(conf: &[u8]) -> Result<(Vec<u8>, Vec<String>), String> {
+fn only_own_node(conf: &[u8]) -> Result<(Vec<u8>, Vec<String>), Error> {
     let own: Vec<String> =
         machine::addresses().iter().map(|address| address.ip.to_string()).collect();
     layout::only_own_node(conf, &machine::name(), &own)
@@ -50,7 +51,7 @@ fn only_own_node(conf: &[u8]) -> Result<(Vec<u8>, Vec<String>), String> {
 ///
 /// # Errors
 /// This host is not in the nodelist.
-pub fn local_node(conf: &[u8]) -> Result<String, String> {
+pub fn local_node(conf: &[u8]) -> Result<String, Error> {
     only_own_node(conf).map(|_| machine::name())
 }
 
@@ -58,11 +59,11 @@ pub fn local_node(conf: &[u8]) -> Result<String, String> {
 ///
 /// # Errors
 /// A file is missing, this host is not in the nodelist, or the definitions do not load.
-pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, String> {
+pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, Error> {
     let path = folder.join("corosync.conf");
     let conf = read(&path)?;
     let definitions = read(&folder.join("cluster.crm"))?;
-    let refuse = |reason: String| format!("{}: {reason}", path.display());
+    let refuse = |reason: Error| format!("{}: {reason}", path.display());
     let name = machine::name();
     let (conf, others) = only_own_node(&conf).map_err(refuse)?;
     let links = machine::links(&request.links, request.v6).map_err(|error| error.to_string())?;
@@ -172,7 +173,7 @@ pub fn verify(cib: &xml::Element) -> Vec<String> {
 impl Imported {
     /// Loads the resources into the running cluster. Returns the file to load after the other nodes
     /// have joined, if any.
-    pub fn load(&self) -> Result<Option<PathBuf>, String> {
+    pub fn load(&self) -> Result<Option<PathBuf>, Error> {
         let failed = |reason: String| {
             let file = self.folder.join("cluster.crm");
             format!(

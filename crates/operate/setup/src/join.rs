@@ -2,8 +2,10 @@
 
 use std::io::ErrorKind;
 use std::net::{TcpStream, ToSocketAddrs};
+use std::ops::ControlFlow::{Break, Continue};
 use std::time::{Duration, Instant};
 
+use member::Error;
 use rustls::{ClientConnection, StreamOwned};
 
 use crate::code::JoinCode;
@@ -29,15 +31,15 @@ enum CallError {
     Other(String),
 }
 
-impl From<CallError> for String {
-    fn from(failure: CallError) -> String {
-        match failure {
+impl From<CallError> for Error {
+    fn from(failure: CallError) -> Error {
+        Error::Unknown(match failure {
             CallError::Closed(host) => format!(
                 "{host} closed the connection; check `systemctl status quorate-join` there. Then \
                  create a new code (`quorate cluster code`) and join again"
             ),
             CallError::Other(reason) => reason,
-        }
+        })
     }
 }
 
@@ -47,7 +49,7 @@ struct Connection {
 }
 
 impl Connection {
-    fn open(host: &str, code: &JoinCode) -> Result<Connection, String> {
+    fn open(host: &str, code: &JoinCode) -> Result<Connection, Error> {
         let found = (host.trim_matches(['[', ']']), PORT).to_socket_addrs();
         let mut reason =
             format!("{host} cannot be resolved; specify the node's IP address instead");
@@ -73,7 +75,7 @@ impl Connection {
                 }
             }
         }
-        Err(reason)
+        Err(reason.into())
     }
 
     fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
@@ -116,9 +118,9 @@ pub fn join(
     role: Role,
     links: &[String],
     progress: &dyn Fn(&str),
-) -> Result<String, String> {
+) -> Result<String, Error> {
     // Validate the link addresses before contacting the cluster.
-    let found = machine::links(links, false).map_err(|error| error.to_string())?;
+    let found = machine::links(links, false).map_err(Error::refused)?;
     let named = if links.is_empty() { &[][..] } else { &found[..] };
     let all = machine::addresses();
     let joiner = JoinRequest {
@@ -139,15 +141,16 @@ pub fn join(
         }
         _ => {
             let sbd = files.sbd.as_deref().map(crate::sbd::local::with_own_watchdog).transpose();
-            sbd.and_then(|sbd| machine::become_node(&Files { sbd, ..files.clone() }))
+            sbd.map_err(Error::Refused)
+                .and_then(|sbd| machine::become_node(&Files { sbd, ..files.clone() }))
         }
     };
     if let Err(reason) = started {
-        let after = match conn.call(&Request::Failed(reason.clone())) {
+        let after = match conn.call(&Request::Failed(reason.to_string())) {
             Ok(Reply::Refused(after)) => after,
             Ok(_) | Err(_) => "the cluster will remove this host automatically".to_owned(),
         };
-        return Err(format!("{reason}; {after}"));
+        return Err(format!("{reason}; {after}").into());
     }
     let reply = conn.call(&Request::Online);
     if !matches!(reply, Ok(Reply::Refused(_)))
@@ -157,8 +160,10 @@ pub fn join(
         change.commit();
     }
     let reply = reply.map_err(|failure| {
-        let reason = String::from(failure);
-        format!("this host is online, but {reason}. `crm status` shows whether it has joined")
+        let reason = Error::from(failure);
+        Error::Unknown(format!(
+            "this host is online, but {reason}. `crm status` shows whether it has joined"
+        ))
     })?;
     match reply {
         Reply::Welcome { next } => Ok(next),
@@ -167,7 +172,7 @@ pub fn join(
             if role == Role::Remote {
                 remote::stop().map_err(|error| format!("{reason}; {error}"))?;
             }
-            Err(reason)
+            Err(reason.into())
         }
     }
 }
@@ -179,47 +184,56 @@ fn request_admission(
     role: Role,
     joiner: JoinRequest,
     progress: &dyn Fn(&str),
-) -> Result<(Connection, Files), String> {
+) -> Result<(Connection, Files), Error> {
     let start = Instant::now();
     let request = match role {
         Role::Node => Request::Join(joiner),
         Role::Remote => Request::JoinRemote(joiner),
     };
-    loop {
+    let attempt = || {
         let mut conn = Connection::open(host, code)?;
         let mut reply = match conn.call(&request) {
             Err(CallError::Closed(_)) if start.elapsed() < BUSY_TIMEOUT => {
-                progress(&format!("{host} is busy with other connections; retrying in 3 s"));
-                std::thread::sleep(RETRY_INTERVAL);
-                continue;
+                return Err(Error::NotYet(format!(
+                    "{host} is busy with other connections; retrying in 3 s"
+                )));
             }
             reply => reply?,
         };
         if let Reply::Offer(files) = reply {
             if let Err(reason) = check(role, &files) {
                 // Report the local error regardless of the reply.
-                let _ = conn.call(&Request::Decline(reason.clone()));
-                return Err(format!("this host cannot join that cluster: {reason}"));
+                let _ = conn.call(&Request::Decline(reason.to_string()));
+                return Err(format!("this host cannot join that cluster: {reason}").into());
             }
             reply = match conn.call(&Request::Ready)? {
                 Reply::Start => return Ok((conn, files)),
-                Reply::Refused(reason) => return Err(format!("{reason}; nothing was changed")),
+                Reply::Refused(reason) => Reply::Refused(format!("{reason}; nothing was changed")),
                 other => other,
             };
         }
-        match reply {
-            Reply::Wait(name) if start.elapsed() < QUEUE_TIMEOUT => {
-                progress(&format!("{name} is joining; waiting for it"));
-                std::thread::sleep(RETRY_INTERVAL);
-            }
-            Reply::Refused(reason) => return Err(reason),
-            other => return Err(unexpected(host, &other)),
+        Err(match reply {
+            Reply::Wait(name) => Error::NotYet(format!("{name} is joining; waiting for it")),
+            Reply::Busy(title) => Error::NotYet(format!("waiting for the cluster's job: {title}")),
+            other => Error::Refused(unexpected(host, &other)),
+        })
+    };
+    let waited = programs::wait::until(QUEUE_TIMEOUT, RETRY_INTERVAL, || match attempt() {
+        Err(Error::NotYet(what)) => {
+            progress(&what);
+            Continue(())
         }
-    }
+        result => Break(result),
+    });
+    waited.map_err(|()| {
+        Error::NotYet(format!(
+            "timed out; `quorate jobs` on {host} shows what the cluster is doing"
+        ))
+    })?
 }
 
 /// Checks that this host can run in the given role with the offered files.
-fn check(role: Role, files: &Files) -> Result<(), String> {
+fn check(role: Role, files: &Files) -> Result<(), Error> {
     match role {
         Role::Node => machine::check(files),
         Role::Remote if files.remote_key.is_none() => {
@@ -261,7 +275,7 @@ mod tests {
             ClientConnection::new(tls::client(fingerprint).unwrap(), tls::name()).unwrap();
         let mut connection =
             Connection { stream: StreamOwned::new(session, socket), host: "m1".to_owned() };
-        let message = String::from(connection.call(&Request::Ready).err().unwrap());
+        let message = Error::from(connection.call(&Request::Ready).err().unwrap()).to_string();
         server.join().unwrap();
         assert!(message.starts_with("m1 closed the connection; check"), "{message}");
     }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
@@ -12,14 +13,15 @@ use base::Time;
 use corosync_conf::file;
 use corosync_conf::host::Host as _;
 use corosync_conf::machine::Machine;
+use member::Error;
+use member::job::JobId;
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::group::Group;
-use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection, START_TIMEOUT};
+use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection};
 use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
-use crate::{layout, machine, remote, remove, tls};
+use crate::{admission, layout, machine, remote, tls};
 
 /// The TCP port. It has the same number as the ring's UDP port.
 pub(crate) const PORT: u16 = 5405;
@@ -44,6 +46,8 @@ struct JoinListener {
     server: JoinServer,
     fingerprint: Fingerprint,
     started: Instant,
+    /// The job that adds the pending host.
+    job: Option<JobId>,
     /// The connections that have not sent a request yet, and when each was opened.
     handshaking: BTreeMap<ConnectionId, (TcpStream, Instant)>,
     /// For each unanswered request, the channel to its connection's thread.
@@ -51,7 +55,7 @@ struct JoinListener {
 }
 
 /// Serves until the join code has expired or is invalidated.
-pub(crate) fn run() -> Result<(), String> {
+pub(crate) fn run() -> Result<(), Error> {
     let (config, fingerprint) = tls::server()?;
     let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
     let any = any.map(|ip| SocketAddr::new(ip, PORT));
@@ -65,6 +69,7 @@ pub(crate) fn run() -> Result<(), String> {
         server: JoinServer::default(),
         fingerprint,
         started: Instant::now(),
+        job: None,
         handshaking: BTreeMap::new(),
         replies: BTreeMap::new(),
     };
@@ -86,11 +91,13 @@ fn write_code(code: &str) -> std::io::Result<()> {
 fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<ConnectionEvent>) {
     // Each connection thread holds a clone, so the reference count limits the connections.
     let count = Arc::new(());
-    for (conn, stream) in (0..).zip(listener.incoming()) {
-        let Ok(stream) = stream else {
-            // Probably out of file descriptors; wait for connections to close.
-            std::thread::sleep(Duration::from_millis(100));
-            continue;
+    for conn in 0.. {
+        // Without a free descriptor, this waits for connections to close.
+        let accept = || listener.accept().map_or_else(Continue, Break);
+        let Ok((stream, _)) =
+            programs::wait::until(Duration::MAX, Duration::from_millis(100), accept)
+        else {
+            return;
         };
         if Arc::strong_count(&count) > CONNECTIONS_MAX {
             continue;
@@ -142,7 +149,7 @@ impl JoinListener {
         self.server.handle_input(self.now(), input);
     }
 
-    fn new_code(&mut self) -> Result<JoinCode, String> {
+    fn new_code(&mut self) -> Result<JoinCode, Error> {
         let mut random = [0; 8];
         SystemRandom::new().fill(&mut random).map_err(|_| {
             "cannot generate a join code: the kernel returned no random data. Check that \
@@ -153,7 +160,7 @@ impl JoinListener {
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
     }
 
-    fn serve(&mut self, receiver: &Receiver<ConnectionEvent>) -> Result<(), String> {
+    fn serve(&mut self, receiver: &Receiver<ConnectionEvent>) -> Result<(), Error> {
         loop {
             match receiver.recv_timeout(Duration::from_secs(1)) {
                 Ok(ConnectionEvent::Opened(conn, stream)) => {
@@ -189,8 +196,8 @@ impl JoinListener {
             self.server.handle_timeout(self.now());
             should_exit |= self.perform()?;
             if should_exit {
-                // Give the connection thread time to send the last reply.
-                std::thread::sleep(Duration::from_millis(500));
+                // A connection's thread reports when it has sent the last reply.
+                let _ = receiver.recv_timeout(Duration::from_millis(500));
                 return Ok(());
             }
         }
@@ -213,34 +220,25 @@ impl JoinListener {
     }
 
     /// Carries out the pending outputs. Returns whether the server should exit.
-    fn perform(&mut self) -> Result<bool, String> {
+    fn perform(&mut self) -> Result<bool, Error> {
         let mut should_exit = false;
         while let Some(output) = self.server.poll_output() {
             match output {
                 Output::Reply(conn, reply) => self.reply(conn, reply),
                 Output::AddNode { name, old, new } => {
-                    let result = Group::join().and_then(|mut group| {
-                        remove::change_and_reload(&mut group, &old, &new, &[], &mut |_| Ok(()))
-                    });
-                    // Another node may have admitted a host in the meantime.
-                    let result = result.map_err(|reason| match joining_elsewhere() {
-                        Some(other) => Rejection::Joining(other),
-                        None => Rejection::Refused(reason),
-                    });
+                    let result = admission::add(&old, &new).map(|job| self.job = Some(job));
                     if result.is_ok() {
                         eprintln!("added {name} to corosync.conf");
                     }
                     self.feed(Input::NodeAdded(result));
                 }
                 Output::ConnectRemote(name, address) => {
-                    self.feed(Input::RemoteConnected(remote::connect(&name, address)));
+                    self.feed(Input::RemoteConnected(
+                        remote::connect(&name, address).map_err(String::from),
+                    ));
                 }
                 Output::RemoveNode(name, conn) => {
-                    let text = match remove::remove_nodes(
-                        std::slice::from_ref(&name),
-                        false,
-                        &|_| {},
-                    ) {
+                    let text = match admission::take_back(self.job.take(), &name) {
                         Ok(()) => format!(
                             "{name} did not finish joining and was removed again; the cluster is \
                              unchanged"
@@ -267,37 +265,22 @@ impl JoinListener {
     }
 }
 
-/// Finds a host that another node has admitted and that is still starting: one that is listed in a
-/// recently modified `corosync.conf` but is not in the ring.
-fn joining_elsewhere() -> Option<String> {
-    let changed = std::fs::metadata(&*file::PATH).and_then(|meta| meta.modified()).ok()?;
-    if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
-        return None;
-    }
-    let listed = crate::nodes::from_conf(&file::read().ok()?).ok()?;
-    let group = Group::join().ok()?;
-    listed.into_iter().find(|(id, _)| !group.has_node(*id)).map(|(_, name)| name)
-}
-
 /// Computes the files for a joining host.
 fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejection> {
     if role == Role::Remote {
-        let files = machine::files_for_remote().map_err(Rejection::Refused)?;
+        let files = machine::files_for_remote().map_err(|why| Rejection::Refused(why.into()))?;
         return Ok(Plan { old: Vec::new(), files });
     }
-    match joining_elsewhere() {
-        // A host that retries its own join must not wait for itself.
-        Some(other) if other != joiner.name => Err(Rejection::Joining(other)),
-        _ => plan_node(joiner, from).map_err(Rejection::Refused),
-    }
+    admission::check_free(&joiner.name)?;
+    plan_node(joiner, from).map_err(|why| Rejection::Refused(why.into()))
 }
 
-fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, String> {
+fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, Error> {
     let files = machine::files()?;
     let addresses: Vec<Address> = machine::addresses().iter().map(Address::from).collect();
     let resolve = |name: &str| Machine.resolve(name).first().copied();
     let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };
     let old = file::read()?;
-    let conf = layout::with_node(&old, &here, joiner, from).map_err(|error| error.to_string())?;
+    let conf = layout::with_node(&old, &here, joiner, from).map_err(Error::refused)?;
     Ok(Plan { old, files: Files { conf, ..files } })
 }

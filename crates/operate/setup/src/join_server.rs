@@ -128,6 +128,8 @@ pub struct Plan {
 pub enum Rejection {
     /// The named host is joining through another node; retry when it has finished.
     Joining(String),
+    /// The cluster runs the job with this title.
+    Busy(String),
     /// An error that the administrator must fix first.
     Refused(String),
 }
@@ -136,6 +138,7 @@ impl From<Rejection> for Reply {
     fn from(rejection: Rejection) -> Reply {
         match rejection {
             Rejection::Joining(name) => Reply::Wait(name),
+            Rejection::Busy(title) => Reply::Busy(title),
             Rejection::Refused(reason) => Reply::Refused(reason),
         }
     }
@@ -336,6 +339,7 @@ impl JoinServer {
                 self.pending = None;
                 let log = match &rejection {
                     Rejection::Joining(other) => format!("{name} waits until {other} has joined"),
+                    Rejection::Busy(title) => format!("{name} waits for a job: {title}"),
                     Rejection::Refused(reason) => format!("{name} was not accepted: {reason}"),
                 };
                 vec![Output::Log(log), Output::Reply(conn, rejection.into())]

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use corosync_conf::host::{LocalAddress, same_network};
 use corosync_conf::text::{Conf, EditError, Node};
+use member::Error;
 
 use crate::message::{Address, JoinRequest};
 
@@ -315,8 +316,8 @@ pub fn only_own_node(
     conf: &[u8],
     name: &str,
     addresses: &[String],
-) -> Result<(Vec<u8>, Vec<String>), String> {
-    let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
+) -> Result<(Vec<u8>, Vec<String>), Error> {
+    let mut conf = Conf::parse(conf).map_err(Error::refused)?;
     let name_of = |node: &Node| {
         let first = node.addresses.first().map(|(_, address)| address.clone());
         node.name.clone().or(first).unwrap_or_default()
@@ -338,7 +339,7 @@ pub fn only_own_node(
     let others: Vec<String> =
         names.into_iter().enumerate().filter(|(at, _)| *at != own).map(|(_, name)| name).collect();
     for other in &others {
-        conf.delete_node(other).map_err(|error| error.to_string())?;
+        conf.delete_node(other).map_err(Error::refused)?;
     }
     Ok((conf.text(), others))
 }
@@ -353,8 +354,8 @@ pub fn with_own_addresses(
     conf: &[u8],
     links: &[LocalAddress],
     chosen: bool,
-) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), String> {
-    let mut conf = Conf::parse(conf).map_err(|error| error.to_string())?;
+) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), Error> {
+    let mut conf = Conf::parse(conf).map_err(Error::refused)?;
     let node =
         conf.nodes().into_iter().next().ok_or("the nodelist is empty; add this host to it")?;
     let mut found = Vec::new();
@@ -370,7 +371,7 @@ pub fn with_own_addresses(
             format!("this host has no address for link {link}; specify one per link with --link")
         })?;
         conf.set(&format!("nodelist.node.ring{link}_addr"), &own.ip.to_string())
-            .map_err(|error| error.to_string())?;
+            .map_err(Error::refused)?;
         found.push((own.ip, own.interface.clone()));
     }
     Ok((conf.text(), found))

@@ -199,7 +199,9 @@ fn an_imported_file_is_reduced_to_the_local_node() {
         assert_eq!(conf.get(path).unwrap(), [value], "{path}");
     }
     assert!(with_own_addresses(text.as_bytes(), &[], false).is_err());
-    assert!(only_own_node(text.as_bytes(), "db3", &[]).unwrap_err().contains("db1, db2"));
+    assert!(
+        only_own_node(text.as_bytes(), "db3", &[]).unwrap_err().to_string().contains("db1, db2")
+    );
 }
 
 #[test]

@@ -1,40 +1,35 @@
 //! Creates clusters and changes their membership: `quorate cluster create`, `join`, `leave`,
 //! `remove`.
 //!
-//! There are two protocols, each split into a state machine and its I/O:
+//! Each command that changes all nodes makes a job for the node service (the crate `member`).
+//! [`host`] performs that service's steps on this host.
 //!
-//! * Joining: [`join_server`] is the state machine, [`join_listener`] owns the sockets, and
-//!   [`join`] is the client. They exchange [`message`]s over [`tls`], authenticated by a join
-//!   [`code`].
-//! * Changing `corosync.conf` on all nodes or none: [`conf_commit`] is a two-phase commit.
-//!   [`group`] drives its coordinator, and [`member`] drives the participant on each node.
+//! For a joining host, [`join_server`] is the state machine, [`join_listener`] owns the sockets, and
+//! [`join`] is the client. They exchange [`message`]s over [`tls`], authenticated by a join [`code`].
 //!
 //! [`fence`] suggests and tests fence devices. [`layout`] edits `corosync.conf`. [`machine`] sets
 //! up the local host as a node, and [`remote`] as a remote node. [`witness`] runs the witness and
 //! its client.
 
+mod admission;
 pub mod booth;
 mod cib_backup;
 pub mod code;
 mod command;
-pub mod conf_commit;
 pub mod create;
 mod existing;
 pub mod fence;
-mod files;
-mod group;
+mod host;
 pub mod imported;
 mod interfaces;
+mod jobs;
 pub mod join;
 mod join_listener;
 pub mod join_server;
-mod key_exchange;
 pub mod layout;
 pub mod links;
 mod machine;
-mod member;
 pub mod message;
-mod nodes;
 #[cfg(test)]
 mod recorded_tests;
 mod remote;
@@ -50,6 +45,7 @@ pub mod witness;
 
 use base::Applet;
 pub use doctor::finding;
+pub use member::Error;
 
 /// The commands this crate contributes to the `quorate` executable. `doctor` is among them because
 /// its `--apply` changes `corosync.conf` on all nodes.

@@ -1,20 +1,18 @@
 //! Adds, changes and removes knet links of a running cluster.
 //!
 //! An engine cannot change the addresses, port or transport of a link that it uses. Such a change
-//! removes the link and adds it again, while another link carries the ring.
+//! removes the link and adds it again, while another link carries the ring. If the cluster has only
+//! one link, a second one exists for that time.
 
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
 
-use base::NodeId;
-use corosync_client::cfg::Cfg;
 use corosync_conf::file;
 use corosync_conf::text::{Conf, EditError};
+use member::Error;
+use member::job::recipes::{self, LinkEdit};
 
-use crate::group::Group;
+use crate::jobs;
 use crate::layout::LINKS_MAX;
-use crate::message::Files;
-use crate::{machine, nodes, remove};
 
 /// The options that belong to a link's sockets.
 const SOCKET_OPTIONS: [&str; 2] = ["mcastport", "knet_transport"];
@@ -25,8 +23,6 @@ const OTHER_OPTIONS: [&str; 5] = [
     "knet_ping_precision",
     "knet_pong_count",
 ];
-/// A new link needs three answered pings, and the engine sends one each second.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Settings {
@@ -43,25 +39,18 @@ pub enum Change {
     Remove(u8),
 }
 
-#[derive(Debug)]
-struct Plan {
-    link: u8,
-    /// The file without the link, if the link has to stop.
-    without: Option<Vec<u8>>,
-    /// The file with the link's new settings, unless it is removed.
-    with: Option<Vec<u8>>,
-}
-
-fn parse(text: &[u8]) -> Result<Conf, String> {
-    Conf::parse(text).map_err(|error| format!("{}: {error}", file::PATH))
+fn parse(text: &[u8]) -> Result<Conf, Error> {
+    Conf::parse(text).map_err(|error| format!("{}: {error}", file::PATH)).map_err(Error::Refused)
 }
 
 /// The links of a file, by number.
-pub fn list(text: &[u8]) -> Result<Vec<(u8, Settings)>, String> {
+pub fn list(text: &[u8]) -> Result<Vec<(u8, Settings)>, Error> {
     let conf = parse(text)?;
     let transport = conf.get("totem.transport").ok().and_then(|mut all| all.pop());
     if let Some(other) = transport.filter(|it| it != "knet") {
-        return Err(format!("only the transport knet has links, and this cluster uses {other}"));
+        return Err(
+            format!("only the transport knet has links, and this cluster uses {other}").into()
+        );
     }
     let nodes = conf.nodes();
     let settings = |link: u8| {
@@ -74,12 +63,12 @@ pub fn list(text: &[u8]) -> Result<Vec<(u8, Settings)>, String> {
     Ok((0..LINKS_MAX as u8).map(settings).filter(|(_, it)| !it.addresses.is_empty()).collect())
 }
 
-fn with_settings(old: &[u8], link: u8, settings: &Settings) -> Result<Vec<u8>, String> {
+fn with_settings(old: &[u8], link: u8, settings: &Settings) -> Result<Vec<u8>, Error> {
     let mut conf = parse(old)?;
     let names = Vec::from_iter(conf.nodes().into_iter().map(|it| it.name.unwrap_or_default()));
     let explain = |error: EditError| error.to_string();
     if names.iter().any(String::is_empty) {
-        return Err(format!("a node in {} has no `name`; add one for each node", file::PATH));
+        return Err(format!("a node in {} has no `name`; add one for each node", file::PATH).into());
     }
     for (name, address) in &settings.addresses {
         let node = names.iter().position(|it| it == name).ok_or_else(|| {
@@ -92,18 +81,18 @@ fn with_settings(old: &[u8], link: u8, settings: &Settings) -> Result<Vec<u8>, S
     let all = Vec::from_iter(conf.nodes().into_iter().flat_map(|node| node.addresses));
     for (_, address) in &settings.addresses {
         if all.iter().filter(|(_, it)| it.parse::<IpAddr>() == address.parse()).count() > 1 {
-            return Err(format!("{address} would be used twice; choose another address"));
+            return Err(format!("{address} would be used twice; choose another address").into());
         }
     }
     for (name, node) in names.iter().zip(conf.nodes()) {
         if !node.addresses.iter().any(|(number, _)| *number == link) {
-            return Err(format!("a link needs an address for each node; add {name}=ADDRESS"));
+            return Err(format!("a link needs an address for each node; add {name}=ADDRESS").into());
         }
     }
     let known = [&SOCKET_OPTIONS[..], &OTHER_OPTIONS].concat();
     for (key, value) in &settings.options {
         if !known.contains(&key.as_str()) {
-            return Err(format!("unknown option `{key}`; expected {}", known.join(", ")));
+            return Err(format!("unknown option `{key}`; expected {}", known.join(", ")).into());
         }
         match value.as_str() {
             "" => conf.remove_link_option(link, key),
@@ -114,116 +103,108 @@ fn with_settings(old: &[u8], link: u8, settings: &Settings) -> Result<Vec<u8>, S
     Ok(conf.text())
 }
 
-fn plan(old: &[u8], change: &Change) -> Result<Plan, String> {
-    let links = list(old)?;
-    let is_used = |link: u8| links.iter().any(|(number, _)| *number == link);
-    let without = |link: u8| {
-        if links.len() == 1 {
-            return Err(format!(
-                "link {link} is the only link, and would have to stop. Add another one first with \
-                 `crm corosync link add`"
-            ));
-        }
-        let mut conf = parse(old)?;
-        conf.remove_link(link).map_err(|error| error.to_string())?;
-        Ok(conf.text())
+fn without(old: &[u8], link: u8) -> Result<Vec<u8>, Error> {
+    let mut conf = parse(old)?;
+    conf.remove_link(link).map_err(Error::refused)?;
+    Ok(conf.text())
+}
+
+/// What cannot change while the link is in use.
+fn sockets(conf: &[u8], link: u8) -> Result<Settings, Error> {
+    let (_, mut settings) = list(conf)?.into_iter().find(|it| it.0 == link).unwrap_or_default();
+    settings.options.retain(|(key, _)| SOCKET_OPTIONS.contains(&key.as_str()));
+    Ok(settings)
+}
+
+/// Replaces the only link by way of a second one, which has the new addresses and its default port.
+fn replace_only_link(old: &[u8], new: Vec<u8>, link: u8) -> Result<Vec<LinkEdit>, Error> {
+    let (before, after) = (sockets(old, link)?, sockets(&new, link)?);
+    let is_free = |other: &u8| {
+        let port = (corosync_conf::knet::PORT + u16::from(*other)).to_string();
+        *other != link && before.options.iter().chain(&after.options).all(|(_, it)| *it != port)
     };
-    match change {
-        Change::Add(settings) => {
-            let link = (0..LINKS_MAX as u8).find(|link| !is_used(*link));
+    let second = (0..LINKS_MAX as u8).find(is_free).ok_or("no link number is free")?;
+    let with_second = |conf: &[u8]| {
+        let mut conf = parse(conf)?;
+        for (node, (_, address)) in after.addresses.iter().enumerate() {
+            conf.set_address(node, second, address).map_err(Error::refused)?;
+        }
+        Ok::<_, Error>(conf.text())
+    };
+    Ok(vec![
+        LinkEdit::Add { link: second, conf: with_second(old)?, relies_on: Some(link) },
+        LinkEdit::Remove { conf: without(&with_second(old)?, link)?, relies_on: second },
+        LinkEdit::Add { link, conf: with_second(&new)?, relies_on: Some(second) },
+        LinkEdit::Remove { conf: new, relies_on: link },
+    ])
+}
+
+/// Returns the link's number, and the edits. `connects` says whether a link reaches all nodes.
+fn plan(
+    old: &[u8],
+    change: &Change,
+    connects: &dyn Fn(u8) -> bool,
+) -> Result<(u8, Vec<LinkEdit>), Error> {
+    let links = Vec::from_iter(list(old)?.into_iter().map(|(number, _)| number));
+    let other_than = |link: u8| match links.iter().find(|it| **it != link && connects(**it)) {
+        Some(other) => Ok(*other),
+        None if links.len() == 1 => Err(format!(
+            "link {link} is the only link, and would have to stop. Add another one first with \
+             `crm corosync link add`"
+        )),
+        None => Err(format!(
+            "link {link} would have to stop, but no other link reaches all nodes; \
+             `corosync-cfgtool -s` shows their state"
+        )),
+    };
+    let removal = |link| {
+        Ok::<_, Error>(LinkEdit::Remove { relies_on: other_than(link)?, conf: without(old, link)? })
+    };
+    match *change {
+        Change::Add(ref settings) => {
+            let link = (0..LINKS_MAX as u8).find(|link| !links.contains(link));
             let link = link.ok_or(format!("knet supports {LINKS_MAX} links; remove one first"))?;
-            Ok(Plan { link, without: None, with: Some(with_settings(old, link, settings)?) })
+            let conf = with_settings(old, link, settings)?;
+            Ok((link, vec![LinkEdit::Add { link, conf, relies_on: other_than(link).ok() }]))
         }
-        Change::Update(link, _) | Change::Remove(link) if !is_used(*link) => {
-            Err(format!("the cluster has no link {link}; `crm corosync link show` lists them"))
+        Change::Update(link, _) | Change::Remove(link) if !links.contains(&link) => {
+            Err(format!("the cluster has no link {link}; `crm corosync link show` lists them")
+                .into())
         }
-        Change::Remove(link) => {
-            Ok(Plan { link: *link, without: Some(without(*link)?), with: None })
-        }
-        Change::Update(link, settings) => {
-            let new = with_settings(old, *link, settings)?;
-            let sockets = |links: Vec<(u8, Settings)>| {
-                let (_, mut settings) = links.into_iter().find(|(number, _)| number == link)?;
-                settings.options.retain(|(key, _)| SOCKET_OPTIONS.contains(&key.as_str()));
-                Some(settings)
+        Change::Remove(link) => Ok((link, vec![removal(link)?])),
+        Change::Update(link, ref settings) => {
+            let conf = with_settings(old, link, settings)?;
+            let edits = match sockets(&conf, link)? == sockets(old, link)? {
+                true => vec![LinkEdit::Options { conf }],
+                false if links.len() == 1 => replace_only_link(old, conf, link)?,
+                false => vec![
+                    removal(link)?,
+                    LinkEdit::Add { link, conf, relies_on: other_than(link).ok() },
+                ],
             };
-            let must_stop = sockets(list(&new)?) != sockets(links.clone());
-            let without = must_stop.then(|| without(*link)).transpose()?;
-            Ok(Plan { link: *link, without, with: Some(new) })
-        }
-    }
-}
-
-/// The names of the other nodes that this node does not reach over the link.
-fn unreached(text: &[u8], own: NodeId, link: u8) -> Result<Vec<String>, String> {
-    let mut engine = Cfg::connect().ok();
-    let mut nodes = nodes::from_conf(text)?;
-    nodes.retain(|id, _| {
-        let status = engine.as_mut().and_then(|engine| engine.node_status(*id).ok());
-        let is_up = status.and_then(|it| it.links.get(usize::from(link)).map(|it| it.connected));
-        *id != own && is_up != Some(true)
-    });
-    Ok(nodes.into_values().collect())
-}
-
-fn await_link(text: &[u8], own: NodeId, link: u8) -> Result<(), String> {
-    let until = Instant::now() + CONNECT_TIMEOUT;
-    loop {
-        match unreached(text, own, link)? {
-            names if names.is_empty() => return Ok(()),
-            names if Instant::now() > until => {
-                return Err(format!(
-                    "link {link} does not reach {}. Check the addresses, the cables and the \
-                     firewall",
-                    names.join(", ")
-                ));
-            }
-            _ => std::thread::sleep(Duration::from_millis(100)),
+            Ok((link, edits))
         }
     }
 }
 
 /// Changes `corosync.conf` on all nodes, and reloads it. Takes the change back if a link with new
 /// addresses does not connect.
-pub fn apply(change: &Change) -> Result<String, String> {
-    let old = file::read()?;
-    let Plan { link, without, with } = plan(&old, change)?;
-    if let Some(new) = &with {
-        machine::check(&Files { conf: new.clone(), ..machine::files()? })?;
-    }
-    let mut group = Group::join()?;
-    let own = group.own.node;
-    group.check_all_reachable(&nodes::from_conf(&old)?)?;
-    if let Some(without) = &without {
-        let connects = |link: u8| unreached(&old, own, link).is_ok_and(|names| names.is_empty());
-        if !list(without)?.iter().any(|(other, _)| connects(*other)) {
-            return Err(format!(
-                "link {link} would have to stop, but no other link reaches all nodes; \
-                 `corosync-cfgtool -s` shows their state"
-            ));
-        }
-    }
-    let mut replace = |step: &[&Vec<u8>]| {
-        remove::change_and_reload(&mut group, step[0], step[1], &[], &mut |_| Ok(()))
+pub fn apply(change: &Change) -> Result<String, Error> {
+    let (verb, done) = match change {
+        Change::Add(_) => ("add", "added"),
+        Change::Update(..) => ("change", "changed"),
+        Change::Remove(_) => ("remove", "removed"),
     };
-    let mut files = Vec::from_iter([&old].into_iter().chain(&without).chain(&with));
-    files
-        .windows(2)
-        .try_for_each(&mut replace)
-        .map_err(|why| format!("{why}. `crm corosync link show` shows what link {link} is now"))?;
-    let is_new = with.is_some() && (without.is_some() || matches!(change, Change::Add(_)));
-    if is_new && let Err(why) = await_link(&old, own, link) {
-        files.reverse();
-        return Err(match files.windows(2).try_for_each(replace) {
-            Ok(()) => format!("{why}. The change was taken back"),
-            Err(second) => format!("{why}. The change could not be taken back: {second}"),
-        });
-    }
-    Ok(match change {
-        Change::Add(_) => format!("link {link} was added on all nodes"),
-        Change::Update(..) => format!("link {link} was changed on all nodes"),
-        Change::Remove(_) => format!("link {link} was removed on all nodes"),
-    })
+    member::wait_for_other_job(&jobs::printer(&|_| {}))?;
+    // A mistake is reported even if corosync does not run.
+    let (mut link, _) = plan(&file::read()?, change, &|_| true)?;
+    jobs::run(|cluster| {
+        cluster.require(&cluster.nodes)?;
+        let edits;
+        (link, edits) = plan(&cluster.conf, change, &|it| cluster.is_connected_by(it))?;
+        Ok(recipes::links(&format!("{verb} link {link}"), cluster.start(), edits))
+    })?;
+    Ok(format!("link {link} was {done} on all nodes"))
 }
 
 #[cfg(test)]
@@ -241,19 +222,40 @@ mod tests {
         Settings { addresses: pairs(addresses), options: pairs(options) }
     }
 
+    /// The file after each edit.
+    fn files(old: &[u8], change: &Change) -> Result<Vec<Vec<u8>>, Error> {
+        use LinkEdit::*;
+        let edits = plan(old, change, &|_| true)?.1.into_iter();
+        Ok(edits.map(|(Add { conf, .. } | Remove { conf, .. } | Options { conf })| conf).collect())
+    }
+
+    #[test]
+    fn the_only_link_changes_by_way_of_a_second_one() {
+        let change = Change::Update(0, settings("a=10.0.0.9", "mcastport=5406"));
+        let addresses_of_a = |conf: Vec<u8>| {
+            let links = list(&conf).unwrap().into_iter();
+            Vec::from_iter(links.map(|(link, it)| format!("{link}:{}", it.addresses[0].1)))
+                .join(" ")
+        };
+        assert_eq!(
+            Vec::from_iter(files(ONE.as_bytes(), &change).unwrap().into_iter().map(addresses_of_a)),
+            ["0:10.0.0.1 2:10.0.0.9", "2:10.0.0.9", "0:10.0.0.9 2:10.0.0.9", "0:10.0.0.9"]
+        );
+    }
+
     fn two() -> Vec<u8> {
         let add = Change::Add(settings("b=10.0.1.2 a=10.0.1.1", "knet_link_priority=5"));
-        plan(ONE.as_bytes(), &add).unwrap().with.unwrap()
+        files(ONE.as_bytes(), &add).unwrap().remove(0)
     }
 
     #[test]
     fn removing_an_added_link_restores_the_file() {
         let added = settings("a=10.0.1.1 b=10.0.1.2", "knet_link_priority=5");
         assert_eq!(list(&two()).unwrap()[1], (1, added));
-        assert_eq!(plan(&two(), &Change::Remove(1)).unwrap().without.unwrap(), ONE.as_bytes());
-        let second_only = plan(&two(), &Change::Remove(0)).unwrap().without.unwrap();
+        assert_eq!(files(&two(), &Change::Remove(1)).unwrap().remove(0), ONE.as_bytes());
+        let second_only = files(&two(), &Change::Remove(0)).unwrap().remove(0);
         let add = Change::Add(settings("a=fd00::1 b=fd00::2", ""));
-        assert_eq!(plan(&second_only, &add).unwrap().link, 0);
+        assert_eq!(plan(&second_only, &add, &|_| true).unwrap().0, 0);
     }
 
     #[test]
@@ -266,8 +268,8 @@ mod tests {
             ("", "mcastport=6000", true),
             ("", "knet_transport=sctp", true),
         ] {
-            let plan = plan(&two(), &Change::Update(1, settings(addresses, options))).unwrap();
-            assert_eq!(plan.without.is_some(), stops, "{addresses} {options}");
+            let plan = files(&two(), &Change::Update(1, settings(addresses, options))).unwrap();
+            assert_eq!(plan.len() == 2, stops, "{addresses} {options}");
         }
     }
 
@@ -281,14 +283,13 @@ mod tests {
             (add("a=10.0.0.2 b=10.0.1.2"), "used twice"),
             (Change::Remove(0), "the only link"),
             (Change::Remove(200), "no link 200"),
-            (Change::Update(0, settings("a=10.0.1.1", "")), "the only link"),
             (Change::Update(0, settings("", "linknumber=1")), "unknown option"),
             (Change::Update(0, settings("", "knet_pong_count={")), "not a valid value"),
         ] {
-            let error = plan(ONE.as_bytes(), &change).unwrap_err();
+            let error = files(ONE.as_bytes(), &change).unwrap_err().to_string();
             assert!(error.contains(reason), "{change:?}: {error}");
         }
         let udpu = ONE.replace("version: 2", "transport: udpu");
-        assert!(list(udpu.as_bytes()).unwrap_err().contains("uses udpu"));
+        assert!(list(udpu.as_bytes()).unwrap_err().to_string().contains("uses udpu"));
     }
 }

@@ -4,8 +4,9 @@
 use std::fs;
 use std::io;
 use std::net::IpAddr;
+use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::source::CibLocation;
 use base::os_error::with_remedy;
@@ -16,11 +17,12 @@ use corosync_conf::parse::Accounts as _;
 use corosync_conf::text::Conf;
 use corosync_conf::{file, key, parse, proxmox};
 use install::remote_key;
+use member::Error;
+use member::files::{self, FileTransaction, NewFile};
 use qb::mainloop::Signals;
 
 use crate::cib_backup::CibBackup;
 use crate::fence::host::{Host, Kind};
-use crate::files::{self, FileTransaction, NewFile};
 use crate::interfaces;
 use crate::layout::{self, LayoutError};
 use crate::message::Files;
@@ -77,16 +79,6 @@ pub(crate) fn links(named: &[String], v6: bool) -> Result<Vec<LocalAddress>, Lay
     Ok(layout::links(&all, &is_host_only, first.as_deref(), v6))
 }
 
-pub(crate) fn key_path(conf: &[u8]) -> String {
-    let named = Conf::parse(conf).ok().and_then(|conf| conf.get("totem.keyfile").ok()?.pop());
-    named.unwrap_or_else(|| key::PATH.to_owned())
-}
-
-/// Corosync's key (`authkey`). Empty if it does not exist or cannot be read.
-pub(crate) fn ring_key() -> Vec<u8> {
-    fs::read(key_path(&file::read().unwrap_or_default())).unwrap_or_default()
-}
-
 /// The local host as if corosync's key were already written, for validating a configuration in
 /// advance.
 struct WithKey<'a> {
@@ -120,7 +112,7 @@ impl corosync_conf::host::Host for WithKey<'_> {
 
 /// Corosync does not start if its log folder is missing. An imported configuration may use one,
 /// such as `/var/log/cluster`, that only the old packages created.
-fn make_log_folder(conf: &[u8]) -> Result<(), String> {
+fn make_log_folder(conf: &[u8]) -> Result<(), Error> {
     let logs = Conf::parse(conf).ok().and_then(|conf| conf.get("logging.logfile").ok());
     for file in logs.into_iter().flatten() {
         if let Some(folder) = Path::new(&file).parent().filter(|folder| folder.is_absolute()) {
@@ -137,53 +129,56 @@ fn make_log_folder(conf: &[u8]) -> Result<(), String> {
 }
 
 /// Checks that corosync would start on this host with these files.
-pub(crate) fn check(files: &Files) -> Result<(), String> {
+pub(crate) fn check(files: &Files) -> Result<(), Error> {
     proxmox::check_change(Some(&files.conf))?;
     make_log_folder(&files.conf)?;
     if files.sbd.is_some() && !sbd::local::is_installed() {
         return Err("the cluster uses sbd, which is not installed: install the package sbd".into());
     }
     let mut parsed = parse::Parsed::default();
-    parse::parse(&file::PATH, &files.conf, &Machine, &mut parsed)
-        .map_err(|error| error.to_string())?;
-    let host = WithKey { path: key_path(&files.conf), key: &files.ring_key };
-    corosync_conf::check(parsed, &host).map(drop)
+    parse::parse(&file::PATH, &files.conf, &Machine, &mut parsed).map_err(Error::refused)?;
+    let host = WithKey { path: key::path_in(&files.conf), key: &files.ring_key };
+    corosync_conf::check(parsed, &host).map(drop).map_err(Error::Refused)
 }
 
-fn read(path: &str) -> Result<Vec<u8>, String> {
-    fs::read(path).map_err(|error| format!("cannot read {path}: {}", with_remedy(&error)))
+fn read(path: &str) -> Result<Vec<u8>, Error> {
+    fs::read(path)
+        .map_err(|error| format!("cannot read {path}: {}", with_remedy(&error)))
+        .map_err(Error::Refused)
 }
 
 /// A remote node only needs the Pacemaker Remote key.
-pub(crate) fn files_for_remote() -> Result<Files, String> {
+pub(crate) fn files_for_remote() -> Result<Files, Error> {
     let remote_key = Some(read(&REMOTE_KEY)?);
     Ok(Files { conf: Vec::new(), ring_key: Vec::new(), remote_key, sbd: None, witness: None })
 }
 
 /// Reads the files that a new node needs.
-pub(crate) fn files() -> Result<Files, String> {
+pub(crate) fn files() -> Result<Files, Error> {
     let remote_key = REMOTE_KEY.path().exists().then(|| read(&REMOTE_KEY)).transpose()?;
     let runs_sbd = sbd::local::is_enabled();
     let sbd = runs_sbd.then(|| read(&sbd::settings_path())).transpose()?;
     // An older release would keep this node's name.
     let sbd = sbd.map(|text| sbd::with_node(&text, None));
     let conf = file::read()?;
-    let path = key_path(&conf);
+    let path = key::path_in(&conf);
     // An unencrypted ring has no key.
     let ring_key = if Path::new(&path).exists() { read(&path)? } else { Vec::new() };
     let witness = witness::is_ours().then(|| read(&WITNESS_CREDENTIALS)).transpose()?;
     Ok(Files { conf, ring_key, remote_key, sbd, witness })
 }
 
-fn back_up_cib() -> Result<CibBackup, String> {
+fn back_up_cib() -> Result<CibBackup, Error> {
     let dir = cib::store::DIRECTORY.path();
-    CibBackup::move_aside(dir).map_err(|error| {
-        format!("cannot back up the CIB folder {}: {}", dir.display(), with_remedy(&error))
-    })
+    CibBackup::move_aside(dir)
+        .map_err(|error| {
+            format!("cannot back up the CIB folder {}: {}", dir.display(), with_remedy(&error))
+        })
+        .map_err(Error::Refused)
 }
 
-fn stage(files: &Files) -> Result<FileTransaction, String> {
-    let key = key_path(&files.conf);
+fn stage(files: &Files) -> Result<FileTransaction, Error> {
+    let key = key::path_in(&files.conf);
     let mut new_files = vec![NewFile::new(&*file::PATH, &files.conf, 0o644)];
     if !files.ring_key.is_empty() {
         new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
@@ -196,17 +191,11 @@ fn stage(files: &Files) -> Result<FileTransaction, String> {
     FileTransaction::stage(&new_files)
 }
 
-pub(crate) fn witness_file(credentials: &[u8]) -> NewFile {
+fn witness_file(credentials: &[u8]) -> NewFile {
     NewFile::new(WITNESS_CREDENTIALS.path(), credentials, 0o400)
 }
 
-/// Removes the credentials for a witness that `corosync.conf` no longer names.
-pub(crate) fn remove_unused_witness_file() -> Result<(), String> {
-    let is_unused = witness::is_ours() && !witness::is_configured(&file::read()?);
-    if is_unused { remove_file(&WITNESS_CREDENTIALS) } else { Ok(()) }
-}
-
-pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, String> {
+pub(crate) fn stage_remote_key(key: &[u8]) -> Result<FileTransaction, Error> {
     FileTransaction::stage(&remote_key_files(REMOTE_KEY.path(), key))
 }
 
@@ -226,25 +215,26 @@ fn remote_key_files(path: &Path, key: &[u8]) -> Vec<NewFile> {
 }
 
 /// Writes the files without starting any service.
-pub(crate) fn write(files: &Files) -> Result<(), String> {
+pub(crate) fn write(files: &Files) -> Result<(), Error> {
     stage(files)?.apply()?.commit();
     enable_sbd(files)
 }
 
 /// Once enabled, sbd starts and stops together with corosync.
-fn enable_sbd(files: &Files) -> Result<(), String> {
+fn enable_sbd(files: &Files) -> Result<(), Error> {
     if files.sbd.is_some() { units::systemctl(&["enable", "--quiet", sbd::UNIT]) } else { Ok(()) }
 }
 
 /// Starts the node from the files on disk, with an empty CIB.
-pub(crate) fn start() -> Result<(), String> {
+pub(crate) fn start() -> Result<(), Error> {
     let conf = file::read()?;
     start_services(&conf, &|| false)?.commit();
     Ok(())
 }
 
 /// Backs up the old CIB, starts all services and waits until the node is online.
-fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibBackup, String> {
+fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibBackup, Error> {
+    member::daemon::forget_jobs()?;
     let backup = back_up_cib()?;
     let Err(reason) = units::start().and_then(|()| wait_until_online(conf, is_interrupted)) else {
         return Ok(backup);
@@ -257,14 +247,14 @@ fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibB
 
 /// Installs the files, starts the services, and waits until this node is online and sees another
 /// node, if any are configured. On failure, all changes are rolled back.
-pub(crate) fn become_node(files: &Files) -> Result<(), String> {
-    let signals = Signals::new(&INTERRUPTS).map_err(|error| error.to_string())?;
+pub(crate) fn become_node(files: &Files) -> Result<(), Error> {
+    let signals = Signals::new(&INTERRUPTS).map_err(Error::refused)?;
     let result = try_to_become_node(files, &|| signals.read().is_some());
     signals.release(&INTERRUPTS);
     result
 }
 
-fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Result<(), String> {
+fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Result<(), Error> {
     let _marker = Marker::write()?;
     let change = stage(files)?;
     let was_running = units::is_active("pacemaker.service");
@@ -294,96 +284,86 @@ fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Resul
 pub(crate) fn wait_until_online(
     conf: &[u8],
     is_interrupted: &dyn Fn() -> bool,
-) -> Result<(), String> {
+) -> Result<(), Error> {
     let own = name_in(conf);
-    let has_others = crate::nodes::from_conf(conf)?.len() > 1;
-    let started = Instant::now();
-    loop {
-        let view = admin::query::cluster_state(&CibLocation::from_environment(), TOOL);
-        let is_online =
-            |view: &status::View| view.has_joined(&own) && (!has_others || view.count_online() > 1);
-        if view.as_ref().is_ok_and(is_online) {
-            return Ok(());
+    let has_others = member::nodes::from_conf(conf)?.len() > 1;
+    let is_online =
+        |view: &status::View| view.has_joined(&own) && (!has_others || view.count_online() > 1);
+    let seconds = START_TIMEOUT.as_secs();
+    programs::wait::until(START_TIMEOUT, Duration::from_millis(250), || {
+        match admin::query::cluster_state(&CibLocation::from_environment(), TOOL) {
+            Ok(view) if is_online(&view) => Break(Ok(())),
+            _ if is_interrupted() => Break(Err("interrupted before this node was online".into())),
+            Ok(_) if has_others => Continue(format!(
+                "{own} does not see the other nodes after {seconds} s. Check that UDP port 5405 \
+                 (5406 for the second link, and so on) is open on all nodes"
+            )),
+            Ok(_) => Continue(format!(
+                "{own} is not online after {seconds} s; see `journalctl -u pacemaker`"
+            )),
+            Err(rc) => Continue(format!(
+                "cannot connect to the cluster after {seconds} s: {rc}; see `journalctl -u corosync \
+                 -u pacemaker`"
+            )),
         }
-        if is_interrupted() {
-            return Err("interrupted before this node was online".into());
-        }
-        if started.elapsed() > START_TIMEOUT {
-            let seconds = START_TIMEOUT.as_secs();
-            return Err(match view {
-                Ok(_) if has_others => format!(
-                    "{own} does not see the other nodes after {seconds} s. Check that UDP port \
-                     5405 (5406 for the second link, and so on) is open on all nodes"
-                ),
-                Ok(_) => {
-                    format!("{own} is not online after {seconds} s; see `journalctl -u pacemaker`")
-                }
-                Err(rc) => format!(
-                    "cannot connect to the cluster after {seconds} s: {rc}; see `journalctl -u \
-                     corosync -u pacemaker`"
-                ),
-            });
-        }
-        std::thread::sleep(Duration::from_millis(250));
-    }
+    })?
 }
 
-/// Removes the file if it exists, and staged copies that a killed command left in the same folder.
-pub(crate) fn remove_file(path: &str) -> Result<(), String> {
-    if let Some(dir) = Path::new(path).parent() {
-        files::remove_leftovers(dir);
-    }
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(format!("cannot remove {path}: {}", with_remedy(&error)))
-        }
-        _ => Ok(()),
-    }
+pub(crate) fn remove_file(path: &str) -> Result<(), Error> {
+    files::remove(Path::new(path))
 }
 
 /// Removes the Pacemaker Remote key, which a host must not keep after leaving the cluster.
-pub(crate) fn remove_remote_key() -> Result<(), String> {
+pub(crate) fn remove_remote_key() -> Result<(), Error> {
     remove_file(&REMOTE_KEY)?;
     remove_file(&remote_key::mark_path(REMOTE_KEY.path()).to_string_lossy())
 }
 
-/// Stops the services and removes the cluster's files. Corosync stops last. Set `stops_caller` if
-/// systemd stops this process together with corosync; waiting for that would deadlock.
-pub(crate) fn leave(
-    stops_caller: bool,
-    on_resources_stopped: &mut dyn FnMut() -> Result<(), String>,
-) -> Result<(), String> {
+/// Stops the services and removes the cluster's files. Corosync stops last.
+pub(crate) fn leave() -> Result<(), Error> {
+    stop()?;
+    erase()?;
+    units::systemctl(&["stop", "corosync.service"])?;
+    // The node service may have written them again.
+    member::daemon::forget_jobs()
+}
+
+/// The first half of [`leave`].
+pub(crate) fn stop() -> Result<(), Error> {
     proxmox::check_change(None)?;
-    units::stop()?;
-    on_resources_stopped()?;
+    units::stop()
+}
+
+/// Removes the cluster's files.
+pub(crate) fn erase() -> Result<(), Error> {
     if sbd::local::is_installed() {
         remove_file(&base::paths::SBD_UNIT_ADDITION)?;
         units::systemctl(&["disable", "--quiet", sbd::UNIT])?;
     }
     let backup = back_up_cib()?;
     backup.commit();
-    let key = key_path(&file::read().unwrap_or_default());
+    let key = key::path_in(&file::read().unwrap_or_default());
     remove_file(&file::PATH)?;
     remove_file(&key)?;
     remove_file(&WITNESS_CREDENTIALS)?;
     remove_remote_key()?;
-    let block: &[&str] = if stops_caller { &["--no-block"] } else { &[] };
-    units::systemctl(&[block, &["stop", "corosync.service"]].concat())
+    member::daemon::forget_jobs()
 }
 
 /// Cleans up after a `create` or `join` that was killed. Returns whether there was one.
 ///
 /// # Errors
 /// Such a command is still running, or the clean-up failed.
-pub(crate) fn clear_unfinished() -> Result<bool, String> {
+pub(crate) fn clear_unfinished() -> Result<bool, Error> {
     match unfinished::current_state() {
         State::Absent => Ok(false),
         State::Busy(pid) => Err(format!(
             "another `quorate cluster` command (process {pid}) is running on this host; wait \
              until it finishes"
-        )),
+        )
+        .into()),
         State::Interrupted => {
-            leave(false, &mut || Ok(()))?;
+            leave()?;
             unfinished::remove_marker();
             Ok(true)
         }

@@ -110,6 +110,8 @@ pub enum Reply {
     },
     /// The named host is joining; retry later.
     Wait(String),
+    /// The cluster runs the job with this title; retry later. Releases up to 0.3.0 give up.
+    Busy(String),
     /// The request was rejected, for this reason. Any changes were rolled back.
     Refused(String),
 }

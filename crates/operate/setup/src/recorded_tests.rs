@@ -7,7 +7,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::conf_commit::{CommitMessage, GROUP, ProposalId};
 use crate::layout::{self, Transport};
 use crate::message::{self, Address, Files, JoinRequest, PROTOCOL, Reply, Request};
 
@@ -63,32 +62,6 @@ fn length_prefix() {
     let mut wire = Vec::new();
     message::send(&mut wire, &Request::Ready).unwrap();
     assert_eq!(wire, b"\0\0\0\x07\"ready\"");
-}
-
-#[test]
-fn group_messages() {
-    assert_eq!(GROUP, b"quorate-setup");
-    let propose = |id| CommitMessage::Propose { old: vec![1], new: vec![2], leaving: Some(3), id };
-    for (message, recorded) in [
-        (propose(Some(ProposalId(7))), r#"{"propose":{"old":[1],"new":[2],"but":3,"id":7}}"#),
-        (CommitMessage::VoteOn(ProposalId(7), Ok(())), r#"{"vote-on":[7,{"Ok":null}]}"#),
-        (CommitMessage::AppliedFor(ProposalId(7), Ok(())), r#"{"applied-for":[7,{"Ok":null}]}"#),
-        (propose(None), r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
-        (CommitMessage::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
-        (CommitMessage::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
-        (CommitMessage::Apply, r#""take""#),
-        (CommitMessage::Applied(Ok(())), r#"{"taken":{"Ok":null}}"#),
-        (CommitMessage::Applied(Err("x".into())), r#"{"taken":{"Err":"x"}}"#),
-        (CommitMessage::Abort, r#""drop""#),
-        (CommitMessage::Leave(2), r#"{"leave":2}"#),
-        (CommitMessage::Left(2), r#"{"left":2}"#),
-        (CommitMessage::LeaveFailed(2, "x".into()), r#"{"stays":[2,"x"]}"#),
-        (CommitMessage::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
-        (CommitMessage::RequestMeasurements, r#""request-measurements""#),
-        (CommitMessage::Measurements([("a".into(), 1)].into()), r#"{"measurements":{"a":1}}"#),
-    ] {
-        assert_json(&message, recorded);
-    }
 }
 
 #[test]

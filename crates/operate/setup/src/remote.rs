@@ -1,15 +1,16 @@
 //! Sets up Pacemaker Remote nodes, which run resources without being ring members.
 
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::change;
 use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
+use member::Error;
+use member::files::FileTransaction;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
 
-use crate::files::FileTransaction;
 use crate::machine::{self, TOOL};
 use crate::units;
 
@@ -19,7 +20,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Adds the connection resource for a remote node and waits until the node is online. Removes the
 /// resource again on timeout.
-pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
+pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), Error> {
     check()
         .map_err(|error| format!("the cluster nodes need GnuTLS to connect to {name}: {error}"))?;
     let mut source = CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
@@ -43,41 +44,29 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
         return Err(format!(
             "the cluster has no fence device, so it starts no resource and cannot connect to {name}. \
              Run `quorate cluster add-fence` on a cluster node first"
-        ));
+        ).into());
     }
     let mut after = before.clone();
     if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
         resources.push(connection(name, address));
     }
-    let started = Instant::now();
-    change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
-    loop {
-        let current_cib = source.document().map_err(|rc| {
-            format!(
-                "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on the \
-                 node that printed the join code"
-            )
-        })?;
-        if is_online(&current_cib, name) {
-            return Ok(());
-        }
-        if started.elapsed() > CONNECT_TIMEOUT {
-            let reason = format!(
-                "the cluster could not connect to {name} at {address} within {} s. Check that TCP \
-                 port {PORT} is open there.",
-                CONNECT_TIMEOUT.as_secs()
-            );
-            let reverted = change::commit(&mut source, &after, &before);
-            return Err(match reverted {
-                Ok(_) => format!("{reason} The connection resource was removed"),
-                Err(error) => format!(
-                    "{reason} Cannot remove the resource {name}: {error}. Remove it with `crm \
-                     resource stop {name} && crm configure delete {name}`"
-                ),
-            });
-        }
-        std::thread::sleep(Duration::from_millis(500));
+    change::commit(&mut source, &before, &after).map_err(Error::refused)?;
+    let is_connected = || source.document().is_ok_and(|cib| is_online(&cib, name));
+    if programs::wait::until_true(CONNECT_TIMEOUT, Duration::from_millis(500), is_connected) {
+        return Ok(());
     }
+    let reason = format!(
+        "the cluster could not connect to {name} at {address} within {} s. Check that TCP port \
+         {PORT} is open there.",
+        CONNECT_TIMEOUT.as_secs()
+    );
+    Err(match change::commit(&mut source, &after, &before) {
+        Ok(_) => Error::Refused(format!("{reason} The connection resource was removed")),
+        Err(error) => Error::PartlyDone(format!(
+            "{reason} Cannot remove the resource {name}: {error}. Remove it with `crm resource stop \
+             {name} && crm configure delete {name}`"
+        )),
+    })
 }
 
 /// Returns an error message if the name is already used in the configuration.
@@ -128,13 +117,13 @@ fn is_online(cib: &Element, name: &str) -> bool {
 }
 
 /// Checks that GnuTLS is installed. pacemaker-remoted and the controller load it at run time.
-pub(crate) fn check() -> Result<(), String> {
-    gnutls::available().map_err(|error| error.to_string())
+pub(crate) fn check() -> Result<(), Error> {
+    gnutls::available().map_err(Error::refused)
 }
 
 /// Installs the Pacemaker Remote key and starts the remote daemon. Commit the result once the
 /// cluster has connected; dropping it restores the old key.
-pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
+pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, Error> {
     let change = machine::stage_remote_key(key)?.apply()?;
     let started = units::systemctl(&["enable", "--quiet", UNIT])
         .and_then(|()| units::systemctl(&["restart", UNIT]));
@@ -148,7 +137,7 @@ pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
 }
 
 /// Stops and disables the remote daemon. The cluster stops the node's resources first.
-pub(crate) fn stop() -> Result<(), String> {
+pub(crate) fn stop() -> Result<(), Error> {
     units::systemctl(&["disable", "--quiet", "--now", UNIT])
 }
 

@@ -1,34 +1,21 @@
 //! Removes nodes from the cluster: `quorate cluster remove` and `leave`.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
-use admin::source::CibLocation;
 use base::NodeId;
 use corosync_client::quorum::Quorum;
 use corosync_conf::{file, proxmox};
+use member::job::Job;
+use member::job::recipes::{self, Leaving, Start};
+use member::nodes::{self, Node};
+use member::{Cluster, Error};
 
-use crate::conf_commit::CommitMessage;
-use crate::group::{self, Group, GroupEvent};
-use crate::machine::{self, TOOL};
-use crate::{existing, layout, units, witness};
+use crate::host::ThisHost;
+use crate::{existing, jobs, layout, machine, units, witness};
 
-/// How long to wait for a lost node to be fenced.
-const FENCING_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a node may take to stop its resources. Longer than systemd's stop timeout.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(31 * 60);
-
-/// Changes `corosync.conf` on all nodes ([`Group::change`]) and reloads it.
-pub(crate) fn change_and_reload(
-    group: &mut Group,
-    old: &[u8],
-    new: &[u8],
-    without: &[NodeId],
-    before_apply: &mut dyn FnMut(&mut Group) -> Result<(), String>,
-) -> Result<(), String> {
-    group.change(old, new, without, before_apply)?;
-    group::reload()
-}
+/// systemd's limit for stopping corosync.
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What [`remove_nodes`] reports while it runs.
 #[derive(Clone, Copy, Debug)]
@@ -48,19 +35,22 @@ struct Step {
 
 /// The state of the cluster that decides how nodes are removed.
 struct Situation<'a> {
-    listed: &'a BTreeMap<NodeId, String>,
+    listed: &'a [Node],
     running: &'a [NodeId],
     is_quorate: bool,
 }
 
 impl Situation<'_> {
     fn names(&self, ids: &[NodeId]) -> Vec<&str> {
-        ids.iter().filter_map(|id| self.listed.get(id)).map(String::as_str).collect()
+        ids.iter()
+            .filter_map(|id| self.listed.iter().find(|it| it.id == *id))
+            .map(|it| it.name.as_str())
+            .collect()
     }
 
     /// Removes all named nodes that are down in one step, then the running ones one by one.
     fn plan(&self, named: &BTreeSet<NodeId>, force: bool) -> Result<Vec<Step>, String> {
-        let all_down = self.listed.keys().copied().filter(|id| !self.running.contains(id));
+        let all_down = self.listed.iter().map(|it| it.id).filter(|id| !self.running.contains(id));
         let (down, skipped): (Vec<NodeId>, Vec<NodeId>) =
             all_down.partition(|id| named.contains(id));
         let up: Vec<NodeId> = named.iter().copied().filter(|id| !down.contains(id)).collect();
@@ -92,9 +82,8 @@ impl Situation<'_> {
 
 /// Removes the nodes with these names or addresses.
 ///
-/// A running node first stops its resources and services. A lost node must be fenced, because its
-/// resources start elsewhere once it is removed. With `force`, the administrator confirms that it
-/// is powered off.
+/// A running node takes the turn, and stops its resources and services. A lost node must be fenced,
+/// because its resources start elsewhere once it is removed. `force` skips both conditions.
 ///
 /// # Errors
 /// The cluster is unchanged, except for what `report` and the message say.
@@ -102,26 +91,60 @@ pub fn remove_nodes(
     words: &[String],
     force: bool,
     report: &dyn Fn(Progress<'_>),
-) -> Result<(), String> {
+) -> Result<(), Error> {
+    member::wait_for_other_job(&jobs::printer(&|_| {}))?;
     let conf = file::read()?;
-    let listed = crate::nodes::from_conf(&conf)?;
-    let mut named = BTreeSet::new();
-    for word in words {
-        let new = layout::without_node(&conf, word).map_err(|error| error.to_string())?;
-        let after = crate::nodes::from_conf(&new)?;
-        named.insert(*listed.keys().find(|id| !after.contains_key(id)).ok_or_else(|| {
-            format!("{word} is not a node of this cluster; `crm_node -l` lists the nodes")
-        })?);
+    let mut remaining =
+        words.iter().map(|word| find(&conf, word)).collect::<Result<Vec<_>, _>>()?;
+    while !remaining.is_empty() {
+        let (mut removed, mut skipped) = (Vec::new(), Vec::new());
+        jobs::run_with_notes(&|text| report(Progress::Warning(text)), |cluster| {
+            if remaining.contains(&cluster.own()) {
+                let name = cluster.own().name;
+                return Err(format!(
+                    "{name} is the local node; use `quorate cluster leave` instead"
+                )
+                .into());
+            }
+            (removed, skipped) = first_step(cluster, &remaining, force)?;
+            let leaving = match &removed[..] {
+                _ if force => Leaving::Forced(removed.clone()),
+                [node] if cluster.has_node(node) => Leaving::Running(node.clone()),
+                _ => Leaving::Stopped(removed.clone()),
+            };
+            job(cluster, &leaving, &skipped)
+        })?;
+        removed.iter().for_each(|it| report(Progress::Removed(&it.name)));
+        for Node { name, .. } in skipped {
+            report(Progress::Warning(&format!(
+                "{name} is down and keeps the old corosync.conf. Before it runs the cluster's \
+                 services again, run `crm corosync push {name}` here"
+            )));
+        }
+        remaining.retain(|it| !removed.contains(it));
     }
-    let mut group = Group::join()?;
-    let running: Vec<NodeId> = listed.keys().copied().filter(|id| group.has_node(*id)).collect();
-    let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
-    let situation = Situation { listed: &listed, running: &running, is_quorate };
-    if named.contains(&group.own.node) {
-        let name = situation.names(&[group.own.node]).concat();
-        return Err(format!("{name} is the local node; use `quorate cluster leave` instead"));
-    }
-    let leaves_two_votes = listed.len() - named.len() == 2 && !witness::is_configured(&conf);
+    Ok(())
+}
+
+/// The node with this name or address.
+fn find(conf: &[u8], word: &str) -> Result<Node, Error> {
+    let others = nodes::from_conf(&layout::without_node(conf, word).map_err(Error::refused)?)?;
+    let found = nodes::from_conf(conf)?.into_iter().find(|it| !others.contains(it));
+    found.ok_or_else(|| {
+        format!("{word} is not a node of this cluster; `crm_node -l` lists the nodes").into()
+    })
+}
+
+/// Checks the whole removal. Returns the nodes that its first job removes, and those that it skips.
+fn first_step(
+    cluster: &Cluster,
+    named: &[Node],
+    force: bool,
+) -> Result<(Vec<Node>, Vec<Node>), Error> {
+    let named = named.iter().map(|it| Ok(find(&cluster.conf, &it.name)?.id));
+    let (named, listed) = (named.collect::<Result<BTreeSet<_>, Error>>()?, &cluster.nodes);
+    let leaves_two_votes =
+        listed.len() - named.len() == 2 && !witness::is_configured(&cluster.conf);
     if leaves_two_votes
         && !force
         && pacemaker_client::sbd::pid().is_some()
@@ -129,189 +152,103 @@ pub fn remove_nodes(
     {
         return Err(
             "two nodes would remain, and a watchdog alone is not safe with two votes. Join \
-                    another node or run `quorate cluster add-witness` first. To accept the risk, \
-                    run `quorate cluster remove --force`"
+             another node or run `quorate cluster add-witness` first. To accept the risk, run \
+             `quorate cluster remove --force`"
                 .into(),
         );
     }
-    for step in situation.plan(&named, force)? {
-        let names = situation.names(&step.removed);
-        let lost = remove_from_conf(&mut group, &step, &names, force)?;
-        let mut failures = Vec::new();
-        for name in &names {
-            match admin::nodes::purge(&CibLocation::from_environment(), TOOL, name) {
-                Ok(_) => report(Progress::Removed(name)),
-                Err(error) => failures.push(format!(
-                    "{name} was removed from corosync.conf, but not from the CIB: {error}. Run \
-                     `crm_node --force --remove {name}`"
-                )),
-            }
-        }
-        for name in lost {
-            report(Progress::Warning(&format!(
-                "{name} still has the cluster's files. Before it runs the cluster's services \
-                 again, run `quorate cluster leave --force` there"
-            )));
-        }
-        for name in situation.names(&step.skipped) {
-            report(Progress::Warning(&format!(
-                "{name} is down and keeps the old corosync.conf. Before it runs the cluster's \
-                 services again, run `crm corosync push {name}` here"
-            )));
-        }
-        if !failures.is_empty() {
-            return Err(failures.join("\n"));
-        }
-    }
-    Ok(())
+    let select =
+        |ids: &[NodeId]| Vec::from_iter(listed.iter().filter(|it| ids.contains(&it.id)).cloned());
+    let running = Vec::from_iter(listed.iter().filter(|it| cluster.has_node(it)).map(|it| it.id));
+    let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
+    let steps = Situation { listed, running: &running, is_quorate }.plan(&named, force)?;
+    cluster.require(&select(&running))?;
+    Ok(steps.first().map(|it| (select(&it.removed), select(&it.skipped))).unwrap_or_default())
 }
 
-/// Carries out a step whose removed nodes have these `names`. Returns those that did not leave by
-/// themselves.
-fn remove_from_conf<'a>(
-    group: &mut Group,
-    step: &Step,
-    names: &[&'a str],
-    force: bool,
-) -> Result<Vec<&'a str>, String> {
-    let old = file::read()?;
-    let new = names.iter().try_fold(old.clone(), |conf, name| layout::without_node(&conf, name));
-    let new = new.map_err(|error| error.to_string())?;
-    let without = [&step.removed[..], &step.skipped[..]].concat();
-    let mut lost = Vec::new();
-    change_and_reload(group, &old, &new, &without, &mut |group| {
-        for (id, name) in step.removed.iter().zip(names) {
-            if group.has_node(*id) {
-                group.send(&CommitMessage::Leave(id.0))?;
-                if await_departure(group, *id, name)? {
-                    continue;
-                }
-            }
-            if !force {
-                await_fencing(name)?;
-            }
-            lost.push(*name);
-        }
-        Ok(())
-    })?;
-    Ok(lost)
+fn job(cluster: &Cluster, leaving: &Leaving, skipped: &[Node]) -> Result<Job, Error> {
+    let Start { mut nodes, conf } = cluster.start();
+    nodes.retain(|it| !leaving.nodes().contains(it) && !skipped.contains(it));
+    let new = leaving
+        .nodes()
+        .iter()
+        .try_fold(conf.clone(), |conf, it| layout::without_node(&conf, &it.name));
+    Ok(recipes::removal(Start { nodes, conf }, new.map_err(Error::refused)?, leaving))
 }
 
-/// Returns true if the node left cleanly, false if it was lost.
-fn await_departure(group: &mut Group, id: NodeId, name: &str) -> Result<bool, String> {
-    let until = Instant::now() + LEAVE_TIMEOUT;
-    let mut has_left = false;
-    while group.has_node(id) {
-        match group.next(Some(until))? {
-            Some(GroupEvent::Message(_, CommitMessage::LeaveFailed(node, reason)))
-                if node == id.0 =>
-            {
-                return Err(format!("{name}: {reason}"));
-            }
-            Some(GroupEvent::Message(_, CommitMessage::Left(node))) => has_left |= node == id.0,
-            Some(_) => {}
-            None => {
-                return Err(format!(
-                    "timed out waiting for {name} to stop its resources; `crm status` shows which \
-                     are still active. Repeat the command when they have stopped"
-                ));
-            }
-        }
-    }
-    Ok(has_left)
-}
-
-/// Waits until the cluster regards the node as cleanly offline.
-fn await_fencing(name: &str) -> Result<(), String> {
-    let until = Instant::now() + FENCING_TIMEOUT;
-    loop {
-        let view =
-            admin::query::cluster_state(&CibLocation::from_environment(), TOOL).map_err(|rc| {
-                format!(
-                    "cannot determine whether {name} is powered off ({rc}). Check it, then repeat \
-                 with --force"
-                )
-            })?;
-        if !view.has_joined(name) && !view.is_unclean(name) {
-            return Ok(());
-        }
-        if Instant::now() > until {
-            return Err(format!(
-                "{name} was lost and not fenced, so it may still run its resources. Make sure \
-                 that it is powered off, then run `stonith_admin --confirm {name}` or repeat with \
-                 --force"
-            ));
-        }
-        std::thread::sleep(Duration::from_millis(500));
-    }
+/// Removes a node that has asked for that in the protocol of earlier releases.
+pub(crate) fn on_request(name: &str) -> Result<(), Error> {
+    let node = find(&file::read()?, name)?;
+    remove_nodes(&[name.to_owned()], false, &|_| {})
+        .or_else(|error| member::report_failed_removal(&node, &error).and(Err(error)))
 }
 
 /// Removes the local host from its cluster. With `force`, the other nodes are not notified.
-pub fn leave(force: bool) -> Result<(), String> {
+pub fn leave(force: bool) -> Result<(), Error> {
     let own = machine::node_name();
     if !force {
         crate::sbd::local::check_can_stop()?;
     }
     proxmox::check_change(None)?;
     // A retired node has no corosync.conf, but may still have its CIB.
-    let is_retired = !file::PATH.path().exists() && existing::conflict().is_some();
+    let is_retired = has_left() && existing::conflict().is_some();
     if is_retired && (force || !units::is_active("corosync.service")) {
-        return machine::leave(false, &mut || Ok(()));
+        return machine::leave();
     }
-    let conf = file::read()?;
-    let nodes = crate::nodes::from_conf(&conf);
-    if force || nodes.as_ref().is_ok_and(|nodes| nodes.len() < 2) {
-        return machine::leave(false, &mut || Ok(()));
+    let nodes = nodes::from_conf(&file::read()?);
+    if force || nodes?.len() < 2 {
+        return machine::leave();
     }
-    let nodes = nodes?;
     if !units::is_active("corosync.service") {
-        return Err(format!(
+        return Err(Error::NotYet(format!(
             "cannot notify the other nodes: corosync is not running on this host. Start it \
              (`systemctl start pacemaker`), or run `quorate cluster remove {own}` on another node \
              and `quorate cluster leave --force` here"
-        ));
+        )));
     }
-    let mut group = Group::join()?;
-    let id = group.own.node;
-    // Another node must coordinate the removal, because corosync on this one stops before the
-    // change is applied.
-    let by = nodes.keys().find(|node| **node != id && group.has_node(**node)).ok_or_else(|| {
-        "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
-         without notifying the others"
-            .to_owned()
-    })?;
-    let name = nodes.get(&id).cloned().unwrap_or(own);
-    group.send(&CommitMessage::Remove { by: by.0, name })?;
-    let until = Instant::now() + LEAVE_TIMEOUT;
-    loop {
-        match group.next(Some(until)) {
-            Ok(Some(GroupEvent::Message(_, CommitMessage::LeaveFailed(node, reason))))
-                if node == id.0 =>
-            {
-                return Err(reason);
-            }
-            Ok(Some(_)) => {}
-            Ok(None) => {
-                return Err("timed out waiting for this node to stop its resources; `crm status` \
-                            on another node shows which are still active"
-                    .into());
-            }
-            // Losing the connection is expected: stopping corosync is the last step of leaving.
-            Err(_) => return check_has_left(),
-        }
-    }
-}
-
-/// Leaving deletes `corosync.conf`. If the file still exists, corosync stopped for another reason.
-fn check_has_left() -> Result<(), String> {
-    if file::PATH.path().exists() {
-        return Err(
+    leave_running_cluster()?;
+    if !has_left() {
+        return Err(Error::Unknown(
             "corosync stopped before this node had left the cluster; run `systemctl start \
              pacemaker`, then repeat `quorate cluster leave`"
                 .into(),
-        );
+        ));
     }
-    Ok(())
+    let is_stopped = || !units::is_active("corosync.service");
+    programs::wait::until_true(STOP_TIMEOUT, Duration::from_millis(100), is_stopped);
+    // This waits for the stop that the node service has begun.
+    units::systemctl(&["stop", "corosync.service"])
+}
+
+fn has_left() -> bool {
+    !file::PATH.path().exists()
+}
+
+/// The other nodes finish the job after this one has stopped.
+fn leave_running_cluster() -> Result<(), Error> {
+    let cluster = Cluster::connect()?;
+    let own = cluster.own();
+    let other =
+        cluster.nodes.iter().find(|it| **it != own && cluster.has_node(it)).cloned().ok_or(
+            "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
+         without notifying the others",
+        )?;
+    if cluster.has_earlier_release() {
+        cluster.require(&[own.clone(), other.clone()])?;
+        drop(cluster);
+        return member::request_removal(&own, &other);
+    }
+    drop(cluster);
+    let mut plan = |cluster: &mut Cluster| {
+        let (removed, _) = first_step(cluster, std::slice::from_ref(&own), false)?;
+        let runs = units::is_active("pacemaker.service");
+        job(
+            cluster,
+            &if runs { Leaving::Running(own.clone()) } else { Leaving::Stopped(removed) },
+            &[],
+        )
+    };
+    member::run_until(&ThisHost, &jobs::printer(&|_| {}), &mut plan, &|_| has_left()).map(drop)
 }
 
 #[cfg(test)]
@@ -321,7 +258,8 @@ mod tests {
     /// Plans a removal from five nodes, of which the first `up` are running. Returns the removed and
     /// the skipped nodes of each step.
     fn plan(up: u32, named: &[u32], force: bool) -> Result<Vec<[Vec<u32>; 2]>, String> {
-        let listed = (1..=5).map(|id| (NodeId(id), format!("n{id}"))).collect();
+        let listed =
+            Vec::from_iter((1..=5).map(|id| Node { id: NodeId(id), name: format!("n{id}") }));
         let running: Vec<NodeId> = (1..=up).map(NodeId).collect();
         let situation = Situation { listed: &listed, running: &running, is_quorate: up >= 3 };
         let steps = situation.plan(&named.iter().copied().map(NodeId).collect(), force)?;

@@ -1,14 +1,14 @@
 //! `quorate cluster rename`.
 
-use corosync_conf::file;
+use member::Error;
+use member::job::recipes;
 
-use crate::group::Group;
-use crate::{layout, remove};
+use crate::{jobs, layout};
 
 /// Writes the new cluster name to `corosync.conf` on all nodes. It takes effect at the next start.
-pub fn rename(name: &str) -> Result<(), String> {
-    let old = file::read()?;
-    let new = layout::renamed(&old, name).map_err(|error| error.to_string())?;
-    let mut group = Group::join()?;
-    remove::change_and_reload(&mut group, &old, &new, &[], &mut |_| Ok(()))
+pub fn rename(name: &str) -> Result<(), Error> {
+    let renamed = |conf: &[u8]| layout::renamed(conf, name).map_err(Error::refused);
+    renamed(&corosync_conf::file::read()?)?;
+    let title = format!("rename the cluster to {name}");
+    jobs::run(|cluster| Ok(recipes::change(&title, cluster.start(), renamed(&cluster.conf)?)))
 }

@@ -1,18 +1,12 @@
 //! `quorate cluster rotate-key`: replaces the cluster key on all nodes of a running cluster.
 
-use std::time::Duration;
-
 use corosync_conf::text::Conf;
 use corosync_conf::{file, key};
+use member::Error;
+use member::job::{Secret, recipes};
 use ring::rand::{SecureRandom, SystemRandom};
 
-use crate::conf_commit::CommitMessage;
-use crate::group::{self, Group};
-use crate::{machine, nodes};
-
-const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
-/// The engines need three messages to switch keys; the old key is valid until then.
-const SWITCH_TIME: Duration = Duration::from_secs(1);
+use crate::jobs;
 
 /// What the new key means for the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,8 +18,8 @@ pub(crate) enum Ring {
 }
 
 /// The `corosync.conf` that goes with a new key.
-fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), String> {
-    let mut conf = Conf::parse(old).map_err(|error| error.to_string())?;
+fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), Error> {
+    let mut conf = Conf::parse(old).map_err(Error::refused)?;
     let value = |name: &str| conf.get(&format!("totem.{name}")).ok()?.pop();
     if value("key").is_some() {
         return Err("corosync.conf contains the key itself (`totem.key`); move it into the file \
@@ -40,31 +34,22 @@ fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), String> {
         return Ok((old.to_vec(), Ring::StaysEncrypted));
     }
     let lacks_hash = value("crypto_hash").is_none_or(|it| it == "none");
-    conf.set("totem.crypto_cipher", "aes256").map_err(|error| error.to_string())?;
+    conf.set("totem.crypto_cipher", "aes256").map_err(Error::refused)?;
     if lacks_hash {
-        conf.set("totem.crypto_hash", "sha256").map_err(|error| error.to_string())?;
+        conf.set("totem.crypto_hash", "sha256").map_err(Error::refused)?;
     }
     Ok((conf.text(), Ring::BecomesEncrypted))
 }
 
 /// `confirm` can still cancel the change.
-pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), String>) -> Result<Ring, String> {
-    let old = file::read()?;
-    let ((new, ring), nodes) = (encrypted(&old)?, nodes::from_conf(&old)?);
+pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), Error>) -> Result<Ring, Error> {
+    let (_, ring) = encrypted(&file::read()?)?;
     confirm(ring)?;
     let mut key = vec![0; key::SIZE];
     let no_key = || "cannot generate a key: the kernel returned no random data".to_owned();
     SystemRandom::new().fill(&mut key).map_err(|_| no_key())?;
-    let mut group = Group::join()?;
-    group.old_key = Some(machine::ring_key());
-    let shares = group.request_shares(&nodes)?;
-    group.change_with_secret(&old, &new, &shares, &key, CommitMessage::NewKey)?;
-    group::reload()?;
-    group.send(&CommitMessage::KeyLoaded)?;
-    std::thread::sleep(SWITCH_TIME);
-    let is_alive = |reply| matches!(reply, CommitMessage::Measurements(_)).then_some(());
-    group.ask(&nodes, &CommitMessage::RequestMeasurements, REPLY_TIMEOUT, is_alive)?.map_err(|names| {
-        format!("all nodes have the new key, but {names} no longer replies; see `journalctl -u corosync` there")
+    jobs::run(|cluster| {
+        Ok(recipes::key(cluster.start(), encrypted(&cluster.conf)?.0, Secret(key.clone())))
     })?;
     Ok(ring)
 }

@@ -1,24 +1,20 @@
 //! Configures sbd, which resets a node through its watchdog when the node loses quorum or finds a
 //! fencing request on a shared disk.
 //!
-//! [`change`] asks each node's `quorate-member` for a report (`local`), lets `plan` decide, and has
-//! one node at a time `restart` with its new `settings`. `options` edits the CIB. [`prepare`] and
-//! [`enable`] do the same for the first node of a new cluster.
+//! [`change`] asks each node for a report (`local`), lets [`member::sbd`] decide, and runs the job
+//! in which one node at a time makes its `restart`. [`prepare`] and [`enable`] do the same for the
+//! first node of a new cluster.
 
 mod change;
 pub(crate) mod local;
-mod options;
-mod plan;
 pub(crate) mod restart;
-mod settings;
 
 pub use change::{Progress, change, enable, prepare, purge, reports, write};
-pub(crate) use change::{follow, is_used};
-pub use local::{Question, Report, State, dump_headers};
-pub use options::{OPTIONS, devices};
+pub(crate) use change::{for_token, is_used};
+pub use local::dump_headers;
+pub use member::sbd::options::{OPTIONS, devices};
+pub(crate) use member::sbd::with_node;
+pub use member::sbd::{Disks, Question, Report, Request, Settings, State};
 pub use pacemaker_client::sbd::settings_path;
-pub use plan::{Disks, Request};
-pub use settings::Settings;
-pub(crate) use settings::with_node;
 
 pub(crate) const UNIT: &str = "sbd.service";

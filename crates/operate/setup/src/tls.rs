@@ -32,7 +32,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    pub fn generate() -> Result<Identity, String> {
+    pub fn generate() -> Result<Identity, member::Error> {
         let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).map_err(|error| {
             format!("cannot generate a TLS certificate: {error}. This is a bug; please report it")
         })?;
@@ -54,20 +54,20 @@ impl Identity {
 }
 
 /// Creates a server configuration with a new certificate.
-pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), String> {
+pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), member::Error> {
     let identity = Identity::generate()?;
     Ok((server_with(&identity, Arc::new(NoClientAuth))?, identity.fingerprint()))
 }
 
 /// Each client must prove that it owns a certificate. The caller decides what that one may do.
-pub fn server_for_any_client(identity: &Identity) -> Result<Arc<ServerConfig>, String> {
+pub fn server_for_any_client(identity: &Identity) -> Result<Arc<ServerConfig>, member::Error> {
     server_with(identity, Arc::new(AnyCertificate(provider())))
 }
 
 fn server_with(
     identity: &Identity,
     clients: Arc<dyn ClientCertVerifier>,
-) -> Result<Arc<ServerConfig>, String> {
+) -> Result<Arc<ServerConfig>, member::Error> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .and_then(|builder| {
@@ -75,15 +75,15 @@ fn server_with(
                 .with_client_cert_verifier(clients)
                 .with_single_cert(identity.chain(), identity.key())
         })
-        .map_err(|error| error.to_string())?;
+        .map_err(member::Error::refused)?;
     // Clients never resume sessions.
     config.send_tls13_tickets = 0;
     Ok(Arc::new(config))
 }
 
 /// Creates a client configuration that accepts only the certificate with this fingerprint.
-pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, String> {
-    Ok(Arc::new(pinning(fingerprint).map_err(|error| error.to_string())?.with_no_client_auth()))
+pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, member::Error> {
+    Ok(Arc::new(pinning(fingerprint).map_err(member::Error::refused)?.with_no_client_auth()))
 }
 
 /// As [`client`], for a client that shows a certificate.

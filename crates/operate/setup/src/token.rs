@@ -2,122 +2,57 @@
 //! doctor --apply`. Measurements are the statistics of the engine (the corosync daemon) from which
 //! a timeout is chosen, such as round-trip times and the longest pause.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use base::NodeId;
 use corosync_client::measurements::Measurements;
-use corosync_conf::file;
 use doctor::apply::{NodeReport, Nodes};
+use member::job::recipes;
+use member::nodes::Node;
+use member::{Answer, Cluster, Error, Question};
 
-use crate::conf_commit::CommitMessage;
-use crate::group::{Group, GroupEvent};
-use crate::{layout, nodes, remove, sbd, witness};
+use crate::{jobs, layout, sbd, witness};
 
-/// How long to wait for measurements. A node with an earlier release ignores the request, so it
-/// always causes the full wait.
+/// The service of an early release ignores the question, and so causes the full wait.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the engines may take to report the new timeout.
-const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
-/// An engine refreshes its statistics at most this often.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs `quorate doctor`.
 pub(crate) fn run_doctor(argv: &[String]) -> i32 {
-    doctor::run(argv, &mut LiveNodes::default())
+    doctor::run(argv, &mut LiveNodes)
 }
 
-/// The nodes of the running cluster. Joins the process group only at the first use, because
-/// `quorate doctor` must also work while corosync is stopped.
-#[derive(Default)]
-struct LiveNodes(Option<Group>);
-
-impl LiveNodes {
-    fn group(&mut self) -> Result<&mut Group, String> {
-        let group = self.0.take().map_or_else(Group::join, Ok)?;
-        Ok(self.0.insert(group))
-    }
-}
+/// The nodes of the running cluster.
+struct LiveNodes;
 
 impl Nodes for LiveNodes {
     fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String> {
-        let listed = nodes::from_conf(&file::read()?)?;
-        let group = self.group()?;
-        let replies = request_measurements(group, &listed)?;
-        let report = |id: NodeId| match replies.get(&id) {
-            Some(Some(measurements)) => NodeReport::Measured(*measurements),
-            Some(None) => NodeReport::OtherEngine,
-            None if group.has_node(id) => NodeReport::NoReply,
-            None => NodeReport::Offline,
+        member::wait_for_other_job(&jobs::printer(&|_| {}))?;
+        let mut cluster = Cluster::connect()?;
+        let nodes = cluster.nodes.clone();
+        let answers = cluster.ask_some(&nodes, &Question::Measurements, REPLY_TIMEOUT)?;
+        let report = |node: &Node| match answers.iter().find(|(it, _)| it == node) {
+            Some((_, Answer::Measurements(keys))) => {
+                Measurements::from_keys(keys).map_or(NodeReport::OtherEngine, NodeReport::Measured)
+            }
+            _ if cluster.has_node(node) => NodeReport::NoReply,
+            _ => NodeReport::Offline,
         };
-        Ok(listed.into_iter().map(|(id, name)| (name, report(id))).collect())
+        Ok(nodes.iter().map(|it| (it.name.clone(), report(it))).collect())
     }
 
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
-        let old = file::read()?;
-        let new = layout::with_token(&old, timeout_ms).map_err(|error| error.to_string())?;
-        let new = witness::with_timeouts(&new, timeout_ms)?;
-        if !sbd::is_used() {
-            return self.install(&old, &new, timeout_ms);
-        }
-        // The restarts end the connection, and `sbd` makes its own.
-        self.0 = None;
-        let mut install = || LiveNodes::default().install(&old, &new, timeout_ms);
-        sbd::follow(&new, &mut install, &|step| eprintln!("{step}"))
+        Ok(jobs::run(|cluster| {
+            let new = layout::with_token(&cluster.conf, timeout_ms).map_err(Error::refused)?;
+            let new = witness::with_timeouts(&new, timeout_ms)?;
+            corosync_conf::proxmox::check_change(Some(&new))?;
+            let sbd = sbd::for_token(cluster, &new)?;
+            Ok(recipes::token(cluster.start(), new, timeout_ms, sbd))
+        })?)
     }
 
     fn adapt_fencing(&mut self) -> Result<(), String> {
-        self.0 = None;
-        if !sbd::is_used() {
-            return Ok(());
+        if sbd::is_used() {
+            sbd::change(&sbd::Request::default(), &|step| eprintln!("{step}"))?;
         }
-        sbd::follow(&file::read()?, &mut || Ok(()), &|step| eprintln!("{step}"))
+        Ok(())
     }
-}
-
-impl LiveNodes {
-    fn install(&mut self, old: &[u8], new: &[u8], timeout_ms: u32) -> Result<(), String> {
-        remove::change_and_reload(self.group()?, old, new, &[], &mut |_| Ok(()))?;
-        // A reload reports only the local engine's result, so poll until all nodes use the timeout.
-        let until = Instant::now() + RELOAD_TIMEOUT;
-        let uses_it = |report: &NodeReport| match report {
-            NodeReport::Measured(new) => new.timeout_ms == u64::from(timeout_ms),
-            NodeReport::Offline | NodeReport::OtherEngine | NodeReport::NoReply => false,
-        };
-        loop {
-            let behind = self.reports()?.into_iter().filter(|(_, report)| !uses_it(report));
-            let behind: Vec<String> = behind.map(|(name, _)| name).collect();
-            if behind.is_empty() {
-                return Ok(());
-            }
-            if Instant::now() > until {
-                return Err(format!(
-                    "all nodes have the new corosync.conf, but it is not in use on {}. See \
-                     `journalctl -u corosync` there, then run `corosync-cfgtool -R`",
-                    behind.join(", ")
-                ));
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        }
-    }
-}
-
-/// Returns the replies that arrive in time. `None` means that the engine has no measurements.
-fn request_measurements(
-    group: &mut Group,
-    listed: &BTreeMap<NodeId, String>,
-) -> Result<BTreeMap<NodeId, Option<Measurements>>, String> {
-    group.send(&CommitMessage::RequestMeasurements)?;
-    let until = Instant::now() + REPLY_TIMEOUT;
-    let mut replies = BTreeMap::new();
-    while listed.keys().any(|id| group.has_participant(*id) && !replies.contains_key(id)) {
-        match group.next(Some(until))? {
-            Some(GroupEvent::Message(from, CommitMessage::Measurements(keys))) => {
-                replies.insert(from.node, Measurements::from_keys(&keys));
-            }
-            Some(_) => {}
-            None => break,
-        }
-    }
-    Ok(replies)
 }

@@ -1,10 +1,13 @@
 //! Controls the cluster's systemd services.
 
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
-use base::os_error::with_remedy;
+use member::Error;
+use programs::Program;
 
-/// Applies cluster-wide changes of `corosync.conf` on this node.
+/// Longer than systemd's limit for stopping Pacemaker.
+const TIMEOUT: Duration = Duration::from_secs(3600);
+/// The node service.
 pub(crate) const MEMBER: &str = "quorate-member.service";
 /// The join server.
 pub(crate) const JOIN: &str = "quorate-join.service";
@@ -12,20 +15,19 @@ pub(crate) const JOIN: &str = "quorate-join.service";
 pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.service"];
 
 /// Runs `systemctl`. An error includes the first line of its stderr.
-pub(crate) fn systemctl(args: &[&str]) -> Result<(), String> {
+pub(crate) fn systemctl(args: &[&str]) -> Result<(), Error> {
     let line = format!("systemctl {}", args.join(" "));
-    let output = Command::new("systemctl")
+    let output = Program::new("systemctl")
         .args(args)
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| format!("cannot run `{line}`: {}", with_remedy(&error)))?;
+        .output(TIMEOUT)
+        .map_err(|error| format!("`{line}`: {error}"))?;
     if output.status.success() {
         return Ok(());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     let first =
         stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or("failed without a message");
-    Err(format!("`{line}`: {first}"))
+    Err(format!("`{line}`: {first}").into())
 }
 
 pub(crate) fn is_active(unit: &str) -> bool {
@@ -33,7 +35,7 @@ pub(crate) fn is_active(unit: &str) -> bool {
 }
 
 /// Enables and starts all services.
-pub(crate) fn start() -> Result<(), String> {
+pub(crate) fn start() -> Result<(), Error> {
     systemctl(&[&["enable", "--quiet"], &ALL[..]].concat())?;
     // Clear systemd's start rate limit after earlier failures.
     let _ = systemctl(&[&["reset-failed"], &ALL[..]].concat());
@@ -41,7 +43,7 @@ pub(crate) fn start() -> Result<(), String> {
 }
 
 /// Stops Pacemaker and disables all services. Corosync keeps running.
-pub(crate) fn stop() -> Result<(), String> {
+pub(crate) fn stop() -> Result<(), Error> {
     systemctl(&["stop", "pacemaker.service"])?;
     systemctl(&["disable", "--quiet", "pacemaker.service", "corosync.service", MEMBER])
 }

@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use base::text::strerror;
 use base::{NodeId, Time};
+use corosync_conf::accepted;
+use corosync_conf::machine::Machine;
 use knet::stats::{Count, TimeStats};
 use knet::{Heartbeat, LinkConfig};
 use qb::mainloop::now;
@@ -82,10 +84,19 @@ pub(super) fn open(config: &TotemConfig, settings: &KnetConfig) -> std::io::Resu
         stopwatch: Some(now),
     };
     let mut knet = Knet::new(core, &links(settings, config.dscp), crypto)?;
+    accept_keys(&mut knet);
     // The event loop registers all sockets at startup anyway.
     knet.take_opened();
     base::info!(sub: "TOTEM", "totemknet initialized");
     Ok(knet)
+}
+
+fn accept_keys(knet: &mut Knet) {
+    let keys = accepted::prepare(&accepted::read(&Machine));
+    if !keys.is_empty() {
+        base::notice!(sub: "TOTEM", "Accepting the old and the new cluster key ({})", accepted::PATH);
+    }
+    knet.core_mut().also_accept(keys);
 }
 
 /// Returns an error if the new knet settings cannot replace the running ones.
@@ -118,6 +129,7 @@ impl Daemon {
     pub(super) fn change_links(&mut self, now: Time, new: KnetConfig) {
         let block = self.config.timing.block_unlisted_ips;
         let Some(knet) = self.transport.knet_mut() else { return };
+        accept_keys(knet);
         let keys_before = link_stats(knet);
         let core = knet.core_mut();
         core.set_access_lists(block);

@@ -116,6 +116,12 @@ impl Knet {
         }
     }
 
+    /// Sets further configurations for receiving, whatever the slots hold. `None` admits
+    /// unencrypted packets.
+    pub fn also_accept(&mut self, accepted: Vec<Option<Crypto>>) {
+        self.accepted = accepted;
+    }
+
     /// Sets whether unencrypted packets are accepted while a key is configured.
     pub fn allow_clear(&mut self, allowed: bool) {
         self.is_clear_allowed = allowed;

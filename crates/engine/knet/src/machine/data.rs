@@ -178,30 +178,29 @@ impl Knet {
 
     /// Decrypts a datagram into `clear`, trying the slot used for sending first.
     fn open(&mut self, now: Time, from: IpAddr, datagram: &[u8], clear: &mut Vec<u8>) -> Source {
-        if self.crypto.iter().any(Option::is_some) {
-            let first = self.in_use.map_or(0, |slot| slot as usize);
-            for slot in [first, 1 - first] {
-                let Some(crypto) = &self.crypto[slot] else { continue };
-                let started = self.config.stopwatch.map(|clock| clock());
-                if crypto.open(datagram, clear) {
-                    if let (Some(clock), Some(started)) = (self.config.stopwatch, started) {
-                        self.stats.rx_crypt.add(clock().since(started));
-                    }
-                    self.stats.rx_crypt_packets += 1;
-                    return Source::Decrypted;
+        let first = self.in_use.map_or(0, |slot| slot as usize);
+        let slots = [&self.crypto[first], &self.crypto[1 - first]];
+        for crypto in slots.into_iter().chain(&self.accepted).flatten() {
+            let started = self.config.stopwatch.map(|clock| clock());
+            if crypto.open(datagram, clear) {
+                if let (Some(clock), Some(started)) = (self.config.stopwatch, started) {
+                    self.stats.rx_crypt.add(clock().since(started));
                 }
+                self.stats.rx_crypt_packets += 1;
+                return Source::Decrypted;
             }
-            if !self.is_clear_allowed {
-                self.stats.rx_crypt_failures += 1;
-                let (size, count) = (datagram.len(), self.stats.rx_crypt_failures);
-                self.log_bad_packet(now, Event::Undecryptable { from, size, count });
-                return Source::Dropped;
-            }
-        } else if !self.is_clear_allowed {
-            self.stats.rx_dropped += 1;
-            return Source::Dropped;
         }
-        Source::Raw
+        if self.is_clear_allowed || self.accepted.iter().any(Option::is_none) {
+            return Source::Raw;
+        }
+        if self.crypto.iter().any(Option::is_some) {
+            self.stats.rx_crypt_failures += 1;
+            let (size, count) = (datagram.len(), self.stats.rx_crypt_failures);
+            self.log_bad_packet(now, Event::Undecryptable { from, size, count });
+        } else {
+            self.stats.rx_dropped += 1;
+        }
+        Source::Dropped
     }
 
     fn drop_packet(&mut self, now: Time, from: IpAddr, reason: &'static str) {

@@ -162,6 +162,8 @@ pub struct Knet {
     rng: StdRng,
     peers: BTreeMap<u16, Peer>,
     crypto: [Option<Crypto>; 2],
+    /// See [`Knet::also_accept`].
+    accepted: Vec<Option<Crypto>>,
     /// The crypto slot used for sending.
     in_use: Option<Slot>,
     /// Whether unencrypted packets are accepted.
@@ -193,6 +195,7 @@ impl Knet {
             rng,
             peers: BTreeMap::new(),
             crypto: [None, None],
+            accepted: Vec::new(),
             in_use: None,
             is_clear_allowed: true,
             seq: 0,

@@ -66,7 +66,7 @@ fn init_site(
     let conf = booth::conf(sites, arbitrator, tickets).into_bytes();
     let files = Files { conf, key: Some(local::new_key()?) };
     console::info("Configure booth");
-    local::with_files(&files, || configure(&mut shell, sites))?;
+    local::with_files(&files, || configure(&mut shell, sites).map_err(setup::Error::Refused))?;
     sync_files(location, &files);
     let own = setup::create::own_address();
     let all = args.clusters.as_deref().unwrap_or_default();
@@ -103,7 +103,7 @@ fn join_site(
     confirm_overwrite(args, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
-    local::with_files(&files, || configure(&mut shell, sites))?;
+    local::with_files(&files, || configure(&mut shell, sites).map_err(setup::Error::Refused))?;
     sync_files(location, &files);
     console::info("Done");
     print_start_hint();
@@ -114,13 +114,16 @@ fn join_site(
 pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String> {
     reject_positional(args)?;
     let host = host(args)?;
-    Ok(local::check_installed().and_then(|()| confirm_overwrite(args, None)).and_then(|()| {
-        let (files, members) = fetch(host)?;
-        let checked = members.check_arbitrator(&local::addresses());
-        checked.map_err(|why| format!("{host}: {why}"))?;
-        console::info("Enabling and starting the booth arbitrator service");
-        local::with_files(&files, local::start_arbitrator)
-    }))
+    Ok(local::check_installed()
+        .and_then(|()| confirm_overwrite(args, None).map_err(setup::Error::Refused))
+        .and_then(|()| {
+            let (files, members) = fetch(host)?;
+            let checked = members.check_arbitrator(&local::addresses());
+            checked.map_err(|why| format!("{host}: {why}"))?;
+            console::info("Enabling and starting the booth arbitrator service");
+            local::with_files(&files, local::start_arbitrator)
+        })
+        .map_err(String::from))
 }
 
 fn reject_positional(args: &Args) -> Result<(), String> {

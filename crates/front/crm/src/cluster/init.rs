@@ -69,14 +69,16 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
         }
         Some(Stage::Corosync) => require_stopped("corosync")
             .and_then(|()| draft(args))
-            .and_then(|draft| create::write(&draft)),
+            .and_then(|draft| create::write(&draft).map_err(String::from)),
         Some(Stage::Sbd) if !wants_sbd(args) => {
             return Err("the sbd stage requires -s or -S".into());
         }
-        Some(Stage::Sbd) if create::is_running() => sbd::change(&sbd_request(args), &console::info),
-        Some(Stage::Sbd) => sbd::write(&sbd_request(args)),
+        Some(Stage::Sbd) if create::is_running() => {
+            sbd::change(&sbd_request(args), &console::info).map_err(String::from)
+        }
+        Some(Stage::Sbd) => sbd::write(&sbd_request(args)).map_err(String::from),
         Some(Stage::Cluster) => require_stopped("cluster")
-            .and_then(|()| create::start())
+            .and_then(|()| create::start().map_err(String::from))
             .and_then(|()| set_defaults(location, args)),
         Some(Stage::Qdevice) => {
             args.witness.as_ref().ok_or("the qdevice stage requires --qnetd-hostname")?.add()

@@ -47,7 +47,9 @@ impl Wanted {
 
     pub(super) fn add(&self) -> Result<(), String> {
         let code = self.login.as_deref().map(fetch_code).transpose()?;
-        witness::add(&Request { code, ..self.request.clone() }).map(|done| console::info(&done))
+        witness::add(&Request { code, ..self.request.clone() })
+            .map(|done| console::info(&done))
+            .map_err(String::from)
     }
 }
 
@@ -68,5 +70,5 @@ pub(super) fn remove(yes: bool) -> Result<(), String> {
     if !yes && !console::confirm("Removing the witness from the cluster: Are you sure", false) {
         return Err("the removal was not confirmed; use -y to skip the confirmation".into());
     }
-    witness::remove().map(|done| console::info(&done))
+    witness::remove().map(|done| console::info(&done)).map_err(String::from)
 }

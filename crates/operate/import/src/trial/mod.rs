@@ -23,7 +23,7 @@ pub fn run(conf: Option<&str>, definitions: &str) -> Vec<Finding> {
         .ok_or_else(|| {
             "it is missing; report.txt says what the import needs to write it".to_owned()
         })
-        .and_then(|conf| setup::imported::local_node(conf.as_bytes()));
+        .and_then(|conf| setup::imported::local_node(conf.as_bytes()).map_err(String::from));
     let mut found = Vec::new();
     if let Err(why) = &node {
         found.push((Verdict::Fails, format!("corosync.conf: {why}")));

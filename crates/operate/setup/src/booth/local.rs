@@ -7,9 +7,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use super::{CONF, KEY};
-use crate::files::{self, FileTransaction};
 use crate::{layout, machine, units};
 use base::os_error::with_remedy;
+use member::Error;
+use member::files::{self, FileTransaction};
 
 /// The booth daemon, which is packaged separately.
 const PROGRAM: &str = "/usr/sbin/boothd";
@@ -25,7 +26,7 @@ pub struct Files {
     pub key: Option<Vec<u8>>,
 }
 
-pub fn check_installed() -> Result<(), String> {
+pub fn check_installed() -> Result<(), Error> {
     if Path::new(PROGRAM).exists() {
         return Ok(());
     }
@@ -43,7 +44,7 @@ pub fn addresses() -> Vec<IpAddr> {
 }
 
 /// Generates a key. It is hex-encoded because booth strips leading and trailing whitespace.
-pub fn new_key() -> Result<Vec<u8>, String> {
+pub fn new_key() -> Result<Vec<u8>, Error> {
     let mut bytes = [0; KEY_BYTES];
     File::open("/dev/urandom").and_then(|mut source| source.read_exact(&mut bytes)).map_err(
         |error| {
@@ -53,21 +54,19 @@ pub fn new_key() -> Result<Vec<u8>, String> {
             )
         },
     )?;
-    Ok(bytes.iter().flat_map(|byte| format!("{byte:02x}").into_bytes()).collect())
+    Ok(hex::encode(bytes).into_bytes())
 }
 
 /// Writes the files and runs `action`. If either fails, the previous files are restored.
-pub fn with_files(
-    files: &Files,
-    action: impl FnOnce() -> Result<(), String>,
-) -> Result<(), String> {
+pub fn with_files(files: &Files, action: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
     // An existing file keeps its mode, and booth rejects a key that other users can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
             return Err(format!(
                 "cannot set the mode of {KEY} to 0600, which booth requires: {}",
                 with_remedy(&error)
-            ));
+            )
+            .into());
         }
         _ => {}
     }
@@ -80,7 +79,7 @@ pub fn with_files(
 }
 
 /// Starts booth as an arbitrator and enables it at boot.
-pub fn start_arbitrator() -> Result<(), String> {
+pub fn start_arbitrator() -> Result<(), Error> {
     // Debian's unit has an alias that keeps systemd from enabling it.
     if units::systemctl(&["enable", "--quiet", UNIT]).is_err() {
         units::systemctl(&["add-wants", "--quiet", "multi-user.target", UNIT])?;

@@ -12,6 +12,7 @@ use agents::exit_status::Ended;
 use agents::fence::outcome_of;
 use agents::find::AgentDirs;
 use agents::run;
+use member::Error;
 use status::coverage::Known;
 use xml::Element;
 
@@ -31,18 +32,29 @@ const PROMPT_MARKER: &str = "-";
 /// The exit status of an agent's `status` action if the node is powered off.
 const OFF: i32 = 2;
 
-pub(crate) fn source() -> Result<Source, String> {
+pub(crate) fn source() -> Result<Source, Error> {
     CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
-        format!(
+        Error::NotYet(format!(
             "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on this host"
-        )
+        ))
     })
 }
 
-pub(crate) fn read(source: &mut Source) -> Result<Element, String> {
+pub(crate) fn read(source: &mut Source) -> Result<Element, Error> {
     source.document().map_err(|rc| {
-        format!("cannot read the CIB: {rc}; check `systemctl status pacemaker` on this host")
+        Error::NotYet(format!(
+            "cannot read the CIB: {rc}; check `systemctl status pacemaker` on this host"
+        ))
     })
+}
+
+pub(crate) fn edit_cib<T>(edit: impl FnOnce(&mut Element) -> Result<T, Error>) -> Result<T, Error> {
+    let mut source = source()?;
+    let before = read(&mut source)?;
+    let mut after = before.clone();
+    let result = edit(&mut after)?;
+    change::commit(&mut source, &before, &after).map_err(|it| Error::NotYet(it.to_string()))?;
+    Ok(result)
 }
 
 /// Returns the suggestions for this host as text.
@@ -61,7 +73,7 @@ pub fn propose() -> String {
     text
 }
 
-fn prompt_secret(name: &str) -> Result<String, String> {
+fn prompt_secret(name: &str) -> Result<String, Error> {
     if std::io::stdin().is_terminal() {
         let prompt = if name == "password" { "Password" } else { name };
         let typed = admin::password::ask_for(prompt)
@@ -87,9 +99,8 @@ pub fn add(
     name: Option<&str>,
     timeout_s: Option<u32>,
     progress: &dyn Fn(&str),
-) -> Result<Added, String> {
-    let mut request =
-        Request::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
+) -> Result<Added, Error> {
+    let mut request = Request::read(agent, words, nodes, name).map_err(Error::refused)?;
     let places = AgentDirs::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
         format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
@@ -104,15 +115,15 @@ pub fn add(
     let mut source = source()?;
     let before = read(&mut source)?;
     // Report mistakes before asking for a password.
-    request.devices(&meta, &before).map_err(|error| error.to_string())?;
+    request.devices(&meta, &before).map_err(Error::refused)?;
     for (name, value) in request.params.iter_mut().filter(|(_, value)| *value == PROMPT_MARKER) {
         *value = prompt_secret(name)?;
     }
-    let devices = request.devices(&meta, &before).map_err(|error| error.to_string())?;
+    let devices = request.devices(&meta, &before).map_err(Error::refused)?;
     devices.iter().try_for_each(|device| test(device, agent, &program, progress))?;
     let known = Known { votes: admin::problems::votes(), sbd: None };
     let (after, added) = added::add(&before, devices, &known);
-    change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
+    change::commit(&mut source, &before, &after).map_err(Error::refused)?;
     Ok(added)
 }
 
@@ -121,7 +132,7 @@ fn test(
     agent: &str,
     program: &Path,
     progress: &dyn Fn(&str),
-) -> Result<(), String> {
+) -> Result<(), Error> {
     for call in device.test_calls() {
         let limit_s = device.parameters().timeout_s(&call.action).unwrap_or(AGENT_TIMEOUT_S);
         let ran = run::command(&call.command(program), Duration::from_secs(limit_s.into()));
@@ -143,14 +154,15 @@ fn test(
             return Err(format!(
                 "{failure}: the agent did not finish within {limit_s} s; nothing was changed. Check \
                  the device's address, or allow more time with --timeout SECONDS"
-            ));
+            ).into());
         }
         if !passed {
             let reason = outcome_of(&ran.ended, &ran.stderr).reason.unwrap_or_default();
             return Err(format!(
                 "{failure}: {reason}; nothing was changed. Check the device's address, \
                  credentials and node names (`crm ra info stonith:{agent}` lists the parameters)"
-            ));
+            )
+            .into());
         }
         progress(&success);
     }

@@ -2,16 +2,19 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::{Read as _, Seek as _, SeekFrom};
+use std::ops::ControlFlow::{Break, Continue};
 use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
 use std::path::Path;
+use std::time::Duration;
 
 use base::paths;
+use member::Error;
+use member::sbd::{Header, Question, Report, Settings, State, Watchdog, options, why_sbd_must_run};
 use pacemaker_client::sbd::running::{self, Device, Start};
 use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run, settings_path};
-use serde::{Deserialize, Serialize};
+use programs::wait;
 
-use super::settings::{Settings, Watchdog};
-use super::{UNIT, options};
+use super::UNIT;
 use crate::fence::host::{self, Host, IPMI_WATCHDOG, SOFTDOG, has_sbd_header};
 use crate::{machine, units};
 
@@ -21,70 +24,6 @@ pub(super) const JOB: &str = "quorate-sbd-restart.service";
 const ON_REQUEST: [&str; 2] = [SOFTDOG, IPMI_WATCHDOG];
 /// sbd overwrites 511 sectors, which have up to 4 KB.
 const OVERWRITTEN: u64 = 4 << 20;
-
-/// What a node is asked to check.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Question {
-    pub disks: Vec<String>,
-    /// A device or a driver. By default, the one that sbd uses, or else a hardware watchdog.
-    pub watchdog: Option<String>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum State {
-    NotInstalled,
-    Stopped,
-    /// It runs, but its settings have changed since its start, it is not enabled, or it has the
-    /// wrong node name.
-    Outdated,
-    Running,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Header {
-    pub uuid: String,
-    #[serde(with = "TimeoutsFields")]
-    pub timeouts: DiskTimeouts,
-    /// The nodes that have a slot.
-    pub nodes: Vec<String>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "DiskTimeouts")]
-struct TimeoutsFields {
-    watchdog_s: u32,
-    allocate_s: u32,
-    loop_s: u32,
-    msgwait_s: u32,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Report {
-    pub state: State,
-    pub settings: Settings,
-    pub has_agent: bool,
-    /// The watchdog that the question selects.
-    pub watchdog: Result<Watchdog, String>,
-    /// For each disk of the question, its header, or `None` if it is blank.
-    pub disks: Vec<Result<Option<Header>, String>>,
-    pub is_restarting: bool,
-    /// Why the last restart was taken back.
-    pub failure: Option<String>,
-    /// Whether the node has the votes of all nodes and of the witness.
-    pub has_all_votes: bool,
-    /// Whether the running sbd watches another name than the node's.
-    #[serde(default)]
-    pub has_wrong_name: bool,
-    /// Whether its watchdog would fire after sbd has stopped.
-    #[serde(default)]
-    pub stays_armed: bool,
-}
-
-impl Report {
-    pub fn runs(&self) -> bool {
-        matches!(self.state, State::Running | State::Outdated)
-    }
-}
 
 pub(crate) fn settings() -> Settings {
     Settings::read(&fs::read(settings_path()).unwrap_or_default())
@@ -98,21 +37,13 @@ pub(crate) fn is_enabled() -> bool {
     units::systemctl(&["is-enabled", "--quiet", UNIT]).is_ok()
 }
 
-pub(super) fn failure() -> Option<String> {
+fn failure() -> Option<String> {
     fs::read_to_string(paths::SBD_FAILURE.path()).ok()
 }
 
 /// Fails if the watchdog would reset this host after sbd has stopped.
-pub(crate) fn check_can_stop() -> Result<(), String> {
-    if stays_armed() { Err(why_sbd_must_run(&machine::node_name())) } else { Ok(()) }
-}
-
-/// Why sbd must keep feeding the watchdog of `node`.
-pub(super) fn why_sbd_must_run(node: &str) -> String {
-    format!(
-        "the watchdog of {node} cannot be turned off (nowayout), so it would reset the node. Set \
-         nowayout=0 for its driver in /etc/modprobe.d, reboot {node}, and repeat the command"
-    )
+pub(crate) fn check_can_stop() -> Result<(), Error> {
+    if stays_armed() { Err(why_sbd_must_run(&machine::node_name()).into()) } else { Ok(()) }
 }
 
 fn stays_armed() -> bool {
@@ -262,8 +193,8 @@ fn disk(path: &str) -> Result<Option<Header>, String> {
 }
 
 /// The headers of this node's disks, as sbd prints them.
-pub fn dump_headers() -> Result<String, String> {
-    settings().disks.iter().map(|disk| run(PROGRAM, &["-d", disk, "dump"])).collect()
+pub fn dump_headers() -> Result<String, Error> {
+    settings().disks.iter().map(|disk| Ok(run(PROGRAM, &["-d", disk, "dump"])?)).collect()
 }
 
 /// Some RAID and partition formats have their signature at the end of the disk.
@@ -272,11 +203,9 @@ fn require_blank(path: &str) -> Result<(), String> {
         // The kernel refuses this for a disk that is mounted or part of another device.
         let claim =
             || OpenOptions::new().read(true).custom_flags(libc::O_EXCL).open(path).map(drop);
-        claim().or_else(|_| {
-            // Another program may have been making the same check.
-            std::thread::sleep(std::time::Duration::from_millis(200));
-            claim()
-        })?;
+        // Another program may be making the same check.
+        let (limit, interval) = (Duration::from_secs(1), Duration::from_millis(50));
+        wait::until(limit, interval, || claim().map_or_else(Continue, Break))?;
         let mut file = fs::File::open(path)?;
         let size = file.seek(SeekFrom::End(0))?;
         let mut bytes = Vec::new();
@@ -296,9 +225,12 @@ fn require_blank(path: &str) -> Result<(), String> {
     }
 }
 
-/// Writes a new header. This also removes all slots, which each running sbd then allocates again.
-pub(super) fn initialize(path: &str, timeouts: DiskTimeouts) -> Result<(), String> {
-    disk(path)?;
+/// Writes a new header, unless the disk has these timeouts. That also removes all slots, which each
+/// running sbd then allocates again.
+pub(crate) fn initialize(path: &str, timeouts: DiskTimeouts) -> Result<(), String> {
+    if disk(path)?.is_some_and(|it| it.timeouts == timeouts) {
+        return Ok(());
+    }
     let DiskTimeouts { watchdog_s, allocate_s, loop_s, msgwait_s } = timeouts;
     let [one, two, three, four] =
         [watchdog_s, allocate_s, loop_s, msgwait_s].map(|s| s.to_string());

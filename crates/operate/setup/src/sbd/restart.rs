@@ -4,14 +4,16 @@
 use std::fs;
 use std::time::Duration;
 
-use base::paths::{SBD_CONFIGURED, SBD_FAILURE, SBD_UNIT_ADDITION};
+use base::paths::{SBD_CONFIGURED, SBD_FAILURE, SBD_RESTART_JOB, SBD_UNIT_ADDITION};
 use corosync_conf::{file, timeouts};
+use member::Error;
+use member::files::{FileTransaction, NewFile};
+use member::job::JobId;
+use member::sbd::{Settings, with_node};
 use pacemaker_client::sbd::{run, settings_path};
 
 use super::UNIT;
 use super::local::{self, JOB};
-use super::settings::{Settings, with_node};
-use crate::files::{FileTransaction, NewFile};
 use crate::{machine, units};
 
 const COROSYNC: &str = "corosync.service";
@@ -20,28 +22,35 @@ const PACEMAKER: &str = "pacemaker.service";
 const START_TIMEOUT_S: u32 = 90;
 
 /// Starts the unit that runs [`perform`]. `None` disables sbd.
-pub(crate) fn spawn(wanted: Option<&Settings>) -> Result<(), String> {
+pub(crate) fn spawn(job: JobId, wanted: Option<&Settings>) -> Result<(), Error> {
     machine::remove_file(&SBD_FAILURE)?;
-    let text = serde_json::to_string(&wanted).map_err(|error| error.to_string())?;
+    NewFile::new(SBD_RESTART_JOB.path(), job.to_string().as_bytes(), 0o644).write()?;
+    let text = serde_json::to_string(&wanted).map_err(Error::refused)?;
     let own = base::program::path().display().to_string();
     let args = ["--quiet", "--collect", "--unit", JOB, &own, "cluster", "sbd-restart", &text];
-    run("systemd-run", &args).map(drop)
+    run("systemd-run", &args).map(drop).map_err(Error::Refused)
+}
+
+/// Whether the job has begun a restart since the last boot.
+pub(crate) fn was_begun_by(job: JobId) -> bool {
+    fs::read_to_string(SBD_RESTART_JOB.path()).is_ok_and(|it| it == job.to_string())
 }
 
 /// `quorate cluster sbd-restart SETTINGS`.
-pub(crate) fn perform(text: &str) -> Result<(), String> {
-    let wanted: Option<Settings> = serde_json::from_str(text).map_err(|error| error.to_string())?;
+pub(crate) fn perform(text: &str) -> Result<(), Error> {
+    let wanted: Option<Settings> = serde_json::from_str(text).map_err(Error::refused)?;
     restart(wanted.as_ref()).or_else(|why| {
-        let file = NewFile::new(SBD_FAILURE.path(), why.as_bytes(), 0o644);
-        FileTransaction::stage(&[file])?.apply()?.commit();
+        NewFile::new(SBD_FAILURE.path(), why.to_string().as_bytes(), 0o644).write()?;
         Err(why)
     })
 }
 
-fn restart(wanted: Option<&Settings>) -> Result<(), String> {
+fn restart(wanted: Option<&Settings>) -> Result<(), Error> {
     let old = fs::read(settings_path()).unwrap_or_default();
     let new_files = match wanted {
         Some(settings) => files(&settings.written_to(&old), &file::read()?),
+        // A repetition after a power cut must keep the backup.
+        None if old.is_empty() => Vec::new(),
         None => vec![NewFile::new(format!("{}.bak", settings_path()), &old, 0o644)],
     };
     let change = FileTransaction::stage(&new_files)?;
@@ -55,8 +64,8 @@ fn restart(wanted: Option<&Settings>) -> Result<(), String> {
     });
     if let Err(why) = started {
         return Err(match start(ran, &others) {
-            Ok(()) => format!("{why}. The node runs with its previous settings"),
-            Err(second) => format!("{why}. The previous settings failed, too: {second}"),
+            Ok(()) => format!("{why}. The node runs with its previous settings").into(),
+            Err(second) => format!("{why}. The previous settings failed, too: {second}").into(),
         });
     }
     if wanted.is_none() {
@@ -67,19 +76,19 @@ fn restart(wanted: Option<&Settings>) -> Result<(), String> {
 }
 
 /// The other running units that systemd stops together with corosync.
-fn dependents() -> Result<Vec<String>, String> {
+fn dependents() -> Result<Vec<String>, Error> {
     let args = ["show", "--value", "--property=RequiredBy,BoundBy,ConsistsOf", COROSYNC];
     let names = run("systemctl", &args)?;
     let is_other = |unit: &&str| ![UNIT, PACEMAKER].contains(unit) && units::is_active(unit);
     Ok(names.split_whitespace().filter(is_other).map(str::to_owned).collect())
 }
 
-fn stop() -> Result<(), String> {
+fn stop() -> Result<(), Error> {
     units::systemctl(&["stop", PACEMAKER])?;
     units::systemctl(&["stop", COROSYNC])
 }
 
-fn start(with_sbd: bool, others: &[String]) -> Result<(), String> {
+fn start(with_sbd: bool, others: &[String]) -> Result<(), Error> {
     // This also makes systemd read the addition to the unit.
     units::systemctl(&[if with_sbd { "enable" } else { "disable" }, "--quiet", UNIT])?;
     // Clear systemd's start rate limit after earlier failures.
@@ -109,14 +118,15 @@ pub(crate) fn files(text: &[u8], conf: &[u8]) -> Vec<NewFile> {
 }
 
 /// `quorate cluster sbd-start`. Unlike `SBD_DELAY_START`, it does not delay an orderly restart.
-pub(crate) fn before_start() -> Result<(), String> {
+pub(crate) fn before_start() -> Result<(), Error> {
     let settings = local::settings();
     let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec;
     let left_s = u64::from(timeouts::rejoin_s(settings.reset_s()));
     let left_s = left_s.saturating_sub(uptime.unsigned_abs());
     if left_s > 0 && !SBD_CONFIGURED.path().exists() {
         println!("waiting {left_s} s, in case the other nodes are still fencing this one");
+        // The delay itself is the purpose.
         std::thread::sleep(Duration::from_secs(left_s));
     }
-    settings.watchdog.driver.as_deref().map_or(Ok(()), local::load)
+    settings.watchdog.driver.as_deref().map_or(Ok(()), local::load).map_err(Error::Refused)
 }

@@ -4,6 +4,7 @@ use std::os::unix::net::UnixStream;
 
 use base::text::escape_for_terminal;
 use cli::{Command, Parsed, flag, operand, value};
+use member::Error;
 use witness::wire::{PORT, Tls};
 
 use super::daemon::{self, CONTROL_TIMEOUT, Cluster, Reply, Request};
@@ -50,24 +51,24 @@ pub(crate) fn run(argv: &[String]) -> i32 {
             Err(why) => Some((why, 64)),
         };
         failure.map_or(0, |(why, status)| {
-            eprintln!("quorate witness: {}", escape_for_terminal(&why));
+            eprintln!("quorate witness: {}", escape_for_terminal(&why.to_string()));
             status
         })
     })
 }
 
-fn run_options(parsed: &Parsed) -> Result<(u16, Tls), String> {
+fn run_options(parsed: &Parsed) -> Result<(u16, Tls), Error> {
     let tls = match parsed.value("tls") {
         None | Some("required") => Tls::Required,
         Some("on") => Tls::Offered,
         Some("off") => Tls::Off,
-        Some(other) => return Err(format!("`{other}` is not required, on or off (--tls)")),
+        Some(other) => return Err(format!("`{other}` is not required, on or off (--tls)").into()),
     };
     let port = |text: &str| text.parse().map_err(|_| format!("`{text}` is not a port (--port)"));
     Ok((parsed.value("port").map_or(Ok(PORT), port)?, tls))
 }
 
-fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), String> {
+fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
     let request = match Vec::from_iter(parsed.rest.iter().map(String::as_str))[..] {
         ["run"] => return daemon::run(port, tls),
         ["setup"] => {
@@ -80,7 +81,7 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), String> {
         _ => Request::Status,
     };
     match ask(&request)? {
-        Reply::Failed(why) => return Err(why),
+        Reply::Failed(why) => return Err(why.into()),
         Reply::Forgotten => println!("the cluster gets no more votes"),
         Reply::LeaseForgotten => {
             println!("the cluster has no TLS, so any of its partitions may get the vote next")
@@ -107,7 +108,7 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), String> {
     Ok(())
 }
 
-fn ask(request: &Request) -> Result<Reply, String> {
+fn ask(request: &Request) -> Result<Reply, Error> {
     let reply = UnixStream::connect(daemon::control_socket()).and_then(|mut socket| {
         socket.set_read_timeout(Some(CONTROL_TIMEOUT * 10))?;
         message::send(&mut socket, request)?;
@@ -118,7 +119,7 @@ fn ask(request: &Request) -> Result<Reply, String> {
             "cannot reach the witness on this host: {error}. Run this as root; `quorate witness \
              setup` starts the witness"
         )
-    })
+    }).map_err(Error::Refused)
 }
 
 fn print_cluster(cluster: &Cluster) {

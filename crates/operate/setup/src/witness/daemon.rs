@@ -13,6 +13,8 @@ use std::time::Duration;
 use base::Time;
 use base::os_error::with_remedy;
 use base::paths::WITNESS_STATE;
+use member::Error;
+use member::files::{FileTransaction, NewFile};
 use qb::mainloop::now;
 use ring::rand::{SystemRandom, generate};
 use rustix::event::{PollFd, PollFlags};
@@ -23,7 +25,6 @@ use witness::wire::{Fault, Kind, Message, Tls};
 
 use super::stream::{self, Stream};
 use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::files::{FileTransaction, NewFile};
 use crate::message;
 use crate::tls::{self, Identity};
 
@@ -94,7 +95,7 @@ impl State {
         WITNESS_STATE.path().join("state.json")
     }
 
-    fn open() -> Result<State, String> {
+    fn open() -> Result<State, Error> {
         match fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => State {
                 identity: Identity::generate()?,
@@ -102,9 +103,11 @@ impl State {
                 leases: Vec::new(),
             }
             .saved(),
-            read => read.map_err(|error| {
-                format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
-            }),
+            read => read
+                .map_err(|error| {
+                    format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
+                })
+                .map_err(Error::Refused),
         }
     }
 
@@ -115,8 +118,8 @@ impl State {
         state
     }
 
-    fn saved(self) -> Result<State, String> {
-        let bytes = serde_json::to_vec(&self).map_err(|error| error.to_string())?;
+    fn saved(self) -> Result<State, Error> {
+        let bytes = serde_json::to_vec(&self).map_err(Error::refused)?;
         FileTransaction::stage(&[NewFile::new(State::path(), &bytes, 0o600)])?.apply()?.commit();
         Ok(self)
     }
@@ -138,7 +141,7 @@ struct Daemon {
     codes: Vec<(Secret, Time)>,
 }
 
-pub(super) fn run(port: u16, tls: Tls) -> Result<(), String> {
+pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
     let in_folder = |error| format!("cannot use {WITNESS_STATE}: {}", with_remedy(&error));
     let mut folder = fs::DirBuilder::new();
     folder.recursive(true).mode(0o700).create(WITNESS_STATE.path()).map_err(in_folder)?;
@@ -306,10 +309,10 @@ impl Daemon {
             Request::Status => Ok(Reply::Status(self.status())),
             Request::Forget(word) => self.forget(&word),
         };
-        message::send(&mut socket, &reply.unwrap_or_else(Reply::Failed))
+        message::send(&mut socket, &reply.unwrap_or_else(|why| Reply::Failed(why.into())))
     }
 
-    fn new_code(&mut self) -> Result<Reply, String> {
+    fn new_code(&mut self) -> Result<Reply, Error> {
         let random = generate(&SystemRandom::new()).map_err(|_| "the kernel has no random data")?;
         let (fingerprint, secret) =
             (self.state.identity.fingerprint(), Secret::new(random.expose()));
@@ -339,7 +342,7 @@ impl Daemon {
     }
 
     /// A cluster without TLS is not enrolled, and loses only its lease.
-    fn forget(&mut self, word: &str) -> Result<Reply, String> {
+    fn forget(&mut self, word: &str) -> Result<Reply, Error> {
         let mut state = self.state.clone();
         let removed = state.clusters.extract_if(.., |id, name| id == word || name == word);
         let mut found = Vec::from_iter(removed.map(|(id, _)| Some(id)));

@@ -2,30 +2,28 @@
 //!
 //! No file changes, so nothing has to be undone when the others return.
 
-use std::collections::BTreeMap;
-
 use base::NodeId;
 use corosync_client::CsError;
 use corosync_client::cmap::Cmap;
 use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Votequorum};
 use corosync_conf::file;
 use corosync_conf::text::Conf;
+use member::Error;
+use member::nodes::names;
+use member::{Cluster, Question};
 use witness::TROUBLE_KEY;
 use witness::conf::Device;
 use witness::wire::Denial;
 
-use super::change::{TIMEOUT, await_flag, without_vote};
+use super::change::{TIMEOUT, await_flag};
 use super::settings::is_ours;
-use crate::conf_commit::CommitMessage;
-use crate::group::Group;
-use crate::nodes;
 
 /// `confirm` gets what the administrator must verify.
 pub(crate) fn force_quorum(
-    confirm: impl FnOnce(&str) -> Result<(), String>,
-) -> Result<String, String> {
+    confirm: impl FnOnce(&str) -> Result<(), Error>,
+) -> Result<String, Error> {
     let text = file::read()?;
-    let conf = Conf::parse(&text).map_err(|error| error.to_string())?;
+    let conf = Conf::parse(&text).map_err(Error::refused)?;
     let device = Device::read(&conf, 0)?.ok_or(
         "the cluster has no witness. Only if the missing nodes are certainly powered off, lower \
          the expected votes with `corosync-quorumtool -e VOTES`",
@@ -38,7 +36,7 @@ pub(crate) fn force_quorum(
                 .into(),
         );
     }
-    let mut group = Group::join()?;
+    let mut cluster = Cluster::connect()?;
     let failed = |error: CsError| {
         format!("corosync rejects the request ({error}); see `corosync-quorumtool -s`")
     };
@@ -47,11 +45,11 @@ pub(crate) fn force_quorum(
         return Ok("this partition has quorum; nothing was changed".into());
     }
     check_no_holder()?;
-    let (members, missing): (BTreeMap<_, _>, _) =
-        nodes::from_conf(&text)?.into_iter().partition(|(id, _)| group.has_node(*id));
-    // Each member must understand the request.
-    without_vote(&mut group, &members).map_err(|why| format!("{why}. Nothing was changed"))?;
-    let missing = Vec::from_iter(missing.into_values()).join(", ");
+    let (members, missing): (Vec<_>, _) =
+        cluster.nodes.iter().cloned().partition(|it| cluster.has_node(it));
+    cluster.require_this_release()?;
+    cluster.ask(&members, &Question::Vote, TIMEOUT)?;
+    let missing = names(&missing).unwrap_or_default();
     confirm(&format!(
         "This partition will start the services without the witness's consent. Verify first:\n  \
          These nodes are powered off, not just unreachable: {missing}. Otherwise services can run twice.\n  \
@@ -59,27 +57,31 @@ pub(crate) fn force_quorum(
          The configuration and the replicated data here are recent enough. Later changes on those nodes are missing.\n\
          When they return, the configuration with more changes replaces the other. To keep this one, raise admin_epoch (witness.md)."
     ))?;
-    group.send(&CommitMessage::ForceVote(members.keys().map(|id| id.0).collect()))?;
+    cluster.ask(&members, &Question::ForceVote(members.clone()), TIMEOUT)?;
     let limit = TIMEOUT + device.client.timeout * 2;
-    if let Err(names) = await_flag(&members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
+    if let Some(names) = await_flag(&members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
         check_no_holder()?;
         return Err(format!(
             "{names} got no vote: the membership has changed, or the witness refuses. See \
              `quorate status`, and repeat the command"
-        ));
+        )
+        .into());
     }
     // Less than half of the nodes lack quorum even with the vote.
     let info = engine.info(NodeId(0)).map_err(failed)?;
     if info.total_votes < info.quorum {
         engine.set_expected(info.total_votes).map_err(failed)?;
     }
-    await_flag(&members, FLAG_QUORATE, true, TIMEOUT)
-        .map_err(|_| "this partition has the vote, but no quorum; `quorate status` says why")?;
+    if await_flag(&members, FLAG_QUORATE, true, TIMEOUT).is_some() {
+        return Err(Error::PartlyDone(
+            "this partition has the vote, but no quorum; `quorate status` says why".into(),
+        ));
+    }
     Ok("this partition has quorum. If it cannot fence a missing node, run `stonith_admin --confirm NODE`".into())
 }
 
 /// The witness would refuse, too. This check only spares the question and the wait.
-fn check_no_holder() -> Result<(), String> {
+fn check_no_holder() -> Result<(), Error> {
     let trouble = Cmap::connect().and_then(|mut cmap| cmap.get_str(TROUBLE_KEY)).ok().flatten();
     if trouble.as_deref() == Some(Denial::OtherPartition.explanation()) {
         return Err("another partition is running, and has the witness's vote. Nothing was \

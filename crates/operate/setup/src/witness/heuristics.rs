@@ -1,11 +1,9 @@
 //! The tests that decide between two halves of a cluster.
 
-use std::os::unix::process::CommandExt as _;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::source::{CibLocation, OpenMode};
-use rustix::process::{Pid, Signal, kill_process_group};
+use programs::Program;
 use status::View;
 use status::partition::outweighs;
 
@@ -13,22 +11,11 @@ use crate::machine::TOOL;
 
 /// Runs the commands at the same time. All must succeed within the limit.
 pub(super) fn commands_pass(commands: &[String], limit: Duration) -> bool {
-    let start = |line| {
-        Command::new("/bin/sh").arg("-c").arg(line).stdin(Stdio::null()).process_group(0).spawn()
-    };
-    let children: Vec<_> = commands.iter().map(start).collect();
-    let until = Instant::now() + limit;
-    let succeeds = |mut child: Child| {
-        while matches!(child.try_wait(), Ok(None)) {
-            if Instant::now() >= until {
-                // It may have ended meanwhile.
-                let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
-            }
-            std::thread::sleep(Duration::from_millis(10));
-        }
-        child.wait().is_ok_and(|status| status.success())
-    };
-    children.into_iter().map(|child| child.is_ok_and(succeeds)).filter(|is_ok| !is_ok).count() == 0
+    let passes = |line| Program::shell(line).own_group().status(limit).is_ok_and(|it| it.success());
+    std::thread::scope(|scope| {
+        let threads = Vec::from_iter(commands.iter().map(|line| scope.spawn(move || passes(line))));
+        threads.into_iter().all(|it| it.join().unwrap_or(false))
+    })
 }
 
 /// Whether the members run at least as much as the other nodes, according to the local CIB.

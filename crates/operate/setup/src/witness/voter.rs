@@ -70,6 +70,11 @@ impl Voter {
         self.voting.lock().is_ok_and(|it| it.as_ref() == Some(wanted))
     }
 
+    /// Whether the files name a witness whose vote the engine does not have.
+    pub fn lacks_vote(&self) -> bool {
+        matches!(self.known, Some(Ok(Some(_)))) && !self.has_vote()
+    }
+
     pub fn force(&self, members: Vec<u32>) {
         if let Some((_, sender)) = &self.thread {
             eprintln!("an administrator confirms that all nodes except {members:?} are off");
@@ -78,7 +83,7 @@ impl Voter {
         }
     }
 
-    /// `is_final` is false while a change of the files may still be taken back.
+    /// `is_final` is false while other nodes may lack the change of the files.
     pub fn update(&mut self, is_final: bool) {
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
@@ -128,7 +133,7 @@ fn read_wanted() -> Result<Option<Wanted>, String> {
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let text = file::read()?;
     let conf = Conf::parse(&text).map_err(|error| error.to_string())?;
-    let names = crate::nodes::from_conf(&text)?.into_iter().map(|(id, name)| (id.0, name));
+    let names = member::nodes::from_conf(&text)?.into_iter().map(|it| (it.id.0, it.name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
     let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());

@@ -5,8 +5,17 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use ring::agreement::{EphemeralPrivateKey, UnparsedPublicKey, X25519, agree_ephemeral};
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::SystemRandom;
+use serde::{Deserialize, Serialize};
 
-use crate::conf_commit::SealedKey;
+use crate::error::Error;
+
+/// A key that is encrypted for the public key `to`, with the public key `from`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SealedKey {
+    pub from: Vec<u8>,
+    pub to: Vec<u8>,
+    pub key: Vec<u8>,
+}
 
 /// One side's key pair, for one transfer.
 pub(crate) struct Share {
@@ -40,8 +49,16 @@ impl Share {
     }
 }
 
-/// Encrypts `key` for the share with the public key `to`.
-pub(crate) fn seal(key: &[u8], to: &[u8]) -> Option<SealedKey> {
+/// Encrypts `key` once for each of these public keys.
+pub(crate) fn seal_for<'a>(
+    key: &[u8],
+    shares: impl IntoIterator<Item = &'a Vec<u8>>,
+) -> Result<Vec<SealedKey>, Error> {
+    let sealed: Option<_> = shares.into_iter().map(|to| seal(key, to)).collect();
+    sealed.ok_or_else(|| "cannot encrypt the new key; repeat the command".into())
+}
+
+fn seal(key: &[u8], to: &[u8]) -> Option<SealedKey> {
     let share = Share::new()?;
     let mut sealed = SealedKey { from: share.public.clone(), to: to.to_vec(), key: key.to_vec() };
     let (cipher, nonce) = share.cipher(to)?;

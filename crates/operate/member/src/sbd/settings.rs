@@ -50,7 +50,7 @@ fn with_option(file: &[u8], letter: char, value: Option<&str>) -> Vec<u8> {
 
 /// Returns `file` with the name under which sbd looks for its node and its slot. Without one, sbd
 /// takes the host name.
-pub(crate) fn with_node(file: &[u8], node: Option<&str>) -> Vec<u8> {
+pub fn with_node(file: &[u8], node: Option<&str>) -> Vec<u8> {
     with_option(file, 'n', node)
 }
 

@@ -21,19 +21,14 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
+use crate::key_exchange::SealedKey;
+use crate::nodes::Peer;
 use crate::sbd;
 
 /// The name of the corosync process group (CPG).
 pub const GROUP: &[u8] = b"quorate-setup";
 /// How long the coordinator waits for the replies of one phase.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// A process in the group.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Peer {
-    pub node: NodeId,
-    pub pid: u32,
-}
 
 /// A random number that distinguishes concurrent proposals.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -90,12 +85,6 @@ pub enum CommitMessage {
     NewKey(Vec<SealedKey>),
     /// As `NewKey`, with the credentials for the witness.
     NewWitness(Vec<SealedKey>),
-    /// Asks all nodes whether they have the vote of the witness that their files name.
-    InspectVote,
-    /// The reply to `InspectVote`.
-    HasVote(bool),
-    /// An administrator has confirmed that all nodes except these are off.
-    ForceVote(Vec<u32>),
     /// The sender has made the engines load the new key.
     KeyLoaded,
     /// Asks all nodes about their sbd.
@@ -122,14 +111,6 @@ impl CommitMessage {
             None => CommitMessage::Applied(result),
         }
     }
-}
-
-/// A key that is encrypted for the public key `to`, with the public key `from`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct SealedKey {
-    pub from: Vec<u8>,
-    pub to: Vec<u8>,
-    pub key: Vec<u8>,
 }
 
 /// An input of a [`Participant`].
@@ -404,8 +385,8 @@ impl Coordinator {
 }
 
 #[cfg(test)]
-#[path = "conf_commit_race_tests.rs"]
+#[path = "commit_race_tests.rs"]
 mod race_tests;
 #[cfg(test)]
-#[path = "conf_commit_tests.rs"]
+#[path = "commit_tests.rs"]
 mod tests;

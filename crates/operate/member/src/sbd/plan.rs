@@ -5,11 +5,12 @@
 
 use corosync_conf::timeouts::{self, Timeouts};
 use pacemaker_client::sbd::DiskTimeouts;
+use serde::{Deserialize, Serialize};
 use status::problems::Votes;
 use xml::Element;
 
-use super::local::{Header, Report, State, why_sbd_must_run};
 use super::options;
+use super::report::{Header, Report, State, TimeoutsFields, why_sbd_must_run};
 use super::settings::Settings;
 
 /// sbd's limit.
@@ -43,21 +44,22 @@ pub struct Request {
     pub crashdump_s: Option<u32>,
 }
 
-pub(super) type Reports = [(String, Report)];
+pub type Reports = [(String, Report)];
 
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Plan {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Plan {
     pub disks: Vec<String>,
     /// The disks that all nodes watch both before and after.
     kept_disks: Vec<String>,
     /// The final values. Without disks, `msgwait_s` is `stonith-watchdog-timeout`.
+    #[serde(with = "TimeoutsFields")]
     pub timeouts: DiskTimeouts,
     /// The wait while the nodes have different settings.
     pub interim_wait_s: u32,
     pub restarts: Vec<(String, Settings)>,
     /// The id of the fence device, if fencing is to be turned on.
     enables: Option<String>,
-    nodes: Vec<String>,
+    pub(super) nodes: Vec<String>,
 }
 
 fn running(reports: &Reports) -> impl Iterator<Item = &Settings> + Clone {
@@ -75,7 +77,7 @@ fn check_word(word: &str) -> Result<(), String> {
 
 impl Request {
     /// The disks after the change.
-    pub(super) fn disks(&self, reports: &Reports) -> Result<Vec<String>, String> {
+    pub fn disks(&self, reports: &Reports) -> Result<Vec<String>, String> {
         let mut all: Vec<String> = Vec::new();
         let mut add = |more: &[String]| {
             more.iter().for_each(|it| all.extend((!all.contains(it)).then(|| it.clone())));
@@ -117,10 +119,7 @@ impl Request {
 }
 
 /// Each disk's header, if all nodes see the same; `None` for a disk that is blank on all.
-pub(super) fn headers<'a>(
-    disks: &[String],
-    reports: &'a Reports,
-) -> Result<Vec<Option<&'a Header>>, String> {
+fn headers<'a>(disks: &[String], reports: &'a Reports) -> Result<Vec<Option<&'a Header>>, String> {
     let mut found: Vec<Option<&Header>> = Vec::new();
     for (at, disk) in disks.iter().enumerate() {
         let seen = |(node, report): &'a (String, Report)| match report.disks.get(at) {
@@ -146,7 +145,7 @@ pub(super) fn headers<'a>(
 }
 
 /// Watchdog-only fencing relies on the loss of quorum.
-pub(super) fn check_votes(nodes: usize, votes: Votes, ignores_quorum: bool) -> Result<(), String> {
+pub fn check_votes(nodes: usize, votes: Votes, ignores_quorum: bool) -> Result<(), String> {
     if nodes > 1 && (votes.expected <= 2 || votes.needed <= votes.expected / 2) {
         return Err("a watchdog alone is not safe with two votes: after a split, each node would \
                     count the other as reset. Run `quorate cluster add-witness` first, or use a \

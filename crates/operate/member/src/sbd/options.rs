@@ -6,7 +6,7 @@ use corosync_conf::timeouts::{RACE_DELAY_S, fencing_s};
 use status::coverage::SBD_AGENTS;
 use xml::Element;
 
-pub(super) const AGENT: &str = SBD_AGENTS[0];
+pub const AGENT: &str = SBD_AGENTS[0];
 /// An option's names. The first is the one that all releases of Pacemaker read.
 type Names = [&'static str; 2];
 const ENABLED: Names = ["stonith-enabled", "fencing-enabled"];

@@ -216,3 +216,31 @@ fn the_next_proposal_commits_an_applied_change() {
         assert_eq!(participant.poll_output(), Some(stage));
     }
 }
+
+/// Released versions write these.
+#[test]
+fn group_messages() {
+    assert_eq!(GROUP, b"quorate-setup");
+    let propose = |id| CommitMessage::Propose { old: vec![1], new: vec![2], leaving: Some(3), id };
+    for (message, recorded) in [
+        (propose(Some(ProposalId(7))), r#"{"propose":{"old":[1],"new":[2],"but":3,"id":7}}"#),
+        (CommitMessage::VoteOn(ProposalId(7), Ok(())), r#"{"vote-on":[7,{"Ok":null}]}"#),
+        (CommitMessage::AppliedFor(ProposalId(7), Ok(())), r#"{"applied-for":[7,{"Ok":null}]}"#),
+        (propose(None), r#"{"propose":{"old":[1],"new":[2],"but":3}}"#),
+        (CommitMessage::Vote(Ok(())), r#"{"vote":{"Ok":null}}"#),
+        (CommitMessage::Vote(Err("x".into())), r#"{"vote":{"Err":"x"}}"#),
+        (CommitMessage::Apply, r#""take""#),
+        (CommitMessage::Applied(Ok(())), r#"{"taken":{"Ok":null}}"#),
+        (CommitMessage::Applied(Err("x".into())), r#"{"taken":{"Err":"x"}}"#),
+        (CommitMessage::Abort, r#""drop""#),
+        (CommitMessage::Leave(2), r#"{"leave":2}"#),
+        (CommitMessage::Left(2), r#"{"left":2}"#),
+        (CommitMessage::LeaveFailed(2, "x".into()), r#"{"stays":[2,"x"]}"#),
+        (CommitMessage::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
+        (CommitMessage::RequestMeasurements, r#""request-measurements""#),
+        (CommitMessage::Measurements([("a".into(), 1)].into()), r#"{"measurements":{"a":1}}"#),
+    ] {
+        assert_eq!(serde_json::to_string(&message).unwrap(), recorded);
+        assert_eq!(serde_json::from_str::<CommitMessage>(recorded).unwrap(), message);
+    }
+}

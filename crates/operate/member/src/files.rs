@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use base::os_error::with_remedy;
 use corosync_conf::scratch::temp_file;
 
+use crate::error::Error;
+
 #[derive(Debug)]
 pub struct NewFile {
     pub path: PathBuf,
@@ -21,6 +23,11 @@ pub struct NewFile {
 impl NewFile {
     pub fn new(path: impl Into<PathBuf>, bytes: &[u8], mode: u32) -> NewFile {
         NewFile { path: path.into(), bytes: bytes.to_vec(), mode, gid: None }
+    }
+
+    /// Replaces the file atomically, and waits for the disk.
+    pub fn write(self) -> Result<(), Error> {
+        FileTransaction::stage(&[self])?.apply().map(FileTransaction::commit)
     }
 }
 
@@ -39,19 +46,19 @@ struct Item {
 #[derive(Debug)]
 pub struct FileTransaction(Vec<Item>);
 
-fn write_error(path: &Path, error: &io::Error) -> String {
-    format!("cannot write {}: {}", path.display(), with_remedy(error))
+fn write_error(path: &Path, error: &io::Error) -> Error {
+    Error::Refused(format!("cannot write {}: {}", path.display(), with_remedy(error)))
 }
 
 impl FileTransaction {
     /// Writes the new contents to temporary files next to their targets.
-    pub fn stage(new_files: &[NewFile]) -> Result<FileTransaction, String> {
+    pub fn stage(new_files: &[NewFile]) -> Result<FileTransaction, Error> {
         let item = |file: &NewFile| stage(file).map_err(|error| write_error(&file.path, &error));
-        new_files.iter().map(item).collect::<Result<Vec<Item>, String>>().map(FileTransaction)
+        new_files.iter().map(item).collect::<Result<Vec<Item>, Error>>().map(FileTransaction)
     }
 
     /// Renames the staged files into place. On failure, the previous files are restored.
-    pub fn apply(mut self) -> Result<FileTransaction, String> {
+    pub fn apply(mut self) -> Result<FileTransaction, Error> {
         for item in &mut self.0 {
             apply(item).map_err(|error| write_error(&item.target, &error))?;
         }
@@ -92,8 +99,22 @@ impl Drop for FileTransaction {
 const STAGED_PREFIX: &str = ".quorate-new";
 
 /// Removes staged files left by killed commands. They may contain keys.
-pub(crate) fn remove_leftovers(dir: &Path) {
+fn remove_leftovers(dir: &Path) {
     corosync_conf::scratch::remove_leftovers(dir, STAGED_PREFIX);
+}
+
+/// Removes the file if it exists, and staged copies that a killed command left in the same folder.
+pub fn remove(path: &Path) -> Result<(), Error> {
+    let dir = path.parent().unwrap_or(Path::new("/"));
+    remove_leftovers(dir);
+    match fs::remove_file(path).and_then(|()| File::open(dir)?.sync_all()) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::Refused(format!(
+            "cannot remove {}: {}",
+            path.display(),
+            with_remedy(&error)
+        ))),
+        _ => Ok(()),
+    }
 }
 
 fn stage(file: &NewFile) -> io::Result<Item> {
@@ -164,6 +185,7 @@ mod tests {
         assert!(
             FileTransaction::stage(&[first, bad])
                 .unwrap_err()
+                .to_string()
                 .starts_with("cannot write /proc/nosuch")
         );
         let file = NewFile::new(&old, b"3", 0o600);

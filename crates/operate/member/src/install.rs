@@ -1,0 +1,120 @@
+//! The steps that need only the engine and its files.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use base::NodeId;
+use base::paths::WITNESS_CREDENTIALS;
+use corosync_client::cfg::Cfg;
+use corosync_client::{CsError, retry};
+use corosync_conf::accepted::{self, Accepted};
+use corosync_conf::{file, key};
+
+use crate::error::Error;
+use crate::files::{self, FileTransaction, NewFile};
+use crate::host::Host;
+use crate::job::{Attempt, Files, Job, Secret, SecretKind};
+use crate::nodes::{Node, names};
+use crate::service::Secrets;
+
+pub(crate) fn secret_path(kind: SecretKind, conf: &[u8]) -> PathBuf {
+    match kind {
+        SecretKind::ClusterKey => key::path_in(conf).into(),
+        SecretKind::WitnessCredentials => WITNESS_CREDENTIALS.path().into(),
+    }
+}
+
+pub(crate) fn read_secret(kind: SecretKind) -> Result<Secret, Error> {
+    let path = secret_path(kind, &file::read()?);
+    match fs::read(&path) {
+        Ok(bytes) => Ok(Secret(bytes)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Secret::default()),
+        Err(error) => Err(format!("cannot read {}: {error}", path.display()).into()),
+    }
+}
+
+pub(crate) fn require_conf(expected: &[u8]) -> Result<(), Error> {
+    if file::read()? == expected {
+        return Ok(());
+    }
+    Err(Error::Refused(format!(
+        "{} differs between the nodes. If another command has just changed it, repeat this one. \
+         Otherwise compare the copies with `crm corosync diff`, then run `crm corosync push` on a \
+         node with the correct one",
+        file::PATH
+    )))
+}
+
+pub(crate) fn check(host: &dyn Host, job: &Job, secrets: Option<&Secrets>) -> Result<(), Error> {
+    let Some((old, others)) = job.confs.split_first() else { return Ok(()) };
+    require_conf(old)?;
+    let new_key = secrets.filter(|_| job.secret_kind == Some(SecretKind::ClusterKey));
+    let key = new_key.map_or_else(key::current, |it| it.new.0.clone());
+    others.iter().try_for_each(|conf| host.check(conf, &key))?;
+    FileTransaction::stage(&[NewFile::new(file::PATH.path(), old, 0o644)]).map(drop)
+}
+
+/// After a power cut, any of the files may be missing the change. The step is then repeated.
+pub(crate) fn write(job: &Job, wanted: Files, secrets: Option<&Secrets>) -> Result<(), Error> {
+    let Some(conf) = job.confs.get(wanted.conf) else { return Ok(()) };
+    if let Some(kind) = job.secret_kind {
+        let Secrets { old, new } = secrets.ok_or("this node has lost the job's secret")?;
+        if kind == SecretKind::ClusterKey {
+            let mut lines = String::new();
+            for conf in job.confs.iter().filter(|_| wanted.accepts_both_keys) {
+                for key in [old, new] {
+                    lines.push_str(&Accepted::new(conf, &key.0)?.line());
+                }
+            }
+            set(NewFile::new(accepted::PATH.path(), lines.as_bytes(), 0o400))?;
+        }
+        let secret = if wanted.has_new_secret { new } else { old };
+        set(NewFile::new(secret_path(kind, conf), &secret.0, 0o400))?;
+    }
+    set(NewFile::new(file::PATH.path(), conf, 0o644))
+}
+
+/// An empty file is removed. An unchanged one needs no space, so an undo works on a full disk.
+fn set(file: NewFile) -> Result<(), Error> {
+    match fs::read(&file.path) {
+        Ok(old) if old == file.bytes => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound && file.bytes.is_empty() => Ok(()),
+        _ if file.bytes.is_empty() => files::remove(&file.path),
+        _ => file.write(),
+    }
+}
+
+/// Makes all engines of the ring reload their files.
+pub(crate) fn reload() -> Attempt {
+    let reloaded =
+        Cfg::connect().and_then(|mut cfg| retry(50, Duration::from_millis(100), || cfg.reload()));
+    match reloaded {
+        Ok(()) => Attempt::DONE,
+        Err(error @ (CsError::TRY_AGAIN | CsError::LIBRARY)) => {
+            Attempt::NotYet(format!("corosync does not respond ({error})"))
+        }
+        Err(error) => Attempt::Failed(format!(
+            "corosync cannot reload its files ({error}); `journalctl -u corosync` says why"
+        )),
+    }
+}
+
+pub(crate) fn link_reaches<'a>(
+    link: u8,
+    own: NodeId,
+    nodes: impl Iterator<Item = &'a Node>,
+) -> Attempt {
+    let mut engine = Cfg::connect().ok();
+    let unreached = nodes.filter(|node| {
+        let status = engine.as_mut().and_then(|engine| engine.node_status(node.id).ok());
+        let is_up = status.and_then(|it| it.links.get(usize::from(link)).map(|it| it.connected));
+        node.id != own && is_up != Some(true)
+    });
+    names(unreached).map_or(Attempt::DONE, |names| {
+        Attempt::NotYet(format!(
+            "link {link} does not reach {names}. Check the addresses, the cables and the firewall"
+        ))
+    })
+}

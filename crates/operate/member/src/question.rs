@@ -1,0 +1,27 @@
+//! What a command can ask each node. No question carries a command line.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::nodes::Node;
+use crate::sbd;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Question {
+    /// The engine's statistics, from which a token timeout is chosen.
+    Measurements,
+    /// Whether the node has the vote of the witness that its files name.
+    Vote,
+    /// As `Vote`. An administrator has also confirmed that all nodes except these are off.
+    ForceVote(Vec<Node>),
+    Sbd(sbd::Question),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Answer {
+    /// The values of [`corosync_client::measurements`], by cmap key.
+    Measurements(BTreeMap<String, u64>),
+    Vote(bool),
+    Sbd(Box<sbd::Report>),
+}

@@ -1,0 +1,65 @@
+//! The cluster's side of a join: the job that adds the host to `corosync.conf`.
+
+use corosync_conf::file;
+use member::job::{HostStep, JobId, Step, recipes};
+use member::published::Published;
+use member::{Cluster, Error, nodes};
+
+use crate::host::ThisHost;
+use crate::join_server::{Rejection, START_TIMEOUT};
+use crate::remove;
+
+/// Fails while another job runs, which may change the files that the host would get.
+pub(crate) fn check_free(name: &str) -> Result<(), Rejection> {
+    let published = Published::read().map_err(|why| Rejection::Refused(why.into()))?;
+    match (published.current, published.step) {
+        (_, Some(Step::Host(HostStep::AwaitOnline(node)))) => Err(Rejection::Joining(node.name)),
+        (Some(job), _) => Err(Rejection::Busy(job.title)),
+        // A host that retries its own join must not wait for itself.
+        (None, _) => joining_without_job()
+            .filter(|it| it != name)
+            .map(Rejection::Joining)
+            .map_or(Ok(()), Err),
+    }
+}
+
+/// With earlier releases, a joining host is one that a recent `corosync.conf` lists, and that is
+/// not in the ring.
+fn joining_without_job() -> Option<String> {
+    let changed = std::fs::metadata(&*file::PATH).and_then(|meta| meta.modified()).ok()?;
+    if changed.elapsed().is_ok_and(|age| age > START_TIMEOUT) {
+        return None;
+    }
+    let cluster = Cluster::connect().ok().filter(Cluster::has_earlier_release)?;
+    cluster.nodes.iter().find(|it| !cluster.has_node(it)).map(|it| it.name.clone())
+}
+
+/// Returns when all nodes expect the host. The job ends when the host is online.
+pub(crate) fn add(old: &[u8], new: &[u8]) -> Result<JobId, Rejection> {
+    check_free("")?;
+    let mut is_outdated = false;
+    let mut plan = |cluster: &mut Cluster| {
+        is_outdated = cluster.conf != old;
+        let node = nodes::from_conf(new)?.into_iter().find(|it| !cluster.nodes.contains(it));
+        let node = node.filter(|_| !is_outdated).ok_or("corosync.conf has changed")?;
+        Ok(recipes::join(cluster.start(), new.to_vec(), node))
+    };
+    let awaits_host = |it: Option<&Step>| matches!(it, Some(Step::Host(HostStep::AwaitOnline(_))));
+    member::run_until(&ThisHost, &|_| {}, &mut plan, &awaits_host).map_err(|why| {
+        match check_free("") {
+            Err(other) => other,
+            Ok(()) if is_outdated => Rejection::Busy("a change of corosync.conf".into()),
+            Ok(()) => Rejection::Refused(why.into()),
+        }
+    })
+}
+
+/// Removes a host whose join has failed.
+pub(crate) fn take_back(job: Option<JobId>, name: &str) -> Result<(), Error> {
+    // The job may have ended already. The file shows what is left to do.
+    let _ = job.map(|id| member::cancel(&id.to_string(), false, &|_| {}));
+    if nodes::from_conf(&file::read()?)?.iter().all(|it| it.name != name) {
+        return Ok(());
+    }
+    remove::remove_nodes(&[name.to_owned()], false, &|_| {})
+}
