@@ -38,5 +38,6 @@ pub mod source;
 pub mod ssh;
 pub mod stale;
 pub mod undo;
+pub mod validate_all;
 pub mod verify;
 pub mod wait_idle;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use agents::{AgentDirs, AgentName, Call, Class, ExecStatus};
+use admin::validate_all::{self, Rejection};
+use agents::{AgentDirs, AgentName, Class};
 
 use crate::error::Result;
 use crate::model::Agent;
@@ -33,7 +34,7 @@ pub async fn installed() -> Result<Vec<String>> {
 pub async fn validate(
     agent: &Agent,
     resource: &str,
-    mut params: BTreeMap<String, String>,
+    params: BTreeMap<String, String>,
 ) -> Result<Option<String>> {
     let Some(name) = agent.name.parse::<AgentName>().ok().filter(|it| it.class == Class::Ocf)
     else {
@@ -42,18 +43,9 @@ pub async fn validate(
     let secret =
         agent.parameters.iter().filter(|it| it.secret).filter_map(|it| params.get(&it.name));
     let (secrets, resource) = (Vec::from_iter(secret.cloned()), resource.to_owned());
-    params.insert("CRM_meta_timeout".into(), TIMEOUT.as_millis().to_string());
-    params.insert("crm_feature_set".into(), admin::source::FEATURE_SET.into());
     blocking(move || {
-        let call = Call { agent: name, resource, action: "validate-all".into(), params, timeout: TIMEOUT };
-        // Agents log to syslog unless this variable switches that off.
-        let result = agents::run::call_with(&call, &AgentDirs::system(), &[("HA_LOGFACILITY", "none")]);
-        let outcome = result.outcome;
-        if outcome.status == ExecStatus::Done && outcome.rc == 0 {
-            return Ok(None);
-        }
-        let last_line = result.stderr.lines().rfind(|it| !it.trim().is_empty()).map(str::to_owned);
-        let why = outcome.reason.or(last_line).unwrap_or_else(|| format!("status {}", outcome.rc));
+        let result = validate_all::run(&name, &resource, params, &AgentDirs::system(), TIMEOUT);
+        let Err(Rejection { why, .. }) = result else { return Ok(None) };
         Ok(Some(format!(
             "The agent's check has failed: {:.500}. It ran without root rights, and before any other \
              new resource started, so the start may still succeed.",

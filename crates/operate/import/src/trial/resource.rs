@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::validate_all;
 use agents::fence::FenceCall;
 use agents::plugin::FenceProgram;
-use agents::{AgentDirs, AgentName, Call, Class, Ended, ExecStatus};
+use agents::{AgentDirs, AgentName, Class, Ended};
 
 use super::commands;
 use super::finding::{Finding, Verdict};
@@ -14,14 +15,6 @@ use crate::heartbeat::SCRIPTS;
 
 /// How long one call of an agent may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The agents of resource-agents and Pacemaker whose `validate-all` is known to write nothing.
-/// Others do: pgsql's edits its configuration, and apache's creates a folder.
-#[rustfmt::skip]
-const READ_ONLY: &[&str] = &[
-    "Filesystem", "IPaddr2", "IPsrcaddr", "MailTo", "Route", "SendArp", "controld", "exportfs",
-    "mysql", "ping", "portblock",
-];
 
 /// Agents that make block devices appear.
 const ACTIVATORS: &[&str] = &["LVM", "LVM-activate", "Raid1", "crypt", "drbd", "iscsi", "mdraid"];
@@ -191,9 +184,7 @@ impl Resource {
 
     /// Lets an OCF agent check its parameters. `ocf:quorate:Check` also runs its test.
     fn validate(&self, all: &[Resource], installed: &AgentDirs) -> Finding {
-        let is_known = matches!(self.agent.provider.as_deref(), Some("heartbeat" | "pacemaker"))
-            && READ_ONLY.contains(&self.agent.kind.as_str());
-        if !is_known && !self.is_ours() {
+        if validate_all::may_write(&self.agent) != Some(false) {
             return (
                 Verdict::Unchecked,
                 "the values of its parameters: the agent's own check may change files".into(),
@@ -201,27 +192,18 @@ impl Resource {
         }
         let is_check = self.is_ours() && self.agent.kind == "Check";
         let mut params = self.params.clone();
-        params.insert("CRM_meta_timeout".into(), TIMEOUT.as_millis().to_string());
-        params.insert("crm_feature_set".into(), admin::source::FEATURE_SET.into());
         params.insert("OCF_CHECK_LEVEL".into(), if is_check { "10" } else { "0" }.into());
-        let (agent, resource) = (self.agent.clone(), self.id.clone());
-        let call =
-            Call { agent, resource, action: "validate-all".into(), params, timeout: TIMEOUT };
-        // Agents log to syslog unless this variable switches that off.
-        let result = agents::run::call_with(&call, installed, &[("HA_LOGFACILITY", "none")]);
-        let outcome = &result.outcome;
-        if outcome.status == ExecStatus::Done && outcome.rc == 0 {
-            return match (is_check, result.stdout.trim()) {
-                (false, _) => (Verdict::Passed, "the agent accepts its parameters".into()),
-                (true, "") => {
-                    (Verdict::Unchecked, "its test: the installed agent is too old".into())
-                }
-                (true, said) => (Verdict::Passed, said.to_owned()),
-            };
-        }
-        let why = outcome.reason.clone().or_else(|| last_line(&result.stderr));
-        let why =
-            why.unwrap_or_else(|| format!("the agent's check ends with status {}", outcome.rc));
+        let result = validate_all::run(&self.agent, &self.id, params, installed, TIMEOUT);
+        let why = match result.as_deref().map(str::trim) {
+            Ok(_) if !is_check => {
+                return (Verdict::Passed, "the agent accepts its parameters".into());
+            }
+            Ok("") => {
+                return (Verdict::Unchecked, "its test: the installed agent is too old".into());
+            }
+            Ok(said) => return (Verdict::Passed, said.to_owned()),
+            Err(rejection) => rejection.why.clone(),
+        };
         // Without the resources that start before it, an agent can fail here and work later.
         let paths = self.params.values().filter(|value| value.starts_with('/'));
         let mount = paths
@@ -272,8 +254,4 @@ impl Resource {
         });
         found
     }
-}
-
-fn last_line(text: &str) -> Option<String> {
-    text.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned)
 }
