@@ -74,8 +74,24 @@ pub fn lines(before: &Element, after: &Element, secrets: &Secrets, detail: Detai
         });
         let id = ids(change.path).last();
         let former = || before.descendants().find(|it| id.is_some() && it.id() == id);
+        // The part of the path whose elements have no id.
+        let tail = change.path.rsplit("']").next().unwrap_or_default();
+        let comment = || owner.map_or("comment".into(), |it| format!("{it}: comment"));
         let name = |element| name(element, owner, secrets);
         Some(match change.operation {
+            "create" if change.element.is_none() => format!("+ {}", comment()),
+            "delete" if tail.ends_with("/comment") => format!("- {}", comment()),
+            "delete" if !tail.is_empty() => {
+                let parent = if id.is_some() { former()? } else { before };
+                let names = tail.split('/').skip(if id.is_some() { 1 } else { 2 });
+                let gone = parent.at(&Vec::from_iter(names)).filter(|it| !it.is_leaf())?;
+                match detail {
+                    Detail::Whole => format!("- {}{}", name(gone), content(gone, secrets)),
+                    // The section of the alerts goes with the last job.
+                    Detail::Name if id.is_none() && jobs::has_any(before) => return None,
+                    Detail::Name => format!("- {}", name(gone)),
+                }
+            }
             "create" if detail == Detail::Name => format!("+ {}", name(change.element?)),
             "create" => format!("+ {}{}", name(change.element?), content(change.element?, secrets)),
             "delete" => format!("- {}", name(former()?)),
@@ -194,6 +210,17 @@ mod tests {
             &Secrets::default(),
             Detail::Whole,
         )
+    }
+
+    #[test]
+    fn parts_without_an_id_are_not_mistaken_for_their_owner() {
+        let with = |text| format!("<resources><primitive id='f'>{text}</primitive></resources>");
+        assert_eq!(lines(&with("<!--a-->"), &with("<!--b-->")), ["- f: comment", "+ f: comment"]);
+        let monitored = with("<operations><op id='o' name='monitor'/></operations>");
+        assert_eq!(lines(&monitored, &with("")), ["- f: operations op name=monitor"]);
+        let defaults = "<rsc_defaults><meta_attributes id='m'><nvpair id='p' name='a' value='1'/>\
+                        </meta_attributes></rsc_defaults>";
+        assert_eq!(lines(defaults, ""), ["- rsc_defaults meta a=1"]);
     }
 
     #[test]
