@@ -385,7 +385,9 @@ impl Session {
 
     fn merge_defaults(&mut self, kind: DefaultsKind, mut set: Element) -> Result<(), EditError> {
         if kind == DefaultsKind::Property {
-            self.convert_default_stickiness(&mut set)?;
+            if let Some(defaults) = self.convert_default_stickiness(&mut set) {
+                self.merge_defaults(DefaultsKind::Resources, defaults)?;
+            }
             if set.is_leaf() {
                 return Ok(());
             }
@@ -426,14 +428,14 @@ impl Session {
     }
 
     /// `default-resource-stickiness` was a cluster option until schema 1.x; today it is the
-    /// resource default `resource-stickiness`, and the old spelling would be refused.
-    fn convert_default_stickiness(&mut self, set: &mut Element) -> Result<(), EditError> {
+    /// resource default `resource-stickiness`, and the old spelling would be refused. Returns the
+    /// new set.
+    fn convert_default_stickiness(&mut self, set: &mut Element) -> Option<Element> {
         const OLD: &str = "default-resource-stickiness";
         let value = set
             .children_named("nvpair")
             .find(|pair| pair.get("name") == Some(OLD))
-            .map(|pair| pair.get("value").unwrap_or("").to_owned());
-        let Some(value) = value else { return Ok(()) };
+            .map(|pair| pair.get("value").unwrap_or("").to_owned())?;
         set.retain_children(|pair| pair.get("name") != Some(OLD));
         self.notes.push(Note::Warning(format!(
             "property {OLD} is deprecated, please use 'rsc_defaults resource-stickiness={value}'"
@@ -443,8 +445,7 @@ impl Session {
         )));
         let pair = Element::new("nvpair").with("name", "resource-stickiness").with("value", value);
         let kind = DefaultsKind::Resources;
-        let defaults = Element::new(kind.set_name()).with("id", kind.default_id()).with_child(pair);
-        self.merge_defaults(kind, defaults)
+        Some(Element::new(kind.set_name()).with("id", kind.default_id()).with_child(pair))
     }
 
     /// Builds a topology without ids. Levels without a target apply to all nodes.

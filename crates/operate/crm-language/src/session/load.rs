@@ -79,7 +79,11 @@ impl Session {
             self.unmask(definition)?;
         }
         let mut copy = self.clone();
-        let sorted = group_by_kind(definitions);
+        let mut sorted = group_by_kind(definitions);
+        if copy.cib.get("validate-with").and_then(cib::schema::version_of) >= Some(400) {
+            sorted.sets.iter_mut().for_each(|(_, set)| remove_repeated_id(set));
+            sorted.resources.iter_mut().for_each(|it| convert_master(&mut it.element));
+        }
         let defined: BTreeSet<String> = sorted
             .resources
             .iter()
@@ -120,11 +124,7 @@ impl Session {
             }
             copy.load_object(element, &mut index)?;
         }
-        let mut sets = sorted.sets;
-        if copy.cib.get("validate-with").and_then(cib::schema::version_of) >= Some(400) {
-            sets.iter_mut().for_each(|(_, set)| remove_repeated_id(set));
-        }
-        copy.load_sets(scope, sets)?;
+        copy.load_sets(scope, sorted.sets)?;
         // Do this after the nodes: levels without a target also apply to newly defined nodes.
         let topology = match sorted.topology {
             Some(Definition::Object { element, .. }) => Some(element),
@@ -251,8 +251,13 @@ impl Session {
     fn load_sets(
         &mut self,
         scope: Scope<'_>,
-        sets: Vec<(DefaultsKind, Element)>,
+        mut sets: Vec<(DefaultsKind, Element)>,
     ) -> Result<(), EditError> {
+        let options = sets.iter_mut().filter(|it| it.0 == DefaultsKind::Property);
+        let converted =
+            Vec::from_iter(options.filter_map(|it| self.convert_default_stickiness(&mut it.1)));
+        // Merged without being loaded, the set would count as one that the text lacks.
+        sets.splice(0..0, converted.into_iter().map(|it| (DefaultsKind::Resources, it)));
         let mut done: BTreeSet<String> = BTreeSet::new();
         for (kind, mut set) in sets {
             let mut id = set.id().unwrap_or(kind.default_id()).to_owned();
@@ -309,6 +314,30 @@ impl Session {
     fn set(&self, kind: DefaultsKind, id: &str) -> Option<&Element> {
         self.configuration()?.child(kind.section())?.child_with_id(kind.set_name(), id)
     }
+}
+
+/// Schema 4.0 has only promotable clones.
+fn convert_master(resource: &mut Element) {
+    if resource.name() != "master" {
+        return;
+    }
+    resource.rename("clone");
+    if resource
+        .child("meta_attributes")
+        .is_none_or(|it| it.has("id-ref") || it.child("rule").is_some())
+    {
+        resource.nodes_mut().insert(0, Node::Element(Element::new("meta_attributes").into()));
+    }
+    let meta = resource.child_or_new("meta_attributes");
+    for pair in meta.children_mut() {
+        match pair.get("name") {
+            Some("master-max") => pair.set("name", "promoted-max"),
+            Some("master-node-max") => pair.set("name", "promoted-node-max"),
+            _ => {}
+        }
+    }
+    meta.retain_children(|it| it.get("name") != Some("promotable"));
+    meta.push(Element::new("nvpair").with("name", "promotable").with("value", "true"));
 }
 
 /// crmsh stores an id that lacks its colon as a name without a value, which schema 4.0 forbids.
