@@ -2,8 +2,9 @@
 //!
 //! The "complete" CIB, `real`, is the one that no ACLs have filtered.
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use cib::CibVersion;
@@ -73,14 +74,16 @@ pub(super) fn version(source: &mut Source) -> Result<CibVersion> {
 /// possible, because a second copy of a large status section needs megabytes.
 pub(super) fn current(state: &AppState) -> Result<Arc<Element>> {
     let mut source = open_complete(state)?;
-    let (wanted, deadline) = (version(&mut source)?, Instant::now() + SNAPSHOT_TIMEOUT);
-    while source.is_local() && Instant::now() < deadline {
-        match &state.snapshot().readings.cib {
-            Some(cib) if CibVersion::of(cib) >= wanted && cib.has("dc-uuid") => {
-                return Ok(cib.clone());
-            }
-            _ => std::thread::sleep(Duration::from_millis(10)),
-        }
+    let wanted = version(&mut source)?;
+    let caught_up = || match &state.snapshot().readings.cib {
+        Some(cib) if CibVersion::of(cib) >= wanted && cib.has("dc-uuid") => Break(cib.clone()),
+        _ => Continue(()),
+    };
+    if source.is_local()
+        && let Ok(cib) =
+            programs::wait::until(SNAPSHOT_TIMEOUT, Duration::from_millis(10), caught_up)
+    {
+        return Ok(cib);
     }
     Ok(Arc::new(source.document().map_err(plans::Error::unreachable)?))
 }
