@@ -4,6 +4,7 @@
 //! that run are installed agents, for their metadata.
 
 use admin::cluster::Cluster;
+use admin::review::Force;
 use agents::class::{AgentName, Class, is_file_name};
 use agents::find::AgentDirs;
 use xml::Element;
@@ -108,20 +109,24 @@ pub fn load_objects(
 }
 
 /// Checks the objects that differ between two CIBs against their agents and each other, as
-/// `crm configure commit` does. Returns the warnings.
+/// `crm configure commit` does. Returns the warnings. With force, a missing agent is one of them.
 ///
 /// # Errors
 /// One message per error.
-pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<String>> {
+pub fn check(before: &Element, after: &Element, force: Force) -> Result<Vec<String>, Vec<String>> {
     let texts = |notes: Vec<Note>| notes.into_iter().map(Note::into_text).collect();
-    check_with_notes(before, after).map(texts).map_err(texts)
+    check_with_notes(before, after, force).map(texts).map_err(texts)
 }
 
 /// Like [`check`], for callers that act on the kind of a message.
 ///
 /// # Errors
 /// One note per error.
-pub fn check_with_notes(before: &Element, after: &Element) -> Result<Vec<Note>, Vec<Note>> {
+pub fn check_with_notes(
+    before: &Element,
+    after: &Element,
+    force: Force,
+) -> Result<Vec<Note>, Vec<Note>> {
     let known = agents_with_paths(before);
     let paths = agents_with_paths(after).into_iter().filter(|agent| !known.contains(agent));
     let refused: Vec<Note> = paths
@@ -140,7 +145,7 @@ pub fn check_with_notes(before: &Element, after: &Element) -> Result<Vec<Note>, 
     let stops = running::unintended_stops(state, &session, &agents);
     let mut errors: Vec<Note> = stops.into_iter().map(Note::Error).collect();
     let findings = checks::semantic(&session, &agents);
-    let is_valid = findings.is_valid && errors.is_empty();
+    let is_valid = (findings.is_valid || force == Force::Yes) && errors.is_empty();
     let mut warnings = Vec::new();
     for note in findings.notes {
         match note {

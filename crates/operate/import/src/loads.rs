@@ -49,7 +49,7 @@ pub fn check(cib: &Element) -> Verdict {
         verdict.unchecked.extend(has_metadata.then(|| agent.to_string()));
         exempt.child_or_new("configuration").child_or_new("resources").push(primitive.clone());
     }
-    match embedded::check_with_notes(&exempt, cib) {
+    match embedded::check_with_notes(&exempt, cib, admin::review::Force::No) {
         Ok(notes) => verdict.unchecked.extend(notes.into_iter().filter_map(|note| match note {
             Note::Agent(AgentError::NoMetadata { agent }) => Some(agent),
             _ => None,

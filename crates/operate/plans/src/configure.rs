@@ -232,6 +232,7 @@ pub(crate) fn verify(
     before: &Element,
     after: &Element,
     ops: &[Op],
+    force: Force,
     secrets: &Secrets,
 ) -> Result<Vec<String>> {
     let needs_agents = ops.iter().any(|op| is_checked_with_agents(op, after));
@@ -247,7 +248,9 @@ pub(crate) fn verify(
         ));
     }
     let mut warnings = match needs_agents {
-        true => embedded::check(before, after).map_err(|all| refused("/do", redacted(all)))?,
+        true => {
+            embedded::check(before, after, force).map_err(|all| refused("/do", redacted(all)))?
+        }
         false => Vec::new(),
     };
     if !found.is_clean() {

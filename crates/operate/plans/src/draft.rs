@@ -1,5 +1,7 @@
 //! Applies operations to a copy of the CIB, with the functions that `crm` uses.
 
+use std::time::Duration;
+
 use crate::{
     Effect, FenceAction, Host, Op, Options, Section, Seen, TOOL, configure, declared, turns,
 };
@@ -24,6 +26,8 @@ use status::secrets::{HIDDEN, Secrets};
 const NAME_MAX: usize = 256;
 /// The longest lifetime of a move or ban: ten years.
 const LIFETIME_MAX_S: i64 = 3660 * 86_400;
+/// Long enough for the DC to overrule the scheduler.
+const IDLE_WAIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Draft<'a> {
     pub host: &'a dyn Host,
@@ -284,7 +288,11 @@ impl Draft<'_> {
     }
 
     fn drain(&mut self, node: &str) -> Result<()> {
-        let seen = self.seen()?;
+        let (mut seen, location) = (self.seen()?, self.host.location());
+        if seen.idle_for.is_none() && seen.can_decide() && location.is_local() {
+            let waited = admin::wait_idle::wait(&location, TOOL, IDLE_WAIT);
+            seen.idle_for = waited.is_ok().then_some(Duration::ZERO);
+        }
         let id = seen.model.node(node).and_then(|it| it.id).filter(|_| self.host.votes().is_some());
         let votes = id.and_then(admin::problems::votes_of).unwrap_or(1);
         let request = turns::Request {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use admin::review::Force;
+use admin::source::CibLocation;
 use crm_language::embedded::{self, Format, Scope};
 use scheduler::simulate::OpSpec;
 use scheduler::whatif::{SettleOptions, settle};
@@ -9,7 +11,7 @@ use status::model::{Time, build};
 use status::secrets::Secrets;
 use xml::Element;
 
-use crate::Seen;
+use crate::{Local, Op, Proposal, Seen, propose};
 
 /// Three online nodes.
 pub fn empty() -> Element {
@@ -46,4 +48,10 @@ pub fn running(text: &str) -> Element {
 
 pub fn seen(cib: &Element) -> Seen {
     Seen::new(cib.clone(), None, &Secrets::default())
+}
+
+/// The plan of `quorate apply --force`, which accepts agents that are not installed.
+pub fn proposed(cib: &Element, text: &str, prune: bool) -> Proposal {
+    let op = Op::Apply { text: text.into(), prune, secrets: Default::default() };
+    propose(&Local(CibLocation::local()), cib, vec![op], Force::Yes, &|| false).unwrap()
 }

@@ -31,6 +31,7 @@ mod staying;
 pub mod takeover;
 pub mod trial;
 pub mod turns;
+pub mod validate;
 mod warnings;
 
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};

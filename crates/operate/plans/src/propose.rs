@@ -1,11 +1,13 @@
 //! Makes a plan from operations.
 
-use crate::{Effect, Host, Op, Plan, Prediction, commands, configure};
+use std::collections::BTreeSet;
+
+use crate::{Effect, Host, Op, Outcome, Plan, Prediction, affected, commands, configure};
 use admin::describe::{Detail, describe_change};
 use admin::review::{Force, Refusal, Review};
 use cib::merge;
 use scheduler::whatif::Placement;
-use status::model::{Time, build};
+use status::model::{Location, ResourceRole, Time, build};
 use xml::Element;
 
 use super::draft::Draft;
@@ -26,11 +28,22 @@ pub struct Proposal {
     pub effects: Vec<Effect>,
     /// Where the resources are expected to end.
     pub placement: Placement,
+    /// The resources that change or on which the cluster acts, with their groups and clones.
+    pub affected: BTreeSet<String>,
     /// Set it to put the change on [trial](crate::trial) when it is committed.
     pub trial: Option<Limits>,
 }
 
 impl Proposal {
+    /// The services that run or are promoted now, but not after the plan.
+    pub fn stopped(&self) -> Vec<&str> {
+        let is_promoted = |all: &[Location]| all.iter().any(|it| it.role == ResourceRole::Promoted);
+        let stops = |it: &&Outcome| {
+            !it.from.is_empty() && it.to.is_empty() || is_promoted(&it.from) && !is_promoted(&it.to)
+        };
+        self.plan.in_the_end.iter().filter(stops).map(|it| it.resource.as_str()).collect()
+    }
+
     pub fn changes_configuration(&self) -> bool {
         !cib::diff::same(&self.read, &self.wanted)
     }
@@ -113,7 +126,7 @@ pub fn propose(
     } else {
         let merged = merge_into(real, (&read, &wanted), host, &secrets)?;
         let mut added = review(host, (real, &merged), force, &secrets)?;
-        added.extend(configure::verify(real, &merged, &ops, &secrets)?);
+        added.extend(configure::verify(real, &merged, &ops, force, &secrets)?);
         // The checks cover the whole configuration, so their warnings may name objects that ACLs
         // hide. Only a caller who can read everything gets them.
         if read.child("configuration") == real.child("configuration") {
@@ -123,6 +136,10 @@ pub fn propose(
     let input = build::input(&read, Time::now().s());
     let Prediction { objects, forecast, report, unmet, warnings: more } =
         Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
+    let affected = affected::resources((&read, &wanted), &report.end, None);
+    if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {
+        warnings.extend(crate::warnings::untested(&report.end.state, &objects));
+    }
     let all =
         [unmet.clone(), warnings, more].concat().into_iter().map(|text| secrets.redact(&text));
     let mut seen = std::collections::HashSet::new();
@@ -152,6 +169,7 @@ pub fn propose(
         wanted,
         effects,
         placement: report.placement,
+        affected,
         trial: None,
     })
 }

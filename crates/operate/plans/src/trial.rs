@@ -207,6 +207,12 @@ impl Trial {
         }
     }
 
+    /// Whether a revert must not wait for the command. Fencing erases the record of a failed stop,
+    /// and the next node would then fail in the same way.
+    pub fn is_urgent(&self, seen: &Seen) -> bool {
+        !self.is_reverted() && Judge::new(self, seen).is_urgent()
+    }
+
     pub fn is_reverted(&self) -> bool {
         self.stage != Stage::Checking
     }

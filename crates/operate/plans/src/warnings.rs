@@ -48,6 +48,22 @@ fn of_configuration(cib: &Element) -> BTreeSet<String> {
     found
 }
 
+/// A warning if the cluster will not act on the changed `objects` now.
+pub(crate) fn untested(end: &ClusterState, objects: &[String]) -> Option<String> {
+    let unmanaged = end.rscs.iter().filter(|it| !it.managed && !it.active.is_empty());
+    let unmanaged: BTreeSet<&str> = unmanaged.filter_map(|it| it.xml.id()).collect();
+    let ids =
+        objects.iter().filter(|id| end.options.maintenance || unmanaged.contains(id.as_str()));
+    let ids = Vec::from_iter(ids.cloned());
+    (!ids.is_empty()).then(|| {
+        format!(
+            "The change of {} stays untested: the cluster does not act on unmanaged resources, or \
+             in maintenance. A later failure is not reverted.",
+            list(&ids)
+        )
+    })
+}
+
 /// For each operation whose goal the cluster will not reach, a text that says why.
 pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Input) -> Vec<String> {
     let (end, before) = (&report.end.state, was.placement());

@@ -15,6 +15,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     apply(runner)?;
     lasting_failure(runner);
+    corrections(runner);
     maintain(runner)?;
     moves(runner);
     lost_node(runner)
@@ -78,6 +79,25 @@ fn lasting_failure(runner: &mut Runner) {
     runner.step("  each node tries at most three starts", 1, line).check();
     let line = "crm configure delete db && crm_resource --cleanup && crm_resource --wait";
     runner.step("  it is deleted", 1, line).check();
+}
+
+fn corrections(runner: &mut Runner) {
+    let line =
+        format!("echo 'location no web rule -inf: defined #uname' | {APPLY} --no-stop --json -");
+    runner
+        .step("--no-stop refuses a rule that stops the service", 1, &line)
+        .has(&["\"result\":\"error\",\"changed\":false", "the plan stops web"])
+        .fails()
+        .check();
+    let line = format!(
+        "sed 's/params/params fake=1/' /run/lab/good.crm | quorate apply --yes --settle 1h - >/run/lab/first & \
+         timeout {DEADLINE} sh -c 'until grep -qs \"keep running\" /run/lab/first; do sleep 0.1; done'; \
+         {APPLY} /run/lab/good.crm && ! wait $! && cat /run/lab/first"
+    );
+    runner
+        .step("a correction replaces a change on trial", 1, &line)
+        .has(&["The change is applied.", "has replaced this one"])
+        .check();
 }
 
 fn is_as_before(runner: &mut Runner, host: usize) {
@@ -155,6 +175,8 @@ fn moves(runner: &mut Runner) {
         .step("move leaves no constraint", 1, &format!("quorate move web {to} && {is_clean}"))
         .has(&[&format!("web runs on {to}.")])
         .check();
+    let line = format!("quorate move web {to}");
+    runner.step("  a second one succeeds", 1, &line).has(&["Nothing to change."]).check();
     let line = format!("crm resource ban web {from} && quorate move --check web {from}");
     runner.step("  --check shows the plan", 1, &line).has(&["- rsc_location cli-ban-web"]).check();
     runner

@@ -7,7 +7,7 @@ use base::CrmExit;
 use cli::{Command, Parsed, flag, operand, value};
 use plans::jobs::Watch;
 use plans::trial::{self, Limits, Verdict};
-use plans::{ChangeNumber, Local, NotRunning, Op, Proposal, declared};
+use plans::{ChangeNumber, Local, NotRunning, Op, Plan, Proposal, declared};
 use serde::Serialize;
 use serde_json::json;
 
@@ -29,11 +29,12 @@ pub fn command() -> Command {
             flag("check", ' ', "show the plan, but change nothing"),
             flag("yes", 'y', "do not ask"),
             flag("prune", ' ', "also remove the objects and options that the file lacks"),
+            flag("no-stop", ' ', "refuse a plan that leaves a running service stopped"),
             flag("keep", ' ', "do not revert the change"),
             value("secrets", ' ', "FILE", "lines NAME=VALUE for ${secret:NAME} (default: the environment)"),
-            value("settle", ' ', "TIME", "how long the services must keep running (default 5s)"),
+            value("settle", ' ', "TIME", "how long the services must keep running (default: one monitor, at least 5s)"),
             value("timeout", ' ', "TIME", "when to judge a cluster that is still busy (default 10min)"),
-            flag("force", ' ', "commit even an invalid value, or a change that breaks fencing"),
+            flag("force", ' ', "commit despite an invalid value, a missing agent, or broken fencing"),
             cli::json(),
         ])
         .after_help(
@@ -51,11 +52,13 @@ enum End {
     Applied,
     Reverted,
     Replaced,
+    Error,
 }
 
 #[derive(Default)]
 struct Report {
     end: End,
+    plan: Option<Plan>,
     change: Option<ChangeNumber>,
     reverted_because: Vec<NotRunning>,
     not_running: Vec<NotRunning>,
@@ -64,63 +67,86 @@ struct Report {
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     super::run(command(), args, |parsed| {
-        let mut console = Console::new(parsed);
-        let limits = Limits {
-            settle_s: seconds(parsed, "settle", Limits::default().settle_s)?,
-            timeout_s: seconds(parsed, "timeout", Limits::default().timeout_s)?,
-            covers_monitors: !parsed.has("settle"),
-        };
-        let (host, (op, warnings)) = (Local(location.clone()), operation(parsed)?);
-        let force = parsed.has("force").into();
-        let mut proposal = plans::propose(&host, &read_cib(location)?, vec![op], force, &|| false)?;
-        proposal.plan.warnings.extend(warnings);
-        let report = if !proposal.changes_configuration() {
-            console.section("Warnings", proposal.plan.warnings.clone());
-            console.line("Nothing to change.");
-            Report::default()
-        } else if parsed.has("check") {
-            console.plan(&proposal.plan);
-            Report { end: End::Differs, ..Report::default() }
-        } else {
-            console.plan(&proposal.plan);
-            if !parsed.has("yes") {
-                confirm("Apply this change?")?;
-            }
-            let is_live = location.file.is_none() && location.shadow.is_none();
-            proposal.trial = (is_live && !parsed.has("keep")).then_some(limits);
-            let change = plans::commit::write(&host, read_cib(location)?.into(), &proposal)?;
-            change.iter().for_each(|it| console.line(&format!("Committed as change {it}.")));
-            let mut report = Report { end: End::Applied, change, ..Report::default() };
-            if is_live {
-                follow(location, &proposal, limits, &mut console, &mut report).map_err(|error| {
-                    let rest = match proposal.trial {
-                        Some(_) => "The cluster continues the check; `quorate changes` shows its result",
-                        None => "`quorate status` shows its result",
-                    };
-                    failed(format!("the change is committed, but cannot be followed. {error} {rest}"))
-                })?;
-            }
-            report.print(&console);
-            report
-        };
+        let mut report = Report::default();
+        let result = apply(location, parsed, &mut report);
         if parsed.has("json") {
             let document = json!({
-                "result": report.end,
+                "result": if result.is_ok() { report.end } else { End::Error },
                 "changed": matches!(report.end, End::Applied | End::Replaced),
                 "change": report.change,
-                "at_rest": report.change.map(|_| !report.is_busy),
+                "at_rest": report.change.map(|_| result.is_ok() && !report.is_busy),
                 "reverted_because": report.reverted_because,
                 "not_running": report.not_running,
-                "plan": proposal.plan,
+                "plan": report.plan,
+                "error": result.as_ref().err().map(|it| &it.message),
             });
             print_best_effort(&format!("{document}\n"));
         }
-        Ok(match report.end {
+        result.map(|()| match report.end {
             End::Differs => DRIFT,
             End::Reverted | End::Replaced => CrmExit::Error.code(),
             _ => i32::from(report.is_busy || !report.not_running.is_empty()),
         })
     })
+}
+
+fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result<(), Fail> {
+    let mut console = Console::new(parsed);
+    let limits = Limits {
+        settle_s: seconds(parsed, "settle", Limits::default().settle_s)?,
+        timeout_s: seconds(parsed, "timeout", Limits::default().timeout_s)?,
+        covers_monitors: !parsed.has("settle"),
+    };
+    let host = Local(location.clone());
+    let mut proposal = propose(&host, parsed)?;
+    report.plan = Some(proposal.plan.clone());
+    if !proposal.changes_configuration() {
+        console.section("Warnings", proposal.plan.warnings);
+        console.line("Nothing to change.");
+        return Ok(());
+    }
+    console.plan(&proposal.plan);
+    if parsed.has("no-stop") && !proposal.stopped().is_empty() {
+        return Err(failed(format!(
+            "nothing was changed, because the plan stops {}. Correct the file, or repeat without --no-stop",
+            proposal.stopped().join(", ")
+        )));
+    }
+    if parsed.has("check") {
+        report.end = End::Differs;
+        return Ok(());
+    }
+    if !parsed.has("yes") {
+        confirm("Apply this change?")?;
+    }
+    let is_live = location.file.is_none() && location.shadow.is_none();
+    proposal.trial = (is_live && !parsed.has("keep")).then_some(limits);
+    report.change = plans::commit::write(&host, read_cib(location)?.into(), &proposal)?;
+    report.change.iter().for_each(|it| console.line(&format!("Committed as change {it}.")));
+    report.end = End::Applied;
+    if is_live {
+        follow(location, &proposal, limits, &mut console, report).map_err(|error| {
+            let rest = match proposal.trial {
+                Some(_) => "The cluster continues the check; `quorate changes` shows its result",
+                None => "`quorate status` shows its result",
+            };
+            failed(format!("the change is committed, but cannot be followed. {error} {rest}"))
+        })?;
+    }
+    report.print(&console);
+    Ok(())
+}
+
+fn propose(host: &Local, parsed: &Parsed) -> Result<Proposal, Fail> {
+    let ((op, mut warnings), force) = (operation(parsed)?, parsed.has("force").into());
+    let mut proposal = plans::propose(host, &read_cib(&host.0)?, vec![op], force, &|| false)?;
+    // `--check` must change nothing, which an unknown agent does not promise.
+    if host.0.is_local() && !parsed.has("check") && proposal.changes_configuration() {
+        let node = admin::nodes::local_name().unwrap_or_else(|_| base::paths::host_name());
+        warnings.extend(plans::validate::with_agents(host, &proposal, &node)?);
+    }
+    proposal.plan.warnings.extend(warnings);
+    Ok(proposal)
 }
 
 /// Also returns the warnings about the file of secrets.
@@ -161,7 +187,18 @@ fn follow(
     };
     report.is_busy = watch.seen.idle_for.is_none();
     report.not_running = match verdict {
-        Verdict::Kept => watch.seen.missing_from(&proposal.placement),
+        Verdict::Kept => {
+            let services = watch.seen.services().filter(|it| proposal.affected.contains(&it.id));
+            let failed = services.filter(|it| !it.instances.is_empty() && !it.failures.is_empty());
+            let lines = failed.map(|it| format!("{}: {}", it.id, watch.seen.explain(it).why));
+            console.section("Running, but with failures", lines);
+            let mut missing = watch.seen.missing_from(&proposal.placement);
+            missing.retain(|it| {
+                proposal.affected.contains(&it.resource)
+                    && watch.seen.enabled(&it.resource).is_some()
+            });
+            missing
+        }
         Verdict::Replaced => {
             report.end = End::Replaced;
             Vec::new()

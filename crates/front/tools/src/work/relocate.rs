@@ -4,9 +4,9 @@ use admin::review::Force;
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
 use plans::relocation::Relocation;
-use plans::{Local, Op};
+use plans::{Local, Op, Seen};
 use status::jobs::Job;
-use status::model::{Location, ResourceRole};
+use status::model::{Location, Resource, ResourceRole, ResourceState};
 
 use super::{Console, failed, read_cib};
 
@@ -26,12 +26,26 @@ pub fn command() -> Command {
         ])
 }
 
+fn has_arrived(resource: &Resource, node: &str) -> bool {
+    let all = resource.instances.iter();
+    let moving = all.filter(|it| !resource.promotable || it.role == ResourceRole::Promoted);
+    resource.next.is_empty()
+        && moving.map(|it| (&*it.node, it.state)).eq([(node, ResourceState::Running)])
+}
+
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     super::run(command(), args, |parsed| {
         let (mut console, host) = (Console::new(parsed), Local(location.clone()));
         let resource = parsed.rest.first().cloned().unwrap_or_default();
         let op = Op::Relocate { resource: resource.clone(), to: parsed.rest.get(1).cloned() };
-        let proposal = plans::propose(&host, &read_cib(location)?, vec![op], Force::No, &|| false)?;
+        let seen = Seen::new(read_cib(location)?, None, &Default::default());
+        let target = seen.model.resource(&resource).zip(parsed.rest.get(1));
+        if let Some((service, node)) = target.filter(|(it, node)| has_arrived(it, node)) {
+            let verb = if service.promotable { "is promoted" } else { "runs" };
+            console.line(&format!("{resource} {verb} on {node}. Nothing to change."));
+            return Ok(0);
+        }
+        let proposal = plans::propose(&host, &seen.cib, vec![op], Force::No, &|| false)?;
         let plan = &proposal.plan;
         let stopped =
             plan.not_running.iter().map(|it| format!("{} would stop: {}", it.resource, it.why));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use admin::moves;
 use crm_language::show::is_resource;
+use scheduler::text::parse_bool;
 use status::secrets::without_status;
 use xml::Element;
 
@@ -45,10 +46,9 @@ fn remove_pairs(owner: &mut Element, is_selected: impl Fn(&Element, &Element) ->
 /// The configuration without the parts that a file neither contains nor changes.
 pub(super) fn without(cib: &Element) -> Element {
     let resources = resource_ids(cib);
-    // By convention, an agent's attribute begins with the id of its resource: `db-data-status`.
     let is_agents = |name: &str| {
         AGENT_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-            || name.match_indices('-').any(|(at, _)| resources.contains(&name[..at]))
+            || name.strip_suffix("-data-status").is_some_and(|id| resources.contains(id))
     };
     let name = |pair: &Element| pair.get("name").unwrap_or_default().to_owned();
     let mut copy = status::jobs::without(&without_status(cib));
@@ -73,6 +73,70 @@ pub(super) fn without(cib: &Element) -> Element {
         }
     }
     copy
+}
+
+/// Whether a pair sets one of the [`SWITCHES`] to its default.
+fn is_default(pair: &Element) -> bool {
+    let value = pair.get("value").unwrap_or_default();
+    match pair.get("name") {
+        Some("target-role") => value.eq_ignore_ascii_case("Started"),
+        Some("is-managed") => parse_bool(value) == Some(true),
+        Some("maintenance" | "maintenance-mode") => parse_bool(value) == Some(false),
+        _ => false,
+    }
+}
+
+/// The switches that some pair below `owner` sets to another value than the default.
+fn switched(owner: &Element) -> Vec<&'static str> {
+    let is_set =
+        |name: &&str| owner.descendants().any(|it| it.get("name") == Some(name) && !is_default(it));
+    SWITCHES.into_iter().filter(is_set).collect()
+}
+
+/// Removes what a file may set, but an export should not: applied later, it would end a colleague's
+/// maintenance, or restore an agent's old state.
+pub(super) fn remove_leftovers(cib: &mut Element) {
+    let all = cib.clone();
+    let values = |names: &'static [&str]| -> BTreeSet<&str> {
+        all.descendants().flat_map(|it| names.iter().filter_map(|name| it.get(name))).collect()
+    };
+    let (resources, shared) = (resource_ids(&all), values(&["id-ref"]));
+    let read = values(&["attribute", "score-attribute", "node-attribute"]);
+    let is_shared = |it: &Element| it.id().is_some_and(|id| shared.contains(id));
+    // By convention, an agent's attribute begins with the id of its resource.
+    let is_agents = |name: &str| {
+        !read.contains(name)
+            && name.match_indices('-').any(|(at, _)| resources.contains(&name[..at]))
+    };
+    let is_inherited =
+        |it: &&Element| matches!(it.name(), "rsc_defaults" | "template") || is_shared(it);
+    let inherited = Vec::from_iter(all.descendants().filter(is_inherited).flat_map(switched));
+    // A default stays where it may override another value.
+    let remove_defaults = |top: &mut Element| {
+        let kept = [switched(top), inherited.clone()].concat();
+        top.for_each_mut(&mut |owner| {
+            if is_resource(owner.name()) || owner.name() == "crm_config" {
+                remove_pairs(owner, |set, pair| {
+                    let is_needed = is_shared(set)
+                        || is_shared(pair)
+                        || pair.get("name").is_some_and(|it| kept.contains(&it));
+                    set.name() != "instance_attributes" && is_default(pair) && !is_needed
+                });
+            }
+        });
+    };
+    for section in cib.child_or_new("configuration").children_mut() {
+        match section.name() {
+            "crm_config" => remove_defaults(section),
+            "resources" => section.children_mut().for_each(remove_defaults),
+            "nodes" => section.children_mut().for_each(|node| {
+                remove_pairs(node, |set, pair| {
+                    set.name() != "utilization" && pair.get("name").is_some_and(is_agents)
+                });
+            }),
+            _ => {}
+        }
+    }
 }
 
 /// Removes from `base` what changes only if the file names it, and `loaded` lacks: the

@@ -97,3 +97,66 @@ fn an_empty_file_is_refused() {
     let error = propose(&host, &in_use(), vec![op], Force::No, &|| false).err().unwrap();
     assert!(error.detail.contains("empty"), "{error}");
 }
+
+#[test]
+fn an_export_omits_what_earlier_maintenance_has_left() {
+    let left = "primitive web ocf:test:Web meta target-role=Started is-managed=true maintenance=false\n\
+                property maintenance-mode=false";
+    let exported = |cib: &Element| export(cib, Format::Text, &Secrets::default());
+    let cib = load(&in_use(), left);
+    let text = exported(&cib);
+    assert!(!text.contains("meta") && !text.contains("maintenance"), "{text}");
+    assert_eq!(applied(&cib, &text, true).0, cib);
+    let text = exported(&load(&cib, "rsc_defaults target-role=Stopped"));
+    assert!(text.contains("target-role=Started"), "{text}");
+}
+
+#[test]
+fn an_attribute_may_begin_with_the_name_of_a_resource() {
+    let file = FILE.replace("site=a", "web-allowed=1 web-seen=2")
+        + "location l web rule -inf: not_defined web-allowed";
+    let (cib, _) = applied(&in_use(), &file, false);
+    assert!(cib.to_text().contains("web-seen"));
+    let text = export(&cib, Format::Text, &Secrets::default());
+    assert!(text.contains("web-allowed=1") && !text.contains("web-seen"), "{text}");
+    assert_eq!(applied(&cib, &text, true).0, cib);
+}
+
+#[test]
+fn old_spellings_are_converted_without_drift() {
+    let file = "primitive db ocf:test:Db\nms ha db meta master-max=2\n\
+                property default-resource-stickiness=100 stonith-enabled=false";
+    for (file, prune) in
+        [(file.to_owned(), false), (format!("{file}\nrsc_defaults priority=1"), true)]
+    {
+        let empty = fixture::empty().with("validate-with", "pacemaker-4.0");
+        let (cib, _) = applied(&empty, &file, prune);
+        let text = export(&cib, Format::Text, &Secrets::default());
+        for part in ["clone ha db", "promotable=true", "promoted-max=2", "resource-stickiness=100"]
+        {
+            assert!(text.contains(part), "{text}");
+        }
+        assert_eq!(applied(&cib, &file, true).0, cib);
+    }
+}
+
+#[test]
+fn a_plan_names_the_services_that_it_stops_or_cannot_test() {
+    let cib = fixture::running(FILE);
+    for (web, stopped) in [
+        ("primitive web ocf:test:Web params a=1\nlocation l web inf: n3\n", &[][..]),
+        ("primitive web ocf:test:Web meta target-role=Stopped\n", &["web"]),
+        ("primitive web ocf:test:Web\nlocation l web rule -inf: defined #uname\n", &["web"]),
+        ("", &["web"]),
+    ] {
+        let file = FILE.replace("primitive web ocf:test:Web\n", web);
+        assert_eq!(fixture::proposed(&cib, &file, true).stopped(), stopped, "{web}");
+    }
+    let frozen = fixture::settled(&load(&cib, "property maintenance-mode=true"), &[]);
+    let warnings =
+        fixture::proposed(&frozen, &FILE.replace("port=1", "port=2"), true).plan.warnings;
+    assert!(
+        warnings.iter().any(|it| it.starts_with("The change of db stays untested")),
+        "{warnings:?}"
+    );
+}

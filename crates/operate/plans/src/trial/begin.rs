@@ -44,7 +44,7 @@ fn monitor_time_s(state: &ClusterState, is_selected: impl Fn(&str) -> bool) -> u
     intervals.max().map_or(0, |it| it + MONITOR_TIME_S)
 }
 
-pub(crate) fn busy() -> Error {
+fn busy() -> Error {
     Error::new(ErrorKind::Busy, "Another change is still on trial. Nothing was committed.")
         .with_help("Retry when the cluster is idle.")
 }
