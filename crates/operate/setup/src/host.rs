@@ -85,6 +85,11 @@ impl Host for ThisHost {
 
 fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
     Ok(match step {
+        HostStep::TakeTurn(..) | HostStep::EndTurn | HostStep::Forget(_)
+            if base::paths::is_engine_only() =>
+        {
+            Attempt::DONE
+        }
         HostStep::CheckTurn(node) => {
             turn_for(job, node, Absence::Restart, |_, _| Ok(Attempt::DONE))?
         }
