@@ -196,13 +196,13 @@ acceptance() { # VARIABLE=VALUE… ARGUMENT…
 
 # A new scenario runs in CI unless it is named here.
 main_scenarios() {
-    acceptance QUORATE_VERSIONS_ONLY="bookworm: join,$previous: join" --jobs 6 --except \
+    acceptance QUORATE_VERSIONS_ONLY="bookworm: join,$previous: join,$previous: member" --jobs 6 --except \
         bundles clients handbook-knet keepalived merges mixed nozzle pload web-api web-page
 }
 
 all_scenarios() {
     install_schemathesis && acceptance QUORATE_NOISE_SECONDS=600 QUORATE_SCHEMATHESIS_SECONDS=600 \
-        QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=1000 QUORATE_CLIENTS_DEBIAN=0 --jobs 2 --except versions keepalived
+        QUORATE_JOB_PAIRS=200 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=1000 QUORATE_CLIENTS_DEBIAN=0 --jobs 2 --except versions keepalived
 }
 
 random_faults() { with_fresh_seed target/first-lab-seed hour_of_faults; }

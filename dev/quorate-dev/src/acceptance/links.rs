@@ -36,6 +36,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner.step("the last link stays", 2, &link("remove 1")).fails().has(&["only link"]).check();
+    must(&runner.lab, 3, "ip address add 192.168.101.41/24 dev eth1")?;
+    let only = link(&format!("update 1 {last}=192.168.101.41"));
+    runner.step("  but a node gets a new address on it", 1, &only).has(&["was changed"]).check();
+    runner
+        .step("  in the engines", 2, "corosync-cfgtool -n")
+        .has(&["LINK: 1*192.168.101.41) enabled connected"])
+        .lacks(&["LINK: 0"])
+        .check();
     let with_option = link(&format!("{add} options knet_link_priority=7"));
     runner.step("a link is added", 2, &with_option).has(&["link 0 was added"]).check();
     runner.step("  and shown", 3, &link("show")).has(&["Link 0:", "knet_link_priority=7"]).check();

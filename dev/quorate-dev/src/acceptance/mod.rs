@@ -39,6 +39,7 @@ mod links;
 mod merges;
 mod mixed;
 mod monitoring;
+mod node_jobs;
 mod nozzle;
 mod pages;
 mod planned;
@@ -80,6 +81,7 @@ const SCENARIOS: &[Scenario] = &[
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
     ("rotate-key", "a running ring becomes encrypted, then gets another key", rotation::run),
+    ("node-jobs", "changes of all nodes: two at once, and with power cuts", node_jobs::run),
     ("links", "`crm corosync link` on a running ring", links::run),
     ("witness", "two nodes with a witness, ours and Debian's", witness::run),
     ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
@@ -151,6 +153,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries at their fixed paths"),
     ("knet", FAILING_NETWORK),
     ("rotate-key", "a second network"),
+    ("node-jobs", "a second network"),
     ("links", "a second network"),
     ("witness", FAILING_NETWORK),
     ("nozzle", "network devices"),

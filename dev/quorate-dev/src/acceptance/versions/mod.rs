@@ -9,6 +9,7 @@
 //! Source: `spec/versions.md` §14.2.
 
 mod document;
+mod member;
 mod parts;
 mod programs;
 mod remote;

@@ -16,6 +16,7 @@ pub(super) const ALL: &[(&str, Part)] = &[
     ("join", join),
     ("found", ours_starts_first),
     ("fencing", fencing),
+    ("member", super::member::run),
     ("programs", programs::run),
     ("remote", remote::with_key),
     ("certificates", remote::with_certificates),

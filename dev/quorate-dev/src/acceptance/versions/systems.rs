@@ -26,7 +26,11 @@ pub(super) const RELEASES: &[Release] = &[
     Release { folder: "243ba4c", about: "our first release", parts: OURS },
     Release { folder: "e08af67", about: "our second release", parts: OURS },
     Release { folder: "c2a89850", about: "Quorate 0.2.0", parts: OURS },
-    Release { folder: "17c4d71c", about: "Quorate 0.3.0", parts: OURS },
+    Release {
+        folder: "17c4d71c",
+        about: "Quorate 0.3.0",
+        parts: &["join", "found", "fencing", "member"],
+    },
 ];
 
 /// How a release is installed on a host.
