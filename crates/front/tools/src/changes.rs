@@ -153,8 +153,9 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut all = Vec::new();
     for step in steps(&journal, &now)?.take(limit) {
         let (change, secrets) = (step.change, secrets::of(&[&step.before, &step.after]));
+        let note = Vec::from_iter((!change.note.is_empty()).then(|| format!("  {}", change.note)));
         if parsed.has("json") {
-            let what = describe(&step.before, &step.after, &secrets);
+            let what = [describe(&step.before, &step.after, &secrets), note].concat();
             all.push(json!({
                 "change": number(change.version),
                 "written": change.written.as_str(),
@@ -173,7 +174,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             change.user,
             change.origin
         ));
-        let what = summarize(&step.before, &step.after, &secrets);
+        let what = [summarize(&step.before, &step.after, &secrets), note].concat();
         what.iter().for_each(|line| out.line(&format!("    {line}")));
     }
     if parsed.has("json") {

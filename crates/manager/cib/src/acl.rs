@@ -3,6 +3,7 @@
 //! Source: `spec/cib.md` §10.
 
 mod access;
+mod jobs;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,6 +14,7 @@ use crate::rc::ResultCode;
 use crate::settings::{ENABLE_ACL, Values};
 
 pub use access::{Access, AccessMap};
+pub use jobs::limit_jobs;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Kind {
@@ -168,8 +170,8 @@ fn marks(cib: &Element, entries: &[(Kind, String)]) -> MarkedPaths {
 }
 
 /// A change on trial stores the old and new objects here, as text that no permission can select.
-const TRIAL_STATE: &str =
-    "/cib/configuration/alerts/alert[@id='quorate-job-trial']/*/nvpair[@name='password_state']";
+const TRIAL_STATE: &str = "/cib/configuration/alerts/alert[@id='quorate-job-trial']/*/nvpair[@name='password_state']\
+     |/cib/status/quorate_jobs/job/nvpair[@name='password_state']";
 
 /// A `deny` that matches nothing now may have matched an object before it was changed.
 fn may_read_any_object(cib: &Element, entries: &[(Kind, String)], marked: &MarkedPaths) -> bool {
@@ -257,6 +259,14 @@ pub fn check_change(
     let entries = entries(old, user, groups);
     if entries.is_empty() {
         return Err(ResultCode::EACCES);
+    }
+    if crate::jobs::differ(old, new) {
+        if !jobs::may_change(old, new, &entries) {
+            return Err(ResultCode::EACCES);
+        }
+        let mut rest = [old.clone(), new.clone()];
+        rest.iter_mut().for_each(|cib| crate::jobs::set(cib, Vec::new()));
+        return check_change(&rest[0], &rest[1], user, groups);
     }
     let (old_marks, new_marks) = (marks(old, &entries), marks(new, &entries));
     let root = NodePath::root();

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use base::secrets::{HIDDEN, is_secret};
 use xml::Element;
 
+use crate::jobs;
 use crate::version::CibVersion;
 use crate::{diff, digest, patch};
 
@@ -27,6 +28,8 @@ pub struct Change {
     /// The program that made it.
     pub client: String,
     pub user: String,
+    /// The summaries of the jobs that the change has begun or advanced, such as why it is a revert.
+    pub note: String,
     /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
     /// Turns the configuration after the change into the one before it.
@@ -129,6 +132,7 @@ impl Journal {
         reverse_patch.retain_children(|child| child.name() != "version");
         hide_secrets(&mut reverse_patch);
         let text = |name: &str| now.get(name).unwrap_or_default().to_owned();
+        let advanced = jobs::changed(before, now).filter_map(|id| jobs::record(now, id));
         let epoch_has_change =
             self.changes.back().is_some_and(|last| same_epoch(last.version, version));
         self.changes.push_back(Change {
@@ -138,6 +142,8 @@ impl Journal {
             origin: text("update-origin"),
             client: text("update-client"),
             user: text("update-user"),
+            note: Vec::from_iter(advanced.filter_map(|it| jobs::value(it, jobs::SUMMARY)))
+                .join(" "),
             size: reverse_patch.to_text().len(),
             reverse_patch,
         });
@@ -241,6 +247,7 @@ impl Journal {
                 origin: text("origin"),
                 client: text("client"),
                 user: text("user"),
+                note: text("note"),
                 digest: text("digest"),
                 size: reverse_patch.to_text().len(),
                 reverse_patch: reverse_patch.clone(),
@@ -268,6 +275,7 @@ impl Journal {
                     .with("origin", change.origin.as_str())
                     .with("client", change.client.as_str())
                     .with("user", change.user.as_str())
+                    .with("note", change.note.as_str())
                     .with("digest", change.digest.as_str())
                     .with_child(change.reverse_patch.clone()),
             );

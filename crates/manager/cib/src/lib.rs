@@ -15,6 +15,7 @@ pub mod document;
 pub mod feature_set;
 pub mod fencing;
 pub mod invalid;
+pub mod jobs;
 pub mod journal;
 pub mod merge;
 pub mod operation;

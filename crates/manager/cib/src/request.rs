@@ -22,6 +22,7 @@ use crate::diff::{configuration_changed, diff, same};
 use crate::digest;
 use crate::document::{empty, find_section};
 use crate::feature_set::FeatureSet;
+use crate::jobs;
 use crate::operation::{Op, call};
 use crate::ops::{self, Effect};
 use crate::patch;
@@ -97,10 +98,13 @@ impl Request<'_> {
         self.groups_of.map_or_else(Vec::new, |groups_of| groups_of(self.user))
     }
 
-    /// Refuses a change that the user may not make.
-    fn check_rights(&self, old: &Element, new: &Element) -> Result<(), ResultCode> {
+    /// Refuses a change that the user may not make, and limits the user's jobs.
+    fn check_rights(&self, old: &Element, new: &mut Element) -> Result<(), ResultCode> {
         if acl::applies(old, self.user) {
             acl::check_change(old, new, self.user, &self.groups())?;
+            if jobs::differ(old, new) {
+                acl::limit_jobs(old, new, self.user, &self.groups());
+            }
         }
         Ok(())
     }
@@ -214,7 +218,7 @@ fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
 /// The edited document with updated counters, before validation.
 struct Change {
     new: Element,
-    /// Something in `configuration` changed.
+    /// Something in `configuration` changed, or the record of a job.
     configuration: bool,
     /// The change raises the epoch. It may not, even if `configuration` is true: see
     /// [`Request::ignores_appended`].
@@ -250,13 +254,18 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     let mut upgrade_steps = Vec::new();
     let effect = apply_operation(cib, &mut new, op, request, &mut upgrade_steps)
         .map_err(|(rc, output)| Outcome { output: output.map(Arc::new), ..Outcome::failed(rc) })?;
-    request.check_rights(cib, &new).map_err(Outcome::failed)?;
+    if op != Op::Patch && !request.counters_given && jobs::differ(cib, &new) {
+        jobs::keep(cib, &mut new);
+    }
+    request.check_rights(cib, &mut new).map_err(Outcome::failed)?;
+    let changes_jobs = jobs::differ(cib, &new);
     check_versions(cib, &new).map_err(Outcome::failed)?;
     if request.resolves_increments() && op != Op::Delete {
         ops::resolve_increments(cib, &mut new);
     }
 
-    let configuration = configuration_changed(cib, &new) || effect.forced_configuration;
+    let configuration =
+        configuration_changed(cib, &new) || effect.forced_configuration || changes_jobs;
     if !configuration && !effect.forced && same(cib, &new) {
         return Ok(None);
     }

@@ -48,7 +48,7 @@ pub struct Store {
 /// What [`Store::load`] found.
 #[derive(Debug, Clone)]
 pub struct Loaded {
-    /// The document, with an empty status.
+    /// The document, whose status has only the records of jobs.
     pub document: Element,
     pub source: Source,
     /// Problems found while loading, for the log.
@@ -243,7 +243,7 @@ impl Store {
         let mut document = document.clone();
         document.set("num_updates", "0");
         document.set("cib-last-written", now);
-        document.retain_children(|child| child.name() != "status");
+        crate::jobs::drop_other_status(&mut document);
         self.save(&document).map_err(StoreError::Save)
     }
 
@@ -364,11 +364,11 @@ fn read(disk: &dyn Disk, path: &Path) -> Result<(String, Parsed), StoreError> {
     Ok((text, read))
 }
 
-/// Prepares a loaded document: adds an empty status and missing counters, and removes state that
+/// Prepares a loaded document: adds a status section and missing counters, and removes state that
 /// must not survive a restart.
 pub fn normalize_loaded(document: &mut Element) {
-    document.retain_children(|child| child.name() != "status");
-    document.push(Element::new("status"));
+    crate::jobs::drop_other_status(document);
+    document.child_or_new("status");
     for name in ["admin_epoch", "epoch", "num_updates"] {
         if !document.has(name) {
             document.set(name, "0");

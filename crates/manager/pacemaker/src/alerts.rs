@@ -113,23 +113,14 @@ pub struct Call {
 
 impl Alerts {
     /// Reads the alerts in an element of the CIB, at any depth. Rules are evaluated at `now`, in
-    /// seconds since 1970.
+    /// seconds since 1970. Records of jobs add the program that finishes them.
     pub fn read(found: &Element, now: i64) -> Alerts {
         let sections = found.descendants().filter(|e| e.name() == "alerts");
         let input = RuleInput { now, ..RuleInput::default() };
         let mut alerts = Vec::new();
         for element in sections.flat_map(|section| section.children_named("alert")) {
             let (Some(id), Some(path)) = (element.id(), element.get("path")) else { continue };
-            let mut alert = Alert {
-                id: id.to_owned(),
-                path: path.to_owned(),
-                recipient: None,
-                timeout_ms: DEFAULT_TIMEOUT_MS,
-                format: DEFAULT_FORMAT.to_owned(),
-                kinds: Kinds::DEFAULT,
-                attributes: Vec::new(),
-                variables: BTreeMap::new(),
-            };
+            let mut alert = Alert::new(id, path);
             if let Some(select) = element.child("select") {
                 alert.select(select);
             }
@@ -146,6 +137,10 @@ impl Alerts {
                     alerts.push(copy);
                 }
             }
+        }
+        if found.descendants().any(|it| it.name() == cib::jobs::ELEMENT) {
+            let kinds = Kinds { fencing: false, resource: false, ..Kinds::DEFAULT };
+            alerts.push(Alert { kinds, ..Alert::new("quorate-jobs", cib::jobs::PROGRAM) });
         }
         Alerts(alerts)
     }
@@ -178,6 +173,19 @@ impl Alerts {
 }
 
 impl Alert {
+    fn new(id: &str, path: &str) -> Alert {
+        Alert {
+            id: id.to_owned(),
+            path: path.to_owned(),
+            recipient: None,
+            timeout_ms: DEFAULT_TIMEOUT_MS,
+            format: DEFAULT_FORMAT.to_owned(),
+            kinds: Kinds::DEFAULT,
+            attributes: Vec::new(),
+            variables: BTreeMap::new(),
+        }
+    }
+
     fn select(&mut self, select: &Element) {
         self.kinds = Kinds {
             node: select.child("select_nodes").is_some(),
@@ -284,6 +292,15 @@ impl Call {
     /// The alert's id, for the log.
     pub fn id(&self) -> &str {
         &self.id
+    }
+
+    /// Completes the path of the program that finishes jobs.
+    #[must_use]
+    pub fn next_to(mut self, executable: &std::path::Path) -> Call {
+        if self.path == cib::jobs::PROGRAM {
+            self.path = executable.with_file_name(&self.path).to_string_lossy().into_owned();
+        }
+        self
     }
 
     /// Builds the executor request. `wall` is the event's time since the Unix epoch.

@@ -13,6 +13,9 @@ use crate::source::{Call, Source, call};
 /// The limit is high because every concurrent CIB update forces a retry, and a busy cluster records
 /// many action results.
 const TRIES_MAX: u32 = 200;
+const JOB_RIGHTS: &str = "The cluster finishes planned work with full rights. So your roles must \
+    allow writing the whole of each section that it changes, and all nodes must be online with this \
+    release. A revert also needs roles without `deny`; `quorate apply --keep` does without it";
 
 /// A CIB that can be read and patched.
 pub trait CibStore {
@@ -45,6 +48,11 @@ pub enum CommitError {
          Repeat the change when `crm_resource --wait` has returned"
     )]
     TooManyRetries(u32),
+    #[error(
+        "other planned work has begun or advanced meanwhile; nothing was written. Repeat the \
+         change when `quorate jobs` no longer lists it"
+    )]
+    OtherJob,
     #[error(transparent)]
     NeedsForce(#[from] Refusal),
 }
@@ -70,6 +78,9 @@ impl CibStore for Source {
         match self.call(&call).map_or_else(|rc| rc, |answer| answer.rc) {
             ResultCode::OK => Ok(()),
             ResultCode::OLD_DATA => Err(PatchError::Outdated),
+            rc @ ResultCode::EACCES if status::jobs::is_in_patch(patch) => {
+                Err(PatchError::Other(format!("{rc}. {JOB_RIGHTS}")))
+            }
             rc => Err(PatchError::Other(rc.to_string())),
         }
     }
@@ -82,7 +93,21 @@ pub fn commit(
     read: &Element,
     wanted: &Element,
 ) -> Result<(), CommitError> {
-    commit_if(store, read, wanted, |_, _| Ok(()))
+    commit_if(store, |now| merge_into(read, wanted, now), |_, _| Ok(()))
+}
+
+/// Like [`commit`], but also commits the changed [records of jobs](cib::jobs).
+pub fn commit_with_jobs(
+    store: &mut dyn CibStore,
+    read: &Element,
+    wanted: &Element,
+) -> Result<(), CommitError> {
+    let merge = |now: &Element| {
+        let mut merged = merge_into(read, wanted, now)?;
+        let is_merged = cib::jobs::merge(read, wanted, &mut merged);
+        is_merged.then_some(merged).ok_or(CommitError::OtherJob)
+    };
+    commit_if(store, merge, |_, _| Ok(()))
 }
 
 /// Like [`commit`], but reviews the change as merged with those of other clients: two changes may
@@ -93,13 +118,20 @@ pub fn commit_reviewed(
     wanted: &Element,
     consent: Consent,
 ) -> Result<Review, CommitError> {
-    commit_if(store, read, wanted, |now, merged| Review::of(now, merged, None).permit(consent))
+    commit_if(
+        store,
+        |now| merge_into(read, wanted, now),
+        |now, merged| Review::of(now, merged, None).permit(consent),
+    )
+}
+
+fn merge_into(read: &Element, wanted: &Element, now: &Element) -> Result<Element, CommitError> {
+    merge::merge(read, wanted, now).map_err(CommitError::Conflicts)
 }
 
 fn commit_if<T: Default>(
     store: &mut dyn CibStore,
-    read: &Element,
-    wanted: &Element,
+    merge: impl Fn(&Element) -> Result<Element, CommitError>,
     check: impl Fn(&Element, &Element) -> Result<T, Refusal>,
 ) -> Result<T, CommitError> {
     // The configuration that was checked, and the result. On a busy cluster, most retries follow a
@@ -107,7 +139,7 @@ fn commit_if<T: Default>(
     let mut checked: Option<(Option<Element>, T)> = None;
     for _ in 0..TRIES_MAX {
         let now = store.read().map_err(CommitError::Refused)?;
-        let merged = merge::merge(read, wanted, &now).map_err(CommitError::Conflicts)?;
+        let merged = merge(&now)?;
         let Some(patch) = merge::patch(&now, &merged) else { return Ok(T::default()) };
         let configuration = now.child("configuration");
         let result = match checked.take() {

@@ -57,7 +57,7 @@ pub fn write(
     let (reader, writer) = (host.open_complete()?, host.open_as_caller()?);
     let mut store =
         Store { reader, writer, first: Some(real), read: CibVersion::default(), written: None };
-    change::commit(&mut store, &read, &wanted).map_err(|error| match error {
+    change::commit_with_jobs(&mut store, &read, &wanted).map_err(|error| match error {
         CommitError::Conflicts(all) if host.restricted(&merged).is_none() => {
             configure::conflict(ErrorKind::Conflict, &all, &secrets)
         }
@@ -65,7 +65,9 @@ pub fn write(
         CommitError::Refused(_) | CommitError::NeedsForce(_) => {
             Error::new(ErrorKind::Refused, error.to_string())
         }
-        CommitError::TooManyRetries(_) => Error::new(ErrorKind::Busy, error.to_string()),
+        CommitError::TooManyRetries(_) | CommitError::OtherJob => {
+            Error::new(ErrorKind::Busy, error.to_string())
+        }
     })?;
     Ok(store.written.map(ChangeNumber))
 }

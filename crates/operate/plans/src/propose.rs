@@ -13,7 +13,7 @@ use xml::Element;
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
 use crate::trial::Limits;
-use status::secrets::{Secrets, without_status};
+use status::secrets::Secrets;
 
 const LIFETIME_MS: i64 = 600_000;
 /// What a commit needs. It contains secrets.
@@ -22,7 +22,7 @@ pub struct Proposal {
     pub plan: Plan,
     pub ops: Vec<Op>,
     pub force: Force,
-    /// The configuration before and after the plan, without the status.
+    /// The configuration and the jobs, before and after the plan.
     pub read: Element,
     pub wanted: Element,
     pub effects: Vec<Effect>,
@@ -57,7 +57,7 @@ pub(crate) fn merge_into(
     host: &dyn Host,
     secrets: &Secrets,
 ) -> Result<Element> {
-    let merged = merge::merge(read, wanted, real).map_err(|conflicts| {
+    let mut merged = merge::merge(read, wanted, real).map_err(|conflicts| {
         let visible = host.readable(real).unwrap_or_default();
         // A conflict with a hidden element must not reveal that element.
         match merge::merge(read, wanted, &visible) {
@@ -68,6 +68,9 @@ pub(crate) fn merge_into(
             Ok(_) => Error::denied(),
         }
     })?;
+    if !cib::jobs::merge(read, wanted, &mut merged) {
+        return Err(Error::new(ErrorKind::Busy, admin::change::CommitError::OtherJob.to_string()));
+    }
     if host.may_change(real, &merged) { Ok(merged) } else { Err(Error::denied()) }
 }
 
@@ -160,7 +163,8 @@ pub fn propose(
         warnings,
         commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
     };
-    let (read, wanted) = (without_status(&read), without_status(&wanted));
+    let mut read = read;
+    [&mut read, &mut wanted].into_iter().for_each(cib::jobs::drop_other_status);
     Ok(Proposal {
         plan,
         ops,

@@ -20,6 +20,7 @@ const DELAY: Duration = Duration::from_secs(8);
 /// The first change that a job needs. An unreadable job is left to a node that can read it.
 pub fn due(seen: &Seen, here: &Here) -> Option<Step> {
     let steps = [
+        status::jobs::alerts::convert(&seen.cib).map(|cib| Step::Change(Vec::new(), cib)),
         Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, here)),

@@ -1,21 +1,23 @@
 //! Stores jobs in the CIB. A job is work that must be finished even if its command or node is lost.
 //!
-//! Each job is an entry of the `alerts` section, because every controller starts the program of
-//! such an entry when it reads the configuration. That program finishes the job.
+//! Each job is a [record](cib::jobs) in the status section, or else one of the [`alerts`].
 
+pub mod alerts;
+
+use cib::jobs::{RECORD, SECTIONS, SUMMARY, value};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xml::Element;
 
 use crate::model::Time;
 
-pub const PROGRAM: &str = "quorate-alert-jobs";
+pub use alerts::summarized;
+pub use cib::jobs::PROGRAM;
+
 const PREFIX: &str = "quorate-job-";
-const SUMMARY: &str = "summary";
 const OWNER: &str = "owner";
 const SINCE: &str = "since";
 const STUCK_AT: &str = "stuck_at";
-const ALERTS: [&str; 2] = ["configuration", "alerts"];
 
 /// A job that is stored, but damaged, written by a later release, or hidden by access control. Its
 /// work may be in progress.
@@ -26,7 +28,7 @@ pub struct Unreadable {
 
 impl Unreadable {
     pub const HELP: &str = "Look as root, on a node with the latest release. If no planned work is \
-                            in progress, remove the job with crm configure delete and its id.";
+                            in progress, run quorate jobs cancel --force with its id.";
 }
 
 impl std::fmt::Display for Unreadable {
@@ -69,7 +71,23 @@ pub trait Job: Serialize + DeserializeOwned {
     }
 
     fn remove(cib: &mut Element) {
-        remove_if(cib, |entry| entry.id() == Some(&id_of::<Self>()));
+        remove(cib, Self::NAME);
+    }
+
+    /// Takes back what a step from `old` to `new` changes beyond the roles of the user who has
+    /// written the job. Call it on each step whose effect depends on the job's state.
+    fn confine(old: &Element, new: &mut Element) {
+        let sections = entry(old, &id_of::<Self>()).and_then(|it| it.get(SECTIONS));
+        let (Some(sections), Some(was)) = (sections, old.child("configuration")) else { return };
+        let is_allowed = |it: &Element| sections.split(' ').any(|name| name == it.name());
+        let mut confined = was.clone();
+        let wanted = new.child_or_new("configuration");
+        confined.retain_children(|it| !is_allowed(it) || wanted.child(it.name()).is_some());
+        for section in wanted.children().filter(|it| is_allowed(it)) {
+            confined.child_or_new(section.name()).clone_from(section);
+        }
+        *wanted = confined;
+        old.attrs().for_each(|(name, value)| new.set(name, value));
     }
 }
 
@@ -86,83 +104,57 @@ fn write<J: Job>(job: &J, cib: &mut Element, owner: Option<String>, since: Optio
         let pair = Element::new("nvpair").with("id", format!("{id}-{name}"));
         Some(pair.with("name", name).with("value", base::text::for_xml(&value?)))
     });
-    write_alert(cib, &id, pairs);
-}
-
-fn write_alert(cib: &mut Element, id: &str, pairs: impl Iterator<Item = Element>) {
-    let set = Element::new("meta_attributes").with("id", format!("{id}-meta"));
-    let entry = Element::new("alert")
-        .with("id", id)
-        .with("path", base::program::path().with_file_name(PROGRAM).to_string_lossy())
-        .with_child(Element::new("select").with_child(Element::new("select_nodes")))
-        .with_child(pairs.fold(set, Element::with_child));
-    let alerts = cib.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]);
-    match alerts.child_with_id_mut("alert", id) {
-        Some(old) => *old = entry,
-        None => alerts.push(entry),
+    if alerts::is_needed(cib, &id) {
+        cib::jobs::put(cib, &id, None);
+        return alerts::write(cib, &id, pairs);
     }
+    let record = cib::jobs::record(cib, &id).map(Element::without_children);
+    let record = record.unwrap_or_else(|| Element::new(RECORD).with("id", &id));
+    cib::jobs::put(cib, &id, Some(pairs.fold(record, Element::with_child)));
 }
 
 fn entry<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
     entries(cib).find(|it| it.id() == Some(id))
 }
 
-fn value<'a>(entry: &'a Element, name: &str) -> Option<&'a str> {
-    entry.descendants().find(|it| it.get("name") == Some(name))?.get("value")
-}
-
 fn id_of<J: Job>() -> String {
     format!("{PREFIX}{}", J::NAME)
 }
 
-fn is_job(entry: &Element) -> bool {
-    entry.id().is_some_and(|id| id.starts_with(PREFIX))
-}
-
-fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
-    cib.at(&ALERTS).into_iter().flat_map(Element::children).filter(|it| is_job(it))
+/// An alert comes first: a command of release 0.3.0 may have written it later.
+pub(crate) fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
+    alerts::entries(cib).chain(cib::jobs::records(cib))
 }
 
 pub fn has_any(cib: &Element) -> bool {
     entries(cib).next().is_some()
 }
 
-/// Also removes the section if that leaves it empty, so that a job leaves no trace.
-fn remove_if(cib: &mut Element, is_selected: impl Fn(&Element) -> bool) {
-    if !entries(cib).any(&is_selected) {
-        return;
-    }
-    let configuration = cib.child_or_new(ALERTS[0]);
-    configuration.child_or_new(ALERTS[1]).retain_children(|entry| !is_selected(entry));
-    configuration.retain_children(|it| it.name() != ALERTS[1] || !it.nodes().is_empty());
+/// Whether a patch creates, changes or removes a job.
+pub fn is_in_patch(patch: &Element) -> bool {
+    let mut places = patch.descendants().filter_map(|it| it.id().or(it.get("path")));
+    places.any(|it| it.contains(PREFIX) || it.ends_with(cib::jobs::ELEMENT))
+}
+
+/// Removes the job with this [name](Job::NAME), even if it is unreadable.
+pub fn remove(cib: &mut Element, name: &str) {
+    let id = format!("{PREFIX}{name}");
+    alerts::remove_if(cib, |entry| entry.id() == Some(&id));
+    cib::jobs::put(cib, &id, None);
 }
 
 /// A copy of a CIB without jobs.
 pub fn without(cib: &Element) -> Element {
     let mut copy = cib.clone();
-    remove_if(&mut copy, is_job);
-    copy
-}
-
-/// A copy of a CIB whose jobs have only their summaries.
-pub fn summarized(cib: &Element) -> Element {
-    let mut copy = cib.clone();
-    if has_any(cib) {
-        let all = copy.at_mut(&ALERTS).into_iter().flat_map(Element::children_mut);
-        for set in all.filter(|it| is_job(it)).filter_map(|it| it.child_mut("meta_attributes")) {
-            set.retain_children(|pair| pair.get("name") == Some(SUMMARY));
-        }
-    }
+    keep(&Element::default(), &mut copy);
     copy
 }
 
 /// Gives `new` the jobs of `old`. A loaded file or an undo must neither end nor repeat a job.
 pub fn keep(old: &Element, new: &mut Element) {
-    if entries(old).eq(entries(new)) {
-        return;
-    }
-    remove_if(new, is_job);
-    for entry in entries(old) {
-        new.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]).push(entry.clone());
-    }
+    alerts::keep(old, new);
+    cib::jobs::keep(old, new);
 }
+
+#[cfg(test)]
+mod tests;

@@ -79,6 +79,7 @@ impl Host {
             cluster_name: Some("simulated".into()),
             n_configured: Some(hosts),
             minority_may_have_quorum: self.minority_may_have_quorum,
+            finishes_jobs: self.finishes_jobs,
             have_watchdog: matches!(self.sbd, Some(Sbd::Runs(_))),
             sbd: self.sbd.clone(),
             last_quorum: self.last_quorum,

@@ -174,6 +174,8 @@ pub(crate) struct Host {
     pub(crate) last_quorum: Option<LastQuorum>,
     /// What a power cut leaves of that file.
     pub(crate) synced_last_quorum: Option<LastQuorum>,
+    /// Without it, jobs are stored as alerts.
+    pub(crate) finishes_jobs: bool,
     /// `None` if the run does not model sbd.
     pub(crate) sbd: Option<Sbd>,
     pub(crate) minority_may_have_quorum: bool,
@@ -231,6 +233,7 @@ impl Host {
             disk: Arc::new(document),
             disk_busy_until: Time::ZERO,
             synced_last_quorum: None,
+            finishes_jobs: false,
             sbd: None,
             minority_may_have_quorum: false,
             supervision: Supervision::Fixed,

@@ -94,6 +94,9 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
 impl<D: Driver> Run<D> {
     fn new(mut cluster: Cluster, driver: D, job_seed: Option<u64>) -> Run<D> {
         cluster.has_jobs = job_seed.is_some();
+        // Every fourth run stores its jobs as a mixed cluster does.
+        let has_records = job_seed.is_some_and(|seed| seed % 4 != 0);
+        cluster.hosts.iter_mut().for_each(|host| host.finishes_jobs = has_records);
         Run {
             judge: Judge::new(cluster.mix.nodes),
             cluster,

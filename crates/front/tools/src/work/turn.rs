@@ -212,7 +212,8 @@ impl Work {
             if !is_remote && !turns::is_online(seen, &node) {
                 return Ok(Then::Wait(format!("{node} to join the cluster")));
             }
-            let cib = turns::undrain(seen, &node, is_forced)?;
+            let mut cib = turns::undrain(seen, &node, is_forced)?;
+            keep_defaults_if_denied(&seen.cib, &mut cib);
             notes = turns::notes(&seen.cib, &cib);
             Ok(Then::Write(cib))
         })?;
@@ -263,6 +264,21 @@ impl Work {
             }
         });
         Ok(())
+    }
+}
+
+/// A role may end a standby without the right to add the default stickiness.
+pub(super) fn keep_defaults_if_denied(old: &Element, new: &mut Element) {
+    let user = admin::source::own_user();
+    let groups = || pacemaker_client::account::groups_of_user(&user);
+    if !cib::acl::applies(old, &user) || cib::acl::check_change(old, new, &user, &groups()).is_ok()
+    {
+        return;
+    }
+    let configuration = new.child_or_new("configuration");
+    match old.at(&["configuration", "rsc_defaults"]) {
+        Some(defaults) => configuration.child_or_new("rsc_defaults").clone_from(defaults),
+        None => configuration.retain_children(|it| it.name() != "rsc_defaults"),
     }
 }
 

@@ -117,7 +117,10 @@ fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) ->
             *cib = readable.unwrap_or_else(|| Element::new("cib"));
         }
     }
-    let changes = describe_change(&before, &after, &secrets, Detail::Name);
+    let mut changes = describe_change(&before, &after, &secrets, Detail::Name);
+    if restricted.is_none() && !change.note.is_empty() {
+        changes.push(change.note.clone());
+    }
     if restricted.is_some() && changes.is_empty() {
         return None;
     }

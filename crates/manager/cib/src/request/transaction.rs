@@ -69,7 +69,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
     if !sets_version {
         CibVersion::of(cib).store(&mut new);
     }
-    request.check_rights(cib, &new).map_err(Outcome::failed)?;
+    request.check_rights(cib, &mut new).map_err(Outcome::failed)?;
     CibVersion::of(&document).store(&mut new);
     let configuration = configuration_changed(cib, &new);
     raise_counters(&mut new, configuration);

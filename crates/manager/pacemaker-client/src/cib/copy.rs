@@ -59,6 +59,7 @@ impl Copy {
             change.unset("digest");
             change.retain_children(|it| {
                 !it.get("path").is_some_and(|at| at.starts_with("/cib/status/"))
+                    && it.child(::cib::jobs::ELEMENT).is_none()
             });
             if let Some((source, _)) = patch::versions(&change)
                 && source == (CibVersion { num_updates: source.num_updates, ..version })

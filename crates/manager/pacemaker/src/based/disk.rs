@@ -52,7 +52,7 @@ impl Disk {
     /// Queues a version for writing.
     pub fn write(&self, mut document: Arc<Element>) {
         // The thread keeps the last version, and would keep an outdated status with it.
-        cib::document::clear_status(Arc::make_mut(&mut document));
+        cib::jobs::drop_other_status(Arc::make_mut(&mut document));
         if let Some(queue) = &self.queue
             && queue.send(document).is_err()
         {

@@ -15,9 +15,10 @@ use super::transition::diff;
 use super::transition::graph::{Completion, INFINITY};
 use crate::alerts::Alerts;
 
-/// The configuration that the controller reads: options, alerts, and the watchdog fence device
+/// The configuration that the controller reads: options, alerts, jobs, and the watchdog fence device
 /// wherever a resource can appear. The paths are absolute because the query runs on every change.
 const CONFIG: &str = "/cib/configuration/crm_config|/cib/configuration/alerts\
+     |/cib/status/quorate_jobs\
      |/cib/configuration/resources/primitive[@id='watchdog']\
      |/cib/configuration/resources/clone/primitive[@id='watchdog']\
      |/cib/configuration/resources/group/primitive[@id='watchdog']\
@@ -25,7 +26,10 @@ const CONFIG: &str = "/cib/configuration/crm_config|/cib/configuration/alerts\
 
 impl Controller {
     pub(super) fn on_cib_changed(&mut self, diff: &Element) {
-        if diff::touches(diff, "crm_config") || diff::touches(diff, "alerts") {
+        if diff::touches(diff, "crm_config")
+            || diff::touches(diff, "alerts")
+            || diff::touches_jobs(diff)
+        {
             self.read_config();
         }
         self.engine().process_patch(diff);

@@ -124,6 +124,7 @@ fn setup() -> Setup {
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
         minority_may_have_quorum: list.minority_may_have_quorum,
+        finishes_jobs: base::program::path().with_file_name(::cib::jobs::PROGRAM).exists(),
         have_watchdog: watchdog::sbd_pid().is_some(),
         sbd: Some(watchdog::local_sbd()),
         last_quorum: last_quorum::read(),
@@ -301,7 +302,7 @@ impl Shell {
             }
             Output::Executor(tag, command) => self.send_to_executor(tag, command),
             Output::Remote(node, action) => self.perform_remote(node, action),
-            Output::Alert(call) => self.run_alert(&call),
+            Output::Alert(call) => self.run_alert(&call.next_to(&base::program::path())),
             Output::Scheduler(request) => self.send_to_scheduler(&request),
             Output::Fencer(tag, command) => self.send_to_fencer(tag, &command),
             Output::Metadata { key, class, provider, agent } => {

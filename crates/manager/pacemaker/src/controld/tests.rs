@@ -82,6 +82,7 @@ impl Node {
             cluster_name: Some("c".into()),
             n_configured: Some(n as usize),
             minority_may_have_quorum: false,
+            finishes_jobs: false,
             have_watchdog: false,
             sbd: None,
             last_quorum: None,

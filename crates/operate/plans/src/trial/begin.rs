@@ -67,7 +67,11 @@ impl Trial {
         if let Some(first) = &first {
             let objects = first.objects();
             let is_same = changed_objects(&now, &new).iter().any(|id| objects.contains(id));
-            if !is_same && scope.affected.is_disjoint(&affected) {
+            // A correction inherits the limits of the role that began the trial.
+            let mut confined = wanted.clone();
+            Trial::confine(&seen.cib, &mut confined);
+            let exceeds_role = !changed_objects(&confined, wanted).is_empty();
+            if exceeds_role || !is_same && scope.affected.is_disjoint(&affected) {
                 return Err(busy());
             }
             if first.stage == Stage::Checking {

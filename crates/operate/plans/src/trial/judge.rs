@@ -9,6 +9,7 @@ use agents::ExecStatus;
 use cib::merge;
 use scheduler::text::scan_int;
 use scheduler::whatif::{Placement, Settled};
+use status::jobs::Job;
 use status::model::{Failure, Resource, ResourceState};
 use xml::Element;
 
@@ -166,7 +167,10 @@ impl Trial {
 
     /// `None` if a later change conflicts.
     pub(super) fn reverted(&self, cib: &Element) -> Option<Element> {
-        merge::merge(&xml::parse(&self.after).ok()?, &xml::parse(&self.before).ok()?, cib).ok()
+        let (after, before) = (xml::parse(&self.after).ok()?, xml::parse(&self.before).ok()?);
+        let mut reverted = merge::merge(&after, &before, cib).ok()?;
+        Trial::confine(cib, &mut reverted);
+        Some(reverted)
     }
 
     /// Simulates `cib` as if these actions had not failed, and the agents worked as before.

@@ -22,7 +22,7 @@ pub fn take_for_job(
     job: &str,
     absence: Absence,
 ) -> Result<Element, Hindrance> {
-    if !seen.model.status.live || seen.model.status.dc.is_none() {
+    if !seen.can_decide() {
         return Err(Hindrance::Busy("The cluster has no quorum or no DC yet.".into()));
     }
     let current = Turn::of(&seen.cib)

@@ -51,6 +51,7 @@ pub(super) fn ended(seen: &Seen, node: &str) -> Result<Element> {
 /// The CIB that has `turn`, but not the standby that the turn has set.
 pub(super) fn ended_with(seen: &Seen, turn: &Turn) -> Result<Element> {
     let mut cib = if turn.keeps_standby { seen.cib.clone() } else { ended(seen, &turn.node)? };
+    Turn::confine(&seen.cib, &mut cib);
     // A later standby is an administrator's.
     Turn { keeps_standby: true, ..turn.clone() }.store(&mut cib);
     Ok(cib)

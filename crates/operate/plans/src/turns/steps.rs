@@ -23,7 +23,7 @@ const INTERRUPTED: &str = "its command was interrupted";
 /// The next step. Any node may perform it.
 pub fn next(turn: &Turn, seen: &Seen, here: &Here) -> Step {
     // Without a DC, the CIB may be outdated.
-    if !seen.model.status.live || seen.model.status.dc.is_none() {
+    if !seen.can_decide() {
         return Step::Wait(seen.activity());
     }
     if seen.model.node(&turn.node).is_none() {

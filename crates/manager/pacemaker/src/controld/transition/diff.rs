@@ -233,6 +233,12 @@ pub fn touches(diff: &Element, section: &str) -> bool {
     })
 }
 
+/// Whether a patch set creates, changes or removes the record of a job.
+pub fn touches_jobs(diff: &Element) -> bool {
+    let list = ::cib::jobs::ELEMENT;
+    touches(diff, list) || diff.children_named("change").any(|it| it.child(list).is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

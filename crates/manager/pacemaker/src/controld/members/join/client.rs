@@ -113,6 +113,10 @@ impl JoinHandler<'_> {
         }
         let own = self.cx.own_name().to_owned();
         let feature_set = self.cx.feature_set.current().to_string();
+        // A node that has only the second attribute counts as one of another release.
+        if self.cx.setup.finishes_jobs {
+            self.operations().set_attribute(&own, ::cib::jobs::SUPPORT_ATTRIBUTE, Some("1"));
+        }
         self.operations().set_attribute(&own, "#feature-set", Some(&feature_set));
         if let Some(sbd) = self.cx.setup.sbd.as_ref().map(ToString::to_string) {
             self.operations().set_attribute(&own, ::cib::fencing::watchdog::ATTRIBUTE, Some(&sbd));
