@@ -108,8 +108,11 @@ fn main() {
                 (applet.run)(&args)
             };
             base::log::flush();
-            // If a daemon denied access, explain how to get it.
-            if let (true, Some(advice)) = (status != 0, qb::access::advice()) {
+            // If a daemon denied access, explain how to get it. Planned work does that itself,
+            // because it can do without corosync.
+            if let (true, Some(advice)) =
+                (status != 0 && !own::PLANNED_WORK.contains(&applet.name), qb::access::advice())
+            {
                 eprintln!("{advice}");
             }
             exit(tools::output::final_status(applet.name, status));

@@ -3,6 +3,9 @@
 
 use cli::Command;
 
+pub const PLANNED_WORK: &[&str] =
+    &["apply", "export", "maintain", "drain", "undrain", "move", "jobs"];
+
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Getting started",
@@ -10,7 +13,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     ("What is wrong, and what happened", &["status", "incident", "timeline", "alert"]),
     ("Analysis and change history", &["explain", "whatif", "survive", "changes", "undo"]),
-    ("Planned work", &["apply", "export", "maintain", "drain", "undrain", "move"]),
+    ("Planned work", PLANNED_WORK),
     ("Web page, API and monitoring", &["web", "token"]),
     ("Locks, shared data and events", &["lock", "kv", "events"]),
     ("Development", &["lab", "acceptance", "sim", "bench", "docs", "schemas"]),

@@ -3,6 +3,7 @@
 pub mod apply;
 pub mod drain;
 pub mod export;
+pub mod jobs;
 pub mod maintain;
 pub mod relocate;
 mod secrets_file;
@@ -44,7 +45,8 @@ impl From<plans::Error> for Fail {
         lines.extend(match error.kind {
             _ if error.more.needs_force => Some("Correct that, or repeat with --force.".into()),
             ErrorKind::Unreachable => {
-                Some("Run this as root on a node where the cluster runs.".into())
+                let advice = ["Run this as root on a node where the cluster runs."].into_iter();
+                Some(Vec::from_iter(advice.chain(qb::access::advice())).join("\n"))
             }
             ErrorKind::Outdated => Some("Repeat the command.".into()),
             _ => error.help.map(str::to_owned),

@@ -67,6 +67,9 @@ impl Daemons {
         is_changed |= self.read_corosync(readings, is_poll_due);
         is_changed |= self.read_fencing(readings);
         is_changed |= self.read_notice(readings);
+        if is_poll_due {
+            is_changed |= replace(&mut readings.observed.node_job, crate::problems::node_job());
+        }
         let mut daemons = vec![
             ("corosync", self.corosync.is_some()),
             ("pacemaker-based", self.based.is_some()),

@@ -22,3 +22,13 @@ pub struct JobSummary {
     /// An administrator must act before the job can continue.
     pub stuck: bool,
 }
+
+impl JobSummary {
+    /// The step, and why it has not ended.
+    pub fn progress(&self) -> String {
+        match &self.delay {
+            Some(delay) => format!("{} ({})", self.step, delay.trim_end_matches('.')),
+            None => self.step.clone(),
+        }
+    }
+}

@@ -3,6 +3,7 @@
 //! Each job is a [record](cib::jobs) in the status section, or else one of the [`alerts`].
 
 pub mod alerts;
+mod summaries;
 
 use cib::jobs::{RECORD, SECTIONS, SUMMARY, value};
 use serde::Serialize;
@@ -13,8 +14,10 @@ use crate::model::Time;
 
 pub use alerts::summarized;
 pub use cib::jobs::PROGRAM;
+pub use summaries::summaries;
 
-const PREFIX: &str = "quorate-job-";
+/// With a job's name, the id of its element.
+pub const PREFIX: &str = "quorate-job-";
 const OWNER: &str = "owner";
 const SINCE: &str = "since";
 const STUCK_AT: &str = "stuck_at";
@@ -122,7 +125,7 @@ fn id_of<J: Job>() -> String {
 }
 
 /// An alert comes first: a command of release 0.3.0 may have written it later.
-pub(crate) fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
+fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
     alerts::entries(cib).chain(cib::jobs::records(cib))
 }
 

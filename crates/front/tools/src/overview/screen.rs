@@ -28,11 +28,12 @@ pub(super) struct Screen<'a> {
 
 impl Screen<'_> {
     pub(super) fn text(&self, part: Option<&str>, incident: Option<&Incident>) -> String {
+        let jobs = crate::work::jobs::text(&self.model.status.jobs);
         let parts = match part {
             Some("problems") => vec![problems::text(self.problems)],
             Some("nodes") if self.readings.observed.is_engine_only => vec![self.ring()],
             None if self.readings.observed.is_engine_only => {
-                vec![self.head(), self.worst_problems(), self.ring()]
+                vec![self.head(), self.worst_problems(), jobs, self.ring()]
             }
             Some("nodes") => vec![table(self.model.nodes.iter().map(node_row))],
             Some("moves") => vec![self.moves(usize::MAX)],
@@ -40,6 +41,7 @@ impl Screen<'_> {
             None => vec![
                 self.head(),
                 self.worst_problems(),
+                jobs,
                 self.resources(RESOURCES_MAX),
                 self.moves(RESOURCES_MAX),
                 incident.and_then(last_incident).unwrap_or_default(),

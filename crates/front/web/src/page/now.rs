@@ -39,7 +39,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
             (fragments.add("headline", top))
             (fragments.add("problems", headline::short_list(context, others)))
             div.now.wide[model.nodes.len() > 4] {
-                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) (fragments.add("moves", moves(context, extras.moves))) }
+                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) (fragments.add("jobs", jobs(context))) (fragments.add("moves", moves(context, extras.moves))) }
                 div.aside {
                     section { h2 { "Safety" } (fragments.add("safety", safety(context))) }
                     section { h2 { "Latest events" } (fragments.add("latest", latest(context, extras.events))) }
@@ -96,6 +96,21 @@ fn board(context: Context<'_>) -> Markup {
                         (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
                         (context.edit_button("/edit", "Change the configuration"))
                     }
+                }
+            }
+        }
+    }
+}
+
+fn jobs(context: Context<'_>) -> Markup {
+    let jobs = &context.model.status.jobs;
+    html! {
+        @if !jobs.is_empty() {
+            h2.then { "Jobs" }
+            @for it in jobs {
+                p {
+                    b { (it.title) @if it.stuck { ", stuck" } } ": " (it.progress()) " "
+                    small.soft { "(" (it.id) ", started by " (it.owner) ", " (context.elapsed(it.since)) " ago)" }
                 }
             }
         }

@@ -57,3 +57,35 @@ fn a_step_changes_only_the_sections_of_its_job() {
     Turn::confine(&old, &mut step);
     assert_eq!(step, changed(&["nodes"]));
 }
+
+#[derive(Serialize, serde::Deserialize)]
+struct Move;
+
+impl Job for Move {
+    const NAME: &str = "move";
+
+    fn summary(&self) -> String {
+        "It moves.".into()
+    }
+
+    fn stuck_at(&self) -> Option<Time> {
+        Some(Time::from_s(100))
+    }
+}
+
+#[test]
+fn a_job_keeps_its_owner_and_is_a_problem_when_it_is_stuck() {
+    let mut cib = pair(CURRENT, &cib::empty(1));
+    Move.store_as(&mut cib, "ann on n1", Time::from_s(5));
+    Move.store(&mut cib);
+    let job = summaries(&cib, Time::from_s(101)).remove(0);
+    assert_eq!((&*job.owner, job.since.s(), &*job.step), ("ann on n1", 5, "It moves"));
+    let is_reported = |now: Option<i64>, node_job| {
+        let view = now.map(|now| crate::View::new(cib.clone(), now, None));
+        let observed = crate::problems::Observed { node_job, ..Default::default() };
+        let all = crate::problems::problems(view.as_ref(), &observed);
+        all.iter().any(|it| it.command.as_deref() == Some("quorate jobs cancel move"))
+    };
+    assert!(!is_reported(Some(100), None) && is_reported(Some(101), None));
+    assert!(is_reported(None, Some(job)));
+}

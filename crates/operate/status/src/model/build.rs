@@ -103,6 +103,7 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
             answering: devices.filter(|it| it.state == ResourceState::Running).count(),
         },
         maintenance: sched.is_some_and(|it| it.options.maintenance),
+        jobs: context.observed.jobs(cluster.map(|(view, _)| view)),
         cursor: None,
     };
     Model { status, problems, nodes, resources }

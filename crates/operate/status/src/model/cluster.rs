@@ -6,6 +6,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::time::Time;
+use crate::job_summary::JobSummary;
 use crate::words;
 
 /// The cluster as one caller may see it.
@@ -64,6 +65,8 @@ pub struct Status {
     pub resources: BTreeMap<String, usize>,
     pub fencing: Fencing,
     pub maintenance: bool,
+    /// The planned work in progress.
+    pub jobs: Vec<JobSummary>,
     /// Pass it to `/events?after=` to receive every later event.
     pub cursor: Option<String>,
 }

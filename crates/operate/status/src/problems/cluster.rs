@@ -88,6 +88,7 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     found.retain(|_| !observed.sick.iter().any(is_out));
     found.extend(super::nodes::links(observed));
     found.extend(restart_pending(node, observed));
+    found.extend(observed.node_job.iter().filter(|it| it.stuck).map(Finding::JobStuck));
     let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
     for problem in problems.iter_mut().filter(|_| observed.is_engine_only) {
         match problem.kind {

@@ -86,7 +86,7 @@ kinds! {
     LinkSlow = "link_slow",
     /// A link drops large packets without an error.
     PathMtu = "path_mtu",
-    /// The node that has the turn has failed its work, or has not returned in time.
+    /// A job needs an administrator, such as the turn of a node whose work has failed.
     PlannedWorkStuck = "planned_work_stuck",
     /// A node has the turn for planned work.
     PlannedWork = "planned_work",

@@ -84,6 +84,8 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
         found.push(Finding::UnreadableJob(job));
         None
     });
+    let jobs = observed.jobs(Some(view));
+    found.extend(jobs.iter().filter(|it| it.stuck && it.id != Turn::NAME).map(Finding::JobStuck));
     // The CIB does not matter here: such a node can keep a DC from being elected.
     let silent = observed.silent_nodes.iter().filter(|it| observed.silent_dc.as_ref() != Some(it));
     found.extend(silent.map(|node| Finding::SilentNode { node }));

@@ -2,7 +2,8 @@
 
 use scheduler::whatif::Events;
 
-use crate::FenceEvent;
+use crate::job_summary::JobSummary;
+use crate::{FenceEvent, View};
 
 /// What the daemons of one node report. The default means that nothing is known, as for a CIB read
 /// from a file.
@@ -39,9 +40,18 @@ pub struct Observed {
     pub absent: Vec<String>,
     /// Whether this node uses the engine without Pacemaker.
     pub is_engine_only: bool,
+    /// The current job of the node service.
+    pub node_job: Option<JobSummary>,
 }
 
 impl Observed {
+    /// The job of the node service, and those in the CIB.
+    pub fn jobs(&self, view: Option<&View>) -> Vec<JobSummary> {
+        let stored =
+            view.map(|it| crate::jobs::summaries(&it.cib, crate::model::Time::from_s(it.now)));
+        self.node_job.iter().cloned().chain(stored.into_iter().flatten()).collect()
+    }
+
     /// With a witness, makes the partition lose quorum if the events cost more votes than it can
     /// spare. Returns whether there is a witness.
     pub fn count_votes(&self, events: &mut Events, does_witness_fail: bool) -> bool {

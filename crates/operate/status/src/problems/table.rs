@@ -9,6 +9,7 @@ use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Subject, Votes};
 use crate::coverage::Risk;
 use crate::facts::Failure;
 use crate::incident::time_of_day;
+use crate::job_summary::JobSummary;
 use crate::jobs::{Job, Unreadable};
 use crate::turn::{Stage, Turn};
 
@@ -53,6 +54,7 @@ pub(super) enum Finding<'a> {
     NodeGone(&'a LostNode),
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
+    JobStuck(&'a JobSummary),
     Turn { turn: &'a Turn, is_stuck: bool },
     UnreadableJob(Unreadable),
     RestartPending { node: Option<&'a str>, daemons: &'a [String] },
@@ -286,6 +288,12 @@ impl Finding<'_> {
                     Stage::Drained => row.help("End its turn when the work is done.").command("quorate undrain", Some(&turn.node)),
                     _ => row.help(NOTHING_YET),
                 }
+            }
+            Finding::JobStuck(job) => {
+                let row = row(Act, Kind::PlannedWorkStuck, cluster(), format!("The job to {} is stuck: {}.", job.title, job.progress()));
+                Problem { since: Some(job.since.s()), ..row
+                    .help("Remove the cause, and the job continues. Otherwise, cancel it.")
+                    .command("quorate jobs cancel", Some(&job.id)) }
             }
             Finding::UnreadableJob(ref job) => {
                 row(Act, Kind::PlannedWorkStuck, cluster(), job.to_string())

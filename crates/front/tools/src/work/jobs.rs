@@ -1,0 +1,149 @@
+//! `quorate jobs`: lists the jobs in the CIB and that of the node service, or cancels one.
+
+use admin::source::CibLocation;
+use base::text::escape_line;
+use cli::{Command, Parsed, flag, operand};
+use plans::jobs::Step;
+use plans::relocation::Relocation;
+use plans::trial::Trial;
+use plans::{Seen, turns};
+use status::incident::span;
+use status::job_summary::JobSummary;
+use status::jobs::{self, Job, PREFIX};
+use status::model::Time;
+use status::turn::Turn;
+
+use super::{Console, failed};
+use crate::output::{Fail, print_best_effort, print_error};
+
+pub fn command() -> Command {
+    let cancel = cli::command("cancel", "end a job, and undo what it has begun").args([
+        operand("ID", "the job (default: the only one)"),
+        flag("force", ' ', "also if a node is absent or at work, or the job is unreadable"),
+    ]);
+    cli::command("jobs", "list the planned work in progress, or cancel it")
+        .arg(cli::json())
+        .subcommand(cancel)
+}
+
+pub fn main(location: &CibLocation, args: &[String]) -> i32 {
+    super::run(command(), args, |parsed| {
+        let of_nodes = location.is_local().then(admin::problems::node_job).flatten();
+        let stored = match super::read_cib(location) {
+            Ok(cib) => jobs::summaries(&cib, Time::now()),
+            Err(_) if location.is_local() && qb::access::advice().is_none() => {
+                print_error("Pacemaker does not run here, so a turn, trial or move is not listed.");
+                Vec::new()
+            }
+            Err(fail) => return Err(fail),
+        };
+        let all = Vec::from_iter(of_nodes.iter().cloned().chain(stored));
+        if parsed.rest.is_empty() {
+            print_best_effort(&match parsed.has("json") {
+                true => format!("{}\n", serde_json::json!({ "items": all, "next": null })),
+                false if all.is_empty() => "No jobs.\n".into(),
+                false => text(&all),
+            });
+            return Ok(0);
+        }
+        let (job, console) = (select(&all, parsed)?, Console::new(parsed));
+        console.line(&cancel(location, job, parsed.has("force"))?);
+        Ok(0)
+    })
+}
+
+pub(crate) fn text(jobs: &[JobSummary]) -> String {
+    let lines = jobs.iter().flat_map(|job| {
+        let age = span((Time::now().ms() - job.since.ms()).max(0));
+        [
+            format!("Job {}: {} (started {age} ago by {})", job.id, job.title, job.owner),
+            format!("  {}: {}", if job.stuck { "Stuck" } else { "Now" }, job.progress()),
+        ]
+    });
+    lines.map(|line| format!("{}\n", escape_line(&line))).collect()
+}
+
+fn select<'a>(all: &'a [JobSummary], parsed: &Parsed) -> Result<&'a JobSummary, Fail> {
+    let ids = || all.iter().map(|it| it.id.as_str());
+    match (parsed.rest.get(1).map(|id| id.trim_start_matches(PREFIX)), all) {
+        (Some(id), _) => (all.iter().find(|it| it.id == id))
+            .ok_or_else(|| plans::Error::unknown("job", id, ids()).into()),
+        (None, [only]) => Ok(only),
+        (None, []) => Err(failed("there is no job to cancel")),
+        (None, _) => {
+            Err(Fail::usage(format!("name one of the jobs: {}", Vec::from_iter(ids()).join(", "))))
+        }
+    }
+}
+
+/// Cancels a job in the CIB, and returns what has happened.
+fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<String, Fail> {
+    let mut watch = super::watch(location)?;
+    loop {
+        let seen = &watch.seen;
+        if !seen.can_decide() {
+            return Err(failed(
+                "cannot cancel the job without quorum and a DC; see `quorate status`",
+            ));
+        }
+        // The next node may have taken the turn meanwhile.
+        let is_same =
+            |it: &JobSummary| (&it.id, &it.title, &it.owner) == (&job.id, &job.title, &job.owner);
+        if !jobs::summaries(&seen.cib, seen.now).iter().any(is_same) {
+            return Err(failed("the job has ended by itself; nothing was changed"));
+        }
+        match undoing(seen, &job.id, is_forced)? {
+            (Step::Change(_, cib), _) if !watch.write(&cib)? => watch.update()?,
+            (_, result) => return Ok(result),
+        }
+    }
+}
+
+/// The step that cancels a job, and its result in words.
+fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), Fail> {
+    match (name, Turn::of(&seen.cib), Trial::of(&seen.cib), Relocation::of(&seen.cib)) {
+        (Turn::NAME, Ok(Some(turn)), ..) => {
+            let mut cib = turns::cancel(&turn, seen, is_forced)?;
+            super::turn::keep_defaults_if_denied(&seen.cib, &mut cib);
+            let standby = if turn.keeps_standby { "" } else { ", and so has its standby" };
+            Ok((
+                Step::Change(Vec::new(), cib),
+                format!("The turn of {} has ended{standby}.", turn.node),
+            ))
+        }
+        (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_reverted() => {
+            let step = trial.cancel(seen);
+            if matches!(&step, Step::Change(_, cib) if matches!(Trial::of(cib), Ok(Some(_)))) {
+                return Ok((step, "The change is reverted.".into()));
+            }
+            removal(
+                seen,
+                name,
+                is_forced,
+                "a later change of the same settings prevents the revert",
+            )
+        }
+        (Trial::NAME, _, Ok(Some(_)), _) => removal(
+            seen,
+            name,
+            is_forced,
+            "the change is already reverted, and the job only clears its failures",
+        ),
+        (Relocation::NAME, .., Ok(Some(job))) => {
+            Ok((job.cancel(seen), "The constraints of the move are removed.".into()))
+        }
+        _ => removal(seen, name, is_forced, "this user or this release cannot read the job"),
+    }
+}
+
+/// Removes a job that cannot be undone.
+fn removal(seen: &Seen, name: &str, is_forced: bool, why: &str) -> Result<(Step, String), Fail> {
+    if !is_forced {
+        return Err(failed(format!(
+            "nothing was changed: {why}. --force removes the job as it is"
+        )));
+    }
+    let mut cib = seen.cib.clone();
+    jobs::remove(&mut cib, name);
+    Ok((Step::Change(Vec::new(), cib), "The job is removed. Nothing was undone.".into()))
+}
