@@ -191,3 +191,18 @@ add_power_switch() {
         done
     done &
 }
+
+# Records in shared/boots when a machine is down: the unit starts before the cluster, and stops after it.
+record_boots() { # MACHINE
+    cat >"$MACHINES/$1/root/etc/systemd/system/record.service" <<UNIT
+[Unit]
+Before=corosync.service
+[Service]
+RemainAfterExit=yes
+ExecStart=/bin/sh -c 'echo up $1 >>/srv/boots'
+ExecStop=/bin/sh -c 'echo down $1 >>/srv/boots'
+[Install]
+WantedBy=multi-user.target
+UNIT
+    on "$1" systemctl enable --now record
+}

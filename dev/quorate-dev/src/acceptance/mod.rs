@@ -58,6 +58,7 @@ mod shell;
 mod start;
 mod text;
 mod timeline;
+mod turn;
 mod update;
 mod versions;
 pub(crate) mod wait;
@@ -114,6 +115,7 @@ const SCENARIOS: &[Scenario] = &[
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("planned", "planned work, also when its command or node is lost", planned::run),
+    ("turn", "the turn with interrupted commands, backups, roles and a power cut", turn::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
@@ -181,6 +183,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("bundles", "containers"),
     ("quick-reset", "fence agents at their fixed paths"),
     ("database", "several user accounts"),
+    ("turn", "several user accounts"),
     ("update", "several user accounts"),
     ("earlier-files", "several user accounts"),
     ("fence-devices", "Debian's fencer at its fixed paths"),

@@ -29,6 +29,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     tools(runner);
     refresh(runner);
     failures(runner)?;
+    maintain(runner)?;
     leaves(runner)?;
     wrong_key(runner)?;
     guest(runner)
@@ -187,6 +188,18 @@ fn refresh(runner: &mut Runner) {
         "timeout {DEADLINE} crm_resource --refresh --node far && crm_resource --wait && crm_mon -1"
     );
     runner.step("the remote node is refreshed", 1, line).has(&[ONLINE, RUNS]).check();
+}
+
+/// The command cannot reach the cluster until the cluster has connected again.
+fn maintain(runner: &mut Runner) -> io::Result<()> {
+    let line = "quorate maintain -- sh -c 'kill $(pidof pacemaker-remoted); \
+                while pidof pacemaker-remoted; do sleep 0.1; done; echo stopped' >/run/lab/maintain 2>&1 &";
+    runner.lab.sh(REMOTE_HOST, line)?;
+    let line = "cat /run/lab/maintain && crm_mon -1";
+    runner.step("maintain stops the daemon", 1, line).has(&["stopped"]).eventually().check();
+    start_remoted(runner, &[DAEMON])?;
+    runner.step("  its turn ends", 1, line).has(&["far is back", RUNS]).eventually().check();
+    Ok(())
 }
 
 /// The remote node shuts down cleanly and rejoins.
