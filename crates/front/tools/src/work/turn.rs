@@ -155,7 +155,8 @@ impl Work {
     pub fn drain(&mut self) -> Result<(), Fail> {
         let request = self.request.clone();
         let (node, mut free_since, mut warnings) = (&request.node, None, Vec::new());
-        self.repeat(self.wait_s, |seen, _| {
+        let (began, wait_s) = (Instant::now(), self.wait_s);
+        self.repeat(wait_s, |seen, _| {
             let cib = match turns::ask(seen, &request)? {
                 Answer::Take(cib) => cib,
                 Answer::Wait(what) => {
@@ -164,7 +165,11 @@ impl Work {
                 }
             };
             let free_for = free_since.get_or_insert_with(Instant::now).elapsed();
-            if request.holder != Holder::Hand && free_for < turns::delay(seen, node) {
+            // The order of the nodes must not cause a timeout.
+            let may_yield = request.holder != Holder::Hand
+                && began.elapsed().as_secs() < wait_s.into()
+                && Turn::of(&seen.cib)?.is_none();
+            if may_yield && free_for < turns::delay(seen, node) {
                 return Ok(Then::Wait("nodes with fewer services to go first".into()));
             }
             warnings = turns::warnings(seen, node);

@@ -88,7 +88,7 @@ impl State<'_> {
             }
             (Stage::Returning, _) => match lack(turn, seen) {
                 Some(what) => Step::Wait(what),
-                None if seen.is_idle_for(HEALTHY_FOR) => Step::edit(seen, Turn::remove),
+                None if self.is_idle_for(HEALTHY_FOR) => Step::edit(seen, Turn::remove),
                 None => Step::Wait("the cluster to stay idle".into()),
             },
             _ => self.wait(),
@@ -114,14 +114,14 @@ impl State<'_> {
         let is_lost = |it: &&Resource| {
             let has_no_place = it.instances.is_empty() && it.may_run.iter().all(|at| at == node);
             let has_failed = it.failures.iter().any(|it| it.is_final && it.node != *node);
-            seen.is_idle_for(LOST_FOR) || has_failed && (has_no_place || seen.is_idle_for(QUIET))
+            self.is_idle_for(LOST_FOR) || has_failed && (has_no_place || self.is_idle_for(QUIET))
         };
         if let Some(lost) = missing(self.turn, seen).find(is_lost) {
             return self.end_standby(failed(format!("{} did not run on another node", lost.id)));
         }
         let remaining = seen.model.node(node).and_then(|it| it.ran.first());
         match (missing(self.turn, seen).next(), remaining.filter(|_| !self.turn.is_forced)) {
-            _ if !seen.is_idle_for(QUIET) => Step::Wait(seen.activity()),
+            _ if !self.is_idle_for(QUIET) => Step::Wait(seen.activity()),
             (Some(it), _) => Step::Wait(format!("{} to run on another node", it.id)),
             (None, Some(id)) => Step::Wait(format!("{id} to stop on {node}")),
             (None, None) => Step::edit(seen, |cib| drained.store(cib)),
@@ -188,6 +188,12 @@ impl State<'_> {
             let cleanup = Effect::Cleanup { resource: Some(turn.node.clone()), node: None };
             Step::Change(Vec::from_iter((!connection.failures.is_empty()).then_some(cleanup)), cib)
         })
+    }
+
+    /// An observer may have missed the short transition with which the stage began.
+    fn is_idle_for(&self, time: Duration) -> bool {
+        let age = Duration::from_millis(self.seen.now.ms().abs_diff(self.turn.stage_since.ms()));
+        age >= time && self.seen.is_idle_for(time)
     }
 
     fn is_stuck(&self) -> bool {

@@ -35,7 +35,7 @@ pub enum Answer {
 }
 
 impl Request {
-    /// Work that has failed may be repeated, and so may a drain. Nothing else changes its holder.
+    /// Work that has failed or was interrupted may be repeated, and so may a drain. Nothing else changes its holder.
     fn may_continue(&self, turn: &Turn, seen: &Seen) -> bool {
         turn.node == self.node
             && match turn.stage {
@@ -43,7 +43,11 @@ impl Request {
                 Stage::Drained => self.holder == Holder::Hand,
                 // The reply to the write may have been lost.
                 Stage::Draining | Stage::Working => self.holder == turn.holder,
-                Stage::Returning => self.holder == Holder::Hand || turn.is_stuck(seen.now),
+                Stage::Returning => {
+                    self.holder == Holder::Hand
+                        || turn.progress == Progress::Untouched && turn.holder != Holder::Hand
+                        || turn.is_stuck(seen.now)
+                }
                 Stage::Rebooting { .. } => turn.is_stuck(seen.now),
             }
     }

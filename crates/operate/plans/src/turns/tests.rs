@@ -38,7 +38,9 @@ fn turn(cib: &Element) -> Turn {
 }
 
 fn changed(cib: &Element, here: &Here) -> Option<Element> {
-    let seen = Seen { idle_for: seen(cib).idle_for.map(|_| Duration::from_secs(2)), ..seen(cib) };
+    let now = Time::from_s(turn(cib).stage_since.s().max(Time::now().s()) + 3);
+    let seen =
+        Seen { now, idle_for: seen(cib).idle_for.map(|_| Duration::from_secs(2)), ..seen(cib) };
     match next(&turn(cib), &seen, here) {
         Step::Change(_, cib) => Some(cib),
         Step::Wait(_) => None,
@@ -138,6 +140,14 @@ fn a_fence_device_that_the_drain_stops_does_not_prevent_the_reboot() {
     let broken = settled(&load(&done, "location off f1 -inf: n2"), &[]);
     assert_eq!(changed(&broken, &on("n1")), None);
     assert_state(&changed(&late(&broken), &on("n2")).unwrap(), "could not reboot", false);
+}
+
+#[test]
+fn idle_time_from_before_a_stage_does_not_count() {
+    let back = undrain(&seen(&drained(&running(WEB), "n2", Holder::Hand)), "n2", false).unwrap();
+    let (now, idle_for) = (turn(&back).stage_since, Some(Duration::from_secs(60)));
+    let step = next(&turn(&back), &Seen { now, idle_for, ..seen(&back) }, &on("n1"));
+    assert!(matches!(step, Step::Wait(_)));
 }
 
 #[test]
