@@ -47,7 +47,12 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             return Ok(0);
         }
         let (job, console) = (select(&all, parsed)?, Console::new(parsed));
-        console.line(&cancel(location, job, parsed.has("force"))?);
+        let is_forced = parsed.has("force");
+        console.line(&match of_nodes.as_ref() == Some(job) {
+            true => member::cancel(&job.id, is_forced, &|text| console.line(text))
+                .map_err(|error| failed(error.to_string()))?,
+            false => cancel(location, job, is_forced)?,
+        });
         Ok(0)
     })
 }
