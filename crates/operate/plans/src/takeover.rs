@@ -33,6 +33,10 @@ pub fn delay(seen: &Seen, here: &Here) -> Duration {
     match seen.model.status.dc.as_ref() == Some(&here.node) {
         // No other node can notice that, and a successor of the command may be waiting.
         _ if here.is_command_gone => Duration::ZERO,
+        // Fencing would erase a failed stop before the delay ends.
+        _ if Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.is_urgent(seen)) => {
+            Duration::ZERO
+        }
         true => DELAY_ON_DC,
         false => DELAY,
     }

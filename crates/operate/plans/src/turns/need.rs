@@ -88,7 +88,7 @@ pub(super) fn stranded<'a>(seen: &'a Seen, node: &str) -> Option<&'a str> {
     ids.find(|id| Count::planned(id, &without).is_down_compared_with(&Count::planned(id, &with)))
 }
 
-/// The risks of a drain that are no obstacle, because a cluster of two nodes always has them.
+/// The risks that do not prevent a drain, because a cluster of two nodes always has them.
 pub fn warnings(seen: &Seen, node: &str) -> Vec<String> {
     let placement = standby::placement_without(seen, node).unwrap_or_default();
     let loses_last = |it: &&Resource| {
