@@ -23,7 +23,7 @@ use xml::Element;
 
 use self::change::Change;
 use self::rules::Rules;
-pub(super) use self::rules::{keeps_off, may_end_standby};
+pub(super) use self::rules::{keeps_off, may_end_standby, stays_broken};
 use self::terminal::{Command, Terminal, Then, Work};
 use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;

@@ -11,6 +11,7 @@ use pacemaker::controld::fsm::State;
 
 use super::availability::{Availability, recovery_time};
 use super::changes::Changes;
+use super::cib_jobs::stays_broken;
 use super::cluster::{Cause, Cluster, Event};
 use super::commands::{Setting, is_unmanaged};
 use super::coverage::Rare;
@@ -244,7 +245,7 @@ impl Judge {
             .hosts
             .iter()
             .filter_map(|it| it.document())
-            .any(|cib| Setting::InvalidParameter.is_on(cib));
+            .any(|cib| Setting::InvalidParameter.is_on(cib) || stays_broken(cib));
         if is_invalid
             || active.iter().any(|it| {
                 matches!(it.fault, Fault::Agent(..) | Fault::DevicesFail(_) | Fault::RemoteCrash)

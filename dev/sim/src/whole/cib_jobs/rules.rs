@@ -42,10 +42,14 @@ fn trial_of(cib: &Element) -> Option<Trial> {
     Trial::of(cib).expect("the trial is readable")
 }
 
-/// Whether an applied change keeps the service off a node. A broken one is no excuse on trial.
+/// A broken change is kept if the service did not run before it. On trial, it excuses nothing.
+pub(in crate::whole) fn stays_broken(cib: &Element) -> bool {
+    Change::of(cib).is_broken && trial_of(cib).is_none()
+}
+
+/// Whether an applied change keeps the service off a node.
 pub(in crate::whole) fn keeps_off(cib: &Element, at: usize) -> bool {
-    let change = Change::of(cib);
-    change.banned == Some(at) || change.is_broken && trial_of(cib).is_none()
+    Change::of(cib).banned == Some(at) || stays_broken(cib)
 }
 
 /// Whether the node's standby is that of a turn without work in progress, and so no excuse.

@@ -38,7 +38,7 @@ impl<D: Driver> Run<D> {
     pub fn scripted(mix: Mix, driver: D) -> Run<D> {
         let verbose = std::env::var_os("QUORATE_SIM_TALK").is_some();
         let mut run =
-            Run::new(Cluster::new(mix, StdRng::seed_from_u64(0), verbose), driver, Some(0));
+            Run::new(Cluster::new(mix, StdRng::seed_from_u64(0), verbose), driver, Some(1));
         faults::apply(&mut run.cluster, &[]);
         run.await_calm();
         run
