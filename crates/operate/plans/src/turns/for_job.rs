@@ -2,6 +2,7 @@
 
 use status::jobs::{Job, Unreadable};
 use status::model::{NodeKind, NodeState};
+use status::problems::Kind;
 use status::turn::{Absence, Holder, Stage, Turn};
 use xml::Element;
 
@@ -100,6 +101,10 @@ fn check(seen: &Seen, node: &str, votes: u32, absence: Absence) -> Result<(), Hi
             need::for_quorum(seen, node, votes),
             "Start the missing nodes or the witness first.",
         )?;
+        // The services then keep running where they are. Setting up sbd must be able to end that state.
+        if model.problems.iter().any(|it| it.typed.0 == Kind::NoFenceDevice) {
+            return Ok(());
+        }
     }
     needed(need::for_services(seen, node), "Let another node take it over, or stop it first.")
 }

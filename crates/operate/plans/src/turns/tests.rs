@@ -268,6 +268,13 @@ fn a_job_does_not_take_a_node_that_is_needed() {
 }
 
 #[test]
+fn a_node_restarts_for_sbd_while_a_missing_fence_device_blocks_its_services() {
+    let blocked = settled(&load(&running(PINNED), "property stonith-enabled=true"), &[]);
+    assert!(restart(&blocked, "n1").is_ok());
+    assert!(take_for_job(&seen(&blocked), "n1", 1, "j", Absence::Removal).is_err());
+}
+
+#[test]
 fn a_drained_node_stays_drained_after_a_job() {
     let out = seen(&drained(&running(WEB), "n1", Holder::Hand));
     for absence in [Absence::Restart, Absence::Removal] {
