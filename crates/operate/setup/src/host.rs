@@ -107,15 +107,13 @@ fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
         HostStep::StopServices => {
             Attempt::of(local::check_can_stop().and_then(|()| machine::stop()))
         }
-        HostStep::Forget(Node { name, .. }) => {
-            match admin::nodes::purge(&CibLocation::local(), TOOL, name) {
-                Ok(()) => Attempt::DONE,
-                Err(error) => Attempt::NotYet(format!(
-                    "{name} was removed from corosync.conf, but not from the CIB: {error}. Run \
+        HostStep::Forget(Node { name, .. }) => match forget(name) {
+            Ok(()) => Attempt::DONE,
+            Err(error) => Attempt::NotYet(format!(
+                "{name} was removed from corosync.conf, but not from the CIB: {error}. Run \
                      `crm_node --force --remove {name}`"
-                )),
-            }
-        }
+            )),
+        },
         HostStep::EditOptions(edit) => {
             watch()?;
             Attempt::Done(fence::edit_cib(|cib| edit.apply(cib))?)
@@ -165,6 +163,18 @@ fn turn_for(
             Ok(Attempt::NotYet(format!("the cluster cannot do without {name} now. {why}")))
         }
     }
+}
+
+/// A DC that is integrating its nodes may write the node back just after its removal.
+fn forget(name: &str) -> Result<(), Error> {
+    admin::nodes::purge(&CibLocation::local(), TOOL, name).map_err(Error::refused)?;
+    let mut watch = Watch::open(&CibLocation::local()).map_err(not_yet)?;
+    watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
+    watch
+        .seen
+        .model
+        .node(name)
+        .map_or(Ok(()), |_| Err(Error::NotYet("the DC has added it again".into())))
 }
 
 /// Without a local Pacemaker, the membership decides.
