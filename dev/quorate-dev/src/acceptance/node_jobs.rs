@@ -8,7 +8,6 @@ use crate::gray::must;
 const CONF: &str = "/etc/corosync/corosync.conf";
 const KEY: &str = "/etc/corosync/authkey";
 pub(super) const ROTATE: &str = "quorate cluster rotate-key --yes";
-const HAS_NO_JOB: &str = r#"grep '"current":null' /run/quorate-job.json"#;
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     form_ring(runner)?;
@@ -103,7 +102,11 @@ fn power_cut_with_new_key(runner: &mut Runner) -> io::Result<()> {
     println!("   a node loses power as it gets the new key");
     cut_when_changed(runner, KEY, ROTATE)?;
     reboot(runner, 3)?;
-    runner.step("  the job ends", 1, HAS_NO_JOB).eventually().check();
+    runner
+        .step("  the job ends", 1, "quorate jobs")
+        .has(&["(replace the cluster key), is done"])
+        .eventually()
+        .check();
     let is_new = expect_same_files(runner)? != before;
     runner.verdict("  with the new key", if is_new { Ok(()) } else { Err(before) });
     Ok(())

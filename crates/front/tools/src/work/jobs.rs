@@ -3,6 +3,7 @@
 use admin::source::CibLocation;
 use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
+use member::published::{Ended, Published};
 use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::Trial;
@@ -39,11 +40,28 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         };
         let all = Vec::from_iter(of_nodes.iter().cloned().chain(stored));
         if parsed.rest.is_empty() {
+            let last = location.is_local().then(last_on_all_nodes).flatten();
+            let result = last.as_ref().map(|it| {
+                serde_json::json!({
+                    "id": it.id.to_string(),
+                    "title": it.title,
+                    "error": it.result.as_ref().err().map(ToString::to_string),
+                })
+            });
             print_best_effort(&match parsed.has("json") {
-                true => format!("{}\n", serde_json::json!({ "items": all, "next": null })),
+                true => format!(
+                    "{}\n",
+                    serde_json::json!({ "items": all, "next": null, "last": result })
+                ),
                 false if all.is_empty() => "No jobs.\n".into(),
                 false => text(&all),
             });
+            if let Some(Ended { id, title, result, .. }) = last {
+                let end =
+                    result.map_or_else(|why| format!("has failed: {why}"), |()| "is done".into());
+                Console::new(parsed)
+                    .line(&format!("The last job on all nodes, {id} ({title}), {end}."));
+            }
             return Ok(0);
         }
         let (job, console) = (select(&all, parsed)?, Console::new(parsed));
@@ -55,6 +73,11 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         });
         Ok(0)
     })
+}
+
+/// Its command may have been interrupted, and so may not have shown the result.
+fn last_on_all_nodes() -> Option<Ended> {
+    Published::read().ok().filter(|it| it.current.is_none())?.ended.pop()
 }
 
 pub(crate) fn text(jobs: &[JobSummary]) -> String {
