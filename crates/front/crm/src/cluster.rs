@@ -189,13 +189,22 @@ fn run_line(location: &CibLocation, line: &str, named: &[String]) -> Result<bool
     Ok(ok)
 }
 
-/// Runs `quorate doctor` on every node.
+/// Runs `quorate doctor` on every node: through its node service, or else over ssh.
 fn health(location: &CibLocation) -> Result<bool, String> {
     let cluster = Nodes::new(location);
     let nodes = cluster.all()?;
     let mut ok = true;
+    let reports = setup::health::of_other_nodes().unwrap_or_default();
+    let report_of = |node: &str| reports.iter().find(|(name, _)| name == node).map(|(_, it)| it);
     let answers = nodes::on_each(&nodes, |node| {
-        (node != cluster.here).then(|| cluster.run(node, "quorate doctor"))
+        (node != cluster.here).then(|| match report_of(node) {
+            Some(Ok(report)) => Output {
+                status: report.has_problems().into(),
+                stdout: report.text(false),
+                ..Output::default()
+            },
+            _ => cluster.run(node, "quorate doctor"),
+        })
     });
     for (node, output) in answers {
         let Some(output) = output else {
@@ -206,6 +215,9 @@ fn health(location: &CibLocation) -> Result<bool, String> {
         };
         ok &= output.is_ok();
         if output.stdout.is_empty() {
+            if let Some(Err(why)) = report_of(node) {
+                console::error(&format!("[{node}]: not checked: {why}"));
+            }
             console::error(&format!("[{node}]: {}", nodes::describe_failure(&output)));
         } else {
             console::info_stdout(&format!("[{node}]\n{}", output.stdout));

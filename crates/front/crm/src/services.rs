@@ -1,7 +1,9 @@
 //! `crm cluster start`, `stop`, `restart`, `enable` and `disable`: control the systemd units on the
 //! given nodes.
 
+use admin::review::Force;
 use admin::source::CibLocation;
+use setup::stop::Stop;
 
 use crate::captured::Output;
 use crate::commands::ServicesCmd as Cmd;
@@ -56,6 +58,12 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String])
     };
     let ok = match cmd {
         Cmd::Start => start(&cluster, &wanted),
+        Cmd::Stop if args == ["--all"] => stop_all(location, &cluster, &wanted),
+        Cmd::Restart
+            if args == ["--all"] && !reaches_online_nodes(location, &cluster, &wanted, name) =>
+        {
+            false
+        }
         Cmd::Stop => stop(&cluster, &wanted),
         Cmd::Restart => stop(&cluster, &wanted) && start(&cluster, &wanted),
         Cmd::Enable => {
@@ -99,13 +107,67 @@ fn start(cluster: &Nodes, nodes: &[String]) -> bool {
     run_on_all(cluster, nodes, "start", "started", &format!("{line} && {CHECK_NOT_SKIPPED}"))
 }
 
+/// Uses the node services if they can stop all running nodes, and otherwise ssh.
+fn stop_all(location: &CibLocation, cluster: &Nodes, nodes: &[String]) -> bool {
+    let checked = match Stop::check(Force::No) {
+        Ok(checked) => checked,
+        Err(_) if reaches_online_nodes(location, cluster, nodes, "stop") => {
+            return stop(cluster, nodes);
+        }
+        Err(why) => {
+            console::error(&format!("cluster.stop: without ssh: {why}"));
+            return false;
+        }
+    };
+    let [running, absent] = [&checked.running, &checked.absent]
+        .map(|all| Vec::from_iter(all.iter().map(|it| it.name.clone())));
+    announce_stop(&running);
+    if let Err(why) = checked.perform() {
+        console::error(&format!("cluster.stop: {why}"));
+        return false;
+    }
+    running
+        .iter()
+        .for_each(|node| console::info_stdout(&format!("Cluster services stopped on {node}")));
+    // A node outside the ring may have started again.
+    let mut reached = Vec::new();
+    for (node, output) in nodes::on_each(&absent, |node| cluster.run(node, "true")) {
+        if output.is_ok() {
+            reached.push(node.to_owned());
+        } else {
+            console::warning(&format!("{node} is not in the ring, and was skipped"));
+        }
+    }
+    reached.is_empty() || stop(cluster, &reached)
+}
+
+/// Checks that ssh reaches the online nodes. Otherwise a stop would only move the services there.
+fn reaches_online_nodes(
+    location: &CibLocation,
+    cluster: &Nodes,
+    nodes: &[String],
+    name: &str,
+) -> bool {
+    let Ok(view) = admin::query::cluster_state(location, "crm") else { return true };
+    let online = Vec::from_iter(nodes.iter().filter(|it| view.has_joined(it)).cloned());
+    let mut failed = nodes::on_each(&online, |node| cluster.run(node, "true"));
+    failed.retain(|(_, output)| !output.is_ok());
+    failed.iter().for_each(|(node, output)| report_failure(name, node, output));
+    if !failed.is_empty() {
+        console::error(&format!("cluster.{name}: nothing was stopped"));
+    }
+    failed.is_empty()
+}
+
+fn announce_stop(nodes: &[String]) {
+    let names = nodes.join(", ");
+    console::info(&format!("Stopping pacemaker on {names} (resources are moved or stopped first)"));
+}
+
 /// Stops Pacemaker on all nodes before corosync on any. Otherwise a node could be fenced, or a node
 /// that still runs resources could lose quorum.
 fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
-    console::info(&format!(
-        "Stopping pacemaker on {} (resources are moved or stopped first)",
-        nodes.join(", ")
-    ));
+    announce_stop(nodes);
     let answers = nodes::on_each(nodes, |node| cluster.run(node, STOP_PACEMAKER));
     let mut rest = Vec::new();
     let mut ok = true;

@@ -4,6 +4,7 @@ use crate::apply::{self, Nodes};
 use crate::facts::Facts;
 use crate::finding::{self, Finding, Level};
 use crate::probe::Probe;
+use crate::report::{self, Report};
 use crate::token::{self, Advice, Measurements};
 use crate::{checks, gather};
 use admin::problems;
@@ -33,6 +34,7 @@ and differences in key, configuration and time. If possible, do it before starti
 that the ring's own port is tested.",
         )
         .args([
+            flag("all", ' ', "run the checks on every node, through quorate-member (as root)"),
             flag("peers", 'p', "also check the other nodes"),
             flag("answer", 'a', "reply to checks from other nodes (until interrupted, or for --seconds)"),
             value("seconds", 's', "S", "how long to check (default 5) or to reply (default 3600)"),
@@ -56,6 +58,7 @@ const NOT_ALLOWED: i32 = 77;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Args {
+    all: bool,
     peers: bool,
     answer: bool,
     seconds: Option<u64>,
@@ -75,6 +78,7 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
         }
     }
     let args = Args {
+        all: parsed.has("all"),
         peers: parsed.has("peers"),
         answer: parsed.has("answer"),
         seconds,
@@ -90,18 +94,24 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
     if args.apply && (args.peers || args.answer || args.config.is_some()) {
         return Err("--apply cannot be combined with --peers, --answer or --config".into());
     }
+    if args.all && (args.apply || args.peers || args.answer || args.config.is_some()) {
+        return Err("--all cannot be combined with --apply, --peers, --answer or --config".into());
+    }
     if args.token.is_some() && !args.apply {
         return Err("--token can only be used with --apply".into());
     }
     Ok(args)
 }
 
+/// Fetches the reports for `--all`.
+type OtherNodes = fn() -> Result<Vec<Report>, String>;
+
 /// Runs `quorate doctor` and returns its exit status. Only `--apply` uses `nodes`.
-pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
-    cli::run(command(), argv, |parsed| examine(parsed, nodes))
+pub fn run(argv: &[String], nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
+    cli::run(command(), argv, |parsed| examine(parsed, nodes, others))
 }
 
-fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
+fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
     let args = match read_args(parsed) {
         Ok(args) => args,
         Err(error) => {
@@ -114,13 +124,7 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
     if args.apply {
         return run_apply(&args, &facts, nodes);
     }
-    if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
-        let read = problems::read(&CibLocation::local(), "doctor");
-        facts.problems = read.map(|(_, found)| found).unwrap_or_default();
-    } else if facts.engine.is_some() {
-        facts.problems = problems::without_pacemaker();
-        facts.problems.retain(|problem| problem.kind.is_sickness());
-    }
+    add_problems(&mut facts);
     if args.answer || args.peers {
         let mut probe = match Probe::open(&facts, args.answer) {
             Ok(probe) => probe,
@@ -162,6 +166,9 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
         facts.peers_probed = true;
     }
     let findings = checks::all(&facts);
+    if args.all {
+        return report_all(&args, Report { node: facts.node, findings }, others);
+    }
     if args.json {
         let measurements = facts.engine.as_ref().and_then(|engine| engine.measurements);
         let token =
@@ -171,6 +178,31 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes) -> i32 {
         print!("{}", finding::text(&findings, args.verbose));
     }
     exit_status(&findings)
+}
+
+pub(crate) fn add_problems(facts: &mut Facts) {
+    if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
+        let read = problems::read(&CibLocation::local(), "doctor");
+        facts.problems = read.map(|(_, found)| found).unwrap_or_default();
+    } else if facts.engine.is_some() {
+        facts.problems = problems::without_pacemaker();
+        facts.problems.retain(|problem| problem.kind.is_sickness());
+    }
+}
+
+fn report_all(args: &Args, mut own: Report, others: OtherNodes) -> i32 {
+    let mut reports = others().unwrap_or_else(|why| {
+        let what = format!("the other nodes were not checked: {why}");
+        own.findings.push(Finding::problem("nodes", what, "run `quorate doctor` on each node"));
+        Vec::new()
+    });
+    reports.insert(0, own);
+    if args.json {
+        println!("{}", base::json::pretty(&report::json(&reports)));
+    } else {
+        print!("{}", report::text(&reports, args.verbose));
+    }
+    if reports.iter().any(Report::has_problems) { PROBLEMS } else { OK }
 }
 
 fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
@@ -230,7 +262,8 @@ mod tests {
         let expected =
             Args { peers: true, seconds: Some(3), config: Some("x".into()), ..Args::default() };
         assert_eq!(parse("--peers -s 3 -c x"), Ok(expected));
-        for bad in ["-s", "-s 0", "-s x", "--peers --answer", "more"] {
+        for bad in ["-s", "-s 0", "-s x", "--peers --answer", "more", "--all --apply", "--all -c x"]
+        {
             assert!(parse(bad).is_err(), "{bad}");
         }
         let expected = Args { apply: true, token: Some(2000), ..Args::default() };

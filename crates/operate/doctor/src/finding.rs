@@ -1,10 +1,12 @@
 //! The results of checks, and their text and JSON output.
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::fmt::Write as _;
 
 /// The severity of a finding.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Level {
     /// The check passed.
     Good,
@@ -27,11 +29,11 @@ impl Level {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Finding {
     pub level: Level,
     /// The name of the check: `configuration`, `names`, `votes`, …
-    pub check: &'static str,
+    pub check: Cow<'static, str>,
     /// A sentence that describes the finding.
     pub what: String,
     /// How to fix it; empty if no action is needed.
@@ -40,7 +42,12 @@ pub struct Finding {
 
 impl Finding {
     pub fn good(check: &'static str, what: impl Into<String>) -> Finding {
-        Finding { level: Level::Good, check, what: what.into(), advice: String::new() }
+        Finding {
+            level: Level::Good,
+            check: check.into(),
+            what: what.into(),
+            advice: String::new(),
+        }
     }
 
     pub fn note(check: &'static str, what: impl Into<String>) -> Finding {

@@ -20,6 +20,7 @@ pub mod packet;
 mod probe;
 #[cfg(test)]
 mod recorded_tests;
+pub mod report;
 pub mod session;
 mod sys;
 pub mod token;
@@ -28,6 +29,13 @@ pub use command::{command, run};
 pub use gather::measurements_keys;
 
 use std::path::Path;
+
+/// All checks of a plain `quorate doctor`.
+pub fn findings() -> Vec<finding::Finding> {
+    let mut facts = gather::facts(base::paths::COROSYNC_CONF.path());
+    command::add_problems(&mut facts);
+    checks::all(&facts)
+}
 
 /// Checks the token timeout of the engine that runs on this host.
 pub fn token_findings() -> Vec<finding::Finding> {

@@ -21,6 +21,7 @@ pub mod published;
 mod question;
 pub mod sbd;
 pub mod service;
+pub mod stop;
 mod watch;
 
 pub use cluster::Cluster;

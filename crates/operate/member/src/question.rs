@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use doctor::finding::Finding;
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::Node;
-use crate::sbd;
+use crate::{Error, sbd, stop};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Question {
@@ -16,6 +17,8 @@ pub enum Question {
     /// As `Vote`. An administrator has also confirmed that all nodes except these are off.
     ForceVote(Vec<Node>),
     Sbd(sbd::Question),
+    Doctor,
+    Stop(stop::Request),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,4 +27,6 @@ pub enum Answer {
     Measurements(BTreeMap<String, u64>),
     Vote(bool),
     Sbd(Box<sbd::Report>),
+    Doctor(Result<Vec<Finding>, Error>),
+    Stop(stop::State),
 }

@@ -6,12 +6,14 @@ use cli::{Command, Parsed, flag, operand, operands, value};
 use doctor::finding::{self, Finding, Level};
 use doctor::token;
 use member::Error;
+use member::nodes::names;
 
 use crate::code::{self, JoinCode};
 use crate::host::ThisHost;
 use crate::message::Role;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
+use crate::stop::Stop;
 use crate::witness;
 use crate::{
     create, fence, imported, join, join_listener, machine, remote, remove, rename, sbd, units,
@@ -72,6 +74,10 @@ pub(crate) fn command() -> Command {
                 "confirm that they are powered off, although the cluster could not fence them; stop running ones even if a service needs them",
             ),
         ]),
+        cli::command("stop", "stop all services, and then the cluster on all nodes").args([
+            flag("force", 'f', "stop despite a job in progress, or a lost node that is not fenced"),
+            yes(),
+        ]),
         cli::command("rename", "rename the cluster")
             .arg(operand("NAME", "the new name").required(true)),
         cli::command(
@@ -107,6 +113,7 @@ pub(crate) fn command() -> Command {
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("remove-on-request", "").hide(true).arg(operand("NODE", "").required(true)),
+        cli::command("examine", "").hide(true),
         cli::command("door", "").hide(true),
         cli::command("sbd-start", "").hide(true),
         cli::command("sbd-restart", "").hide(true).arg(operand("SETTINGS", "").required(true)),
@@ -253,6 +260,8 @@ fn perform(args: &Args) -> Result<(), Error> {
             );
             Ok(())
         }
+        "stop" => stop_cluster(args),
+        "examine" => crate::health::examine(),
         "rotate-key" => rotate_key(args),
         "rename" => {
             rename::rename(first)?;
@@ -284,6 +293,21 @@ fn perform(args: &Args) -> Result<(), Error> {
         "remove-on-request" => remove::on_request(first),
         _ => join_listener::run(),
     }
+}
+
+fn stop_cluster(args: &Args) -> Result<(), Error> {
+    // The checks follow the question, which may stay open for a long time.
+    if !args.yes {
+        confirm("Stop all services, and the cluster on all nodes")?;
+    }
+    let stop = Stop::check(args.force.into())?;
+    if let Some(absent) = names(&stop.absent) {
+        eprintln!("quorate cluster: warning: {absent} is not in the ring, and is skipped");
+    }
+    println!("stopping {}", names(&stop.running).unwrap_or_default());
+    stop.perform()?;
+    println!("The cluster has stopped. To start it, run `crm cluster start` on each node.");
+    Ok(())
 }
 
 fn rotate_key(args: &Args) -> Result<(), Error> {

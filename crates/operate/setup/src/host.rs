@@ -36,6 +36,8 @@ impl Host for ThisHost {
     fn answer(&self, question: &Question) -> Answer {
         match question {
             Question::Measurements => Answer::Measurements(doctor::measurements_keys()),
+            Question::Doctor => crate::health::answer(),
+            Question::Stop(request) => Answer::Stop(crate::stop::local::answer(request)),
             Question::Vote => Answer::Vote(voter().has_vote()),
             Question::ForceVote(members) => {
                 voter().force(members.iter().map(|it| it.id.0).collect());

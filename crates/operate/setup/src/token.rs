@@ -17,7 +17,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs `quorate doctor`.
 pub(crate) fn run_doctor(argv: &[String]) -> i32 {
-    doctor::run(argv, &mut LiveNodes)
+    doctor::run(argv, &mut LiveNodes, crate::health::reports)
 }
 
 /// The nodes of the running cluster.

@@ -1,0 +1,147 @@
+//! `quorate cluster stop`: checks all nodes, asks them to stop, and watches. Each node's service
+//! does the work, in [`local`].
+
+mod barrier;
+pub(crate) mod local;
+
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::Duration;
+
+use admin::review::Force;
+use admin::source::CibLocation;
+use member::nodes::{Node, names};
+use member::published::Published;
+use member::stop::{Request, State};
+use member::{Answer, Cluster, Error, Question};
+use programs::wait;
+
+use crate::machine::TOOL;
+use crate::units;
+
+const COROSYNC: &str = "corosync.service";
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// systemd gives Pacemaker 30 minutes.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// A stop that all running nodes can perform. Nothing has changed yet.
+pub struct Stop {
+    cluster: Cluster,
+    pub running: Vec<Node>,
+    /// The nodes outside the ring, which the stop does not reach.
+    pub absent: Vec<Node>,
+}
+
+impl Stop {
+    /// `force` accepts a job in progress, and a lost node that is not fenced.
+    pub fn check(force: Force) -> Result<Stop, Error> {
+        let mut cluster = Cluster::connect()?;
+        let (running, absent): (Vec<_>, Vec<_>) =
+            cluster.nodes.iter().cloned().partition(|it| cluster.has_node(it));
+        if !running.contains(&cluster.own()) {
+            return Err("this node is not in the nodelist of corosync.conf; add all nodes".into());
+        }
+        cluster.require_this_release()?;
+        let answers = cluster.ask(&running, &Question::Stop(Request::Check), REPLY_TIMEOUT)?;
+        let hindrances = Vec::from_iter(states(answers).into_iter().filter_map(|it| match it {
+            (node, State::Failed(why)) => Some(format!("{}: {why}", node.name)),
+            _ => None,
+        }));
+        if !hindrances.is_empty() {
+            return Err(format!("nothing was stopped. {}", hindrances.join(". ")).into());
+        }
+        if force == Force::No
+            && let Some(why) = unfinished_work(&absent)?
+        {
+            return Err(Error::NotYet(format!(
+                "nothing was stopped: {why}. To stop anyway, run `quorate cluster stop --force`"
+            )));
+        }
+        Ok(Stop { cluster, running, absent })
+    }
+
+    /// Returns when all engines have stopped. The nodes do not depend on this process.
+    pub fn perform(self) -> Result<(), Error> {
+        let Stop { mut cluster, running, .. } = self;
+        let mut request = Request::Begin { last: cluster.own() };
+        let poll = || {
+            let question = Question::Stop(std::mem::replace(&mut request, Request::Report));
+            match cluster.ask_some(&running, &question, REPLY_TIMEOUT) {
+                Ok(answers) => judge(states(answers)),
+                Err(why) => Break(Err(Error::Unknown(format!(
+                    "cannot follow the stop: {why}. Check `crm cluster status` on each node"
+                )))),
+            }
+        };
+        let stopped = wait::until(STOP_TIMEOUT, POLL_INTERVAL, poll).flatten()?;
+        drop(cluster);
+        units::systemctl(&["stop", COROSYNC]).map_err(|why| incomplete(&why.to_string()))?;
+        names(running.iter().filter(|it| !stopped.contains(it))).map_or(Ok(()), |lost| {
+            Err(Error::PartlyDone(format!(
+                "{lost} was lost or fenced during the stop, and may run or start again. Run `crm \
+                 cluster stop` there. The other nodes have stopped"
+            )))
+        })
+    }
+}
+
+/// What the next start would have to continue.
+fn unfinished_work(absent: &[Node]) -> Result<Option<String>, Error> {
+    let view = admin::query::cluster_state(&CibLocation::local(), TOOL).ok();
+    let has_job = Published::read()?.current.is_some()
+        || view.as_ref().is_some_and(|it| status::jobs::has_any(&it.cib));
+    if has_job {
+        return Ok(Some("a job is in progress; `quorate jobs` shows it".into()));
+    }
+    let unclean =
+        absent.iter().filter(|node| view.as_ref().is_none_or(|it| it.is_unclean(&node.name)));
+    Ok(names(unclean)
+        .map(|names| format!("{names} is not in the ring, and may still run services")))
+}
+
+fn states(answers: Vec<(Node, Answer)>) -> Vec<(Node, State)> {
+    let state = |answer| match answer {
+        Answer::Stop(state) => state,
+        _ => State::Failed("unexpected answer. This is a bug; please report it".into()),
+    };
+    answers.into_iter().map(|(node, answer)| (node, state(answer))).collect()
+}
+
+/// Ends with the nodes that have stopped Pacemaker. Continues with the error for a timeout.
+fn judge(states: Vec<(Node, State)>) -> ControlFlow<Result<Vec<Node>, Error>, Error> {
+    for (Node { name, .. }, state) in states {
+        let why = match state {
+            State::StoppingPacemaker | State::WaitingForOthers => continue,
+            State::Last { stopped } => return Break(Ok(stopped)),
+            State::Running => "quorate-member has restarted".into(),
+            State::Failed(why) => why,
+        };
+        return Break(Err(incomplete(&format!("{name}: {why}"))));
+    }
+    Continue(incomplete("Pacemaker has not stopped on all nodes within one hour"))
+}
+
+fn incomplete(why: &str) -> Error {
+    Error::PartlyDone(format!(
+        "the cluster has not stopped completely. {}. Repeat the command to finish, or run \
+         `systemctl restart pacemaker` on each node to start the services again",
+        why.trim_end_matches('.')
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_last_node_reports_success() {
+        let node = Node { id: base::NodeId(1), name: "a".into() };
+        let of =
+            |state| judge(vec![(node.clone(), State::WaitingForOthers), (node.clone(), state)]);
+        assert!(judge(Vec::new()).is_continue() && of(State::StoppingPacemaker).is_continue());
+        assert_eq!(of(State::Last { stopped: Vec::new() }), Break(Ok(Vec::new())));
+        for state in [State::Running, State::Failed("no".into())] {
+            assert!(matches!(of(state), Break(Err(Error::PartlyDone(_)))));
+        }
+    }
+}

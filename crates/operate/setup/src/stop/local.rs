@@ -1,0 +1,146 @@
+//! One node's part in a stop of the whole cluster. It runs in the node service, and stores nothing.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use admin::source::{Call, CibLocation, OpenMode, call};
+use base::NodeId;
+use cib::ResultCode;
+use corosync_client::CsError;
+use corosync_conf::file;
+use member::Error;
+use member::nodes::{self, names};
+use member::stop::{Request, State};
+use xml::Element;
+
+use super::barrier::Barrier;
+use super::{COROSYNC, STOP_TIMEOUT};
+use crate::machine::TOOL;
+use crate::{sbd, units};
+
+const PACEMAKER: &str = "pacemaker.service";
+/// For the other engines to stop. systemd gives them 60 s, after the units that depend on them.
+const ENGINES_TIMEOUT: Duration = Duration::from_secs(300);
+/// For the command to fetch the result, and to stop the last engine itself.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+
+struct Progress {
+    state: State,
+    /// The node of the latest command.
+    last: Option<NodeId>,
+}
+
+fn progress() -> MutexGuard<'static, Progress> {
+    static PROGRESS: Mutex<Progress> = Mutex::new(Progress { state: State::Running, last: None });
+    PROGRESS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(crate) fn answer(request: &Request) -> State {
+    match request {
+        Request::Check => check().map_or_else(|why| State::Failed(why.into()), |()| State::Running),
+        Request::Begin { last } => begin(last.id),
+        Request::Report => progress().state.clone(),
+    }
+}
+
+fn check() -> Result<(), Error> {
+    if !units::is_active(COROSYNC) {
+        return Err("systemd has not started corosync; stop the daemons by hand".into());
+    }
+    sbd::local::check_can_stop()
+}
+
+fn begin(last: NodeId) -> State {
+    let mut now = progress();
+    now.last = Some(last);
+    if matches!(now.state, State::Running | State::Failed(_)) {
+        let started = std::thread::Builder::new().spawn(|| {
+            if let Err(why) = stop() {
+                eprintln!("cannot stop the cluster services: {why}");
+                progress().state = State::Failed(why.into());
+            }
+        });
+        now.state = match started {
+            Ok(_) => State::StoppingPacemaker,
+            Err(error) => State::Failed(format!("cannot start a thread: {error}")),
+        };
+    }
+    now.state.clone()
+}
+
+/// An engine that stopped early could cost the other nodes their quorum while they run resources.
+fn stop() -> Result<(), Error> {
+    eprintln!("stopping the cluster services, together with all other nodes");
+    let nodes = nodes::from_conf(&file::read()?)?;
+    let listed =
+        |ids: &[NodeId]| Vec::from_iter(nodes.iter().filter(|it| ids.contains(&it.id)).cloned());
+    stop_pacemaker()?;
+    progress().state = State::WaitingForOthers;
+    let lost = |error: CsError| format!("cannot reach corosync ({error})");
+    let mut barrier = Barrier::join().map_err(lost)?;
+    let mut follow = |limit, holds: fn(&Barrier) -> bool| {
+        let is_reached =
+            barrier.follow(limit, |it| holds(it) || units::is_active(PACEMAKER)).map_err(lost)?;
+        if units::is_active(PACEMAKER) {
+            return Err(Error::refused("Pacemaker was started again"));
+        }
+        Ok((is_reached, listed(&barrier.ring), barrier.own))
+    };
+    let (true, stopped, own) = follow(STOP_TIMEOUT, Barrier::is_complete)? else {
+        return Err("Pacemaker has not stopped on all nodes within one hour".into());
+    };
+    if progress().last == Some(own) {
+        let (_, ring, _) = follow(ENGINES_TIMEOUT, |it| it.ring == [it.own])?;
+        if let Some(names) = names(ring.iter().filter(|it| it.id != own)) {
+            return Err(format!("corosync still runs on {names}").into());
+        }
+        progress().state = State::Last { stopped };
+        follow(COMMAND_TIMEOUT, |_| false)?;
+    }
+    // systemd stops this process together with corosync, so waiting would deadlock.
+    units::systemctl(&["--no-block", "stop", COROSYNC])
+}
+
+fn stop_pacemaker() -> Result<(), Error> {
+    if units::is_active(PACEMAKER)
+        && let Err(rc) = put_all_in_standby()
+    {
+        eprintln!("cannot put the nodes in standby: {rc}. Services may move before they stop");
+    }
+    units::systemctl(&["stop", PACEMAKER])?;
+    // systemctl also succeeds if it has given up, or if systemd has not started the daemons.
+    match CibLocation::local().open(TOOL, OpenMode::ReadOnly) {
+        Ok(_) => Err("Pacemaker still runs; `quorate status` shows what it waits for".into()),
+        Err(_) => Ok(()),
+    }
+}
+
+/// Otherwise services would move to the node that begins last. It is a single change, and of
+/// transient attributes, which each node's Pacemaker erases when it starts.
+fn put_all_in_standby() -> Result<(), ResultCode> {
+    let mut source = CibLocation::local().open(TOOL, OpenMode::ReadWrite)?;
+    let data = standby_of(&source.document()?);
+    let call = Call {
+        op: "cib_modify",
+        section: Some("status"),
+        data: Some(&data),
+        options: call::QUORUM_OVERRIDE,
+        host: None,
+    };
+    let rc = source.call(&call)?.rc;
+    if rc == ResultCode::OK { Ok(()) } else { Err(rc) }
+}
+
+/// The resources of remote nodes stop together with their connections.
+fn standby_of(cib: &Element) -> Element {
+    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
+    let ids = states.filter(|it| it.get("remote_node") != Some("true")).filter_map(Element::id);
+    let standby = |id: &str| {
+        let pair = Element::new("nvpair").with("id", format!("status-{id}-standby"));
+        let set = Element::new("instance_attributes").with("id", format!("status-{id}"));
+        let set = set.with_child(pair.with("name", "standby").with("value", "on"));
+        let attributes = Element::new("transient_attributes").with("id", id).with_child(set);
+        Element::new("node_state").with("id", id).with_child(attributes)
+    };
+    ids.map(standby).fold(Element::new("status"), Element::with_child)
+}
