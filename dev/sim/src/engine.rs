@@ -24,10 +24,15 @@ pub(crate) fn conf_text(nodes: usize, totem: &str, quorum: &str) -> String {
     )
 }
 
-pub(crate) fn map_of(conf: &[u8]) -> Map {
-    let (mut parsed, mut map) = (Parsed::default(), Map::new());
+pub(crate) fn parsed(conf: &[u8]) -> Parsed {
+    let mut parsed = Parsed::default();
     parse("corosync.conf", conf, &Machine, &mut parsed).expect("the generated file is valid");
-    parsed.keys.into_iter().for_each(|(key, value)| map.put(&key, value));
+    parsed
+}
+
+pub(crate) fn map_of(conf: &[u8]) -> Map {
+    let mut map = Map::new();
+    parsed(conf).keys.into_iter().for_each(|(key, value)| map.put(&key, value));
     map
 }
 
@@ -42,6 +47,8 @@ pub(crate) struct Services {
     pub responses: BTreeMap<ConnId, Vec<u8>>,
     /// The events that the clients have yet to receive.
     pub events: Vec<(ConnId, Vec<u8>)>,
+    /// The steps of a reload, which need the files and the transport.
+    pub reloads: VecDeque<Output>,
     pub has_exited: bool,
 }
 
@@ -63,6 +70,7 @@ impl Services {
             last_conn: 0,
             responses: BTreeMap::new(),
             events: Vec::new(),
+            reloads: VecDeque::new(),
             has_exited: false,
         }
     }
@@ -122,6 +130,7 @@ impl Services {
                 Output::Send { group, payload } => self.overflow.push_back((group, payload)),
                 Output::Respond { conn, bytes } => _ = self.responses.insert(conn, bytes),
                 Output::Notify { conn, bytes } => self.events.push((conn, bytes)),
+                Output::ReadConfig | Output::Crypto(_) => self.reloads.push_back(output),
                 Output::SyncComplete => ring.trans_ack(now),
                 Output::Shutdown | Output::Exit { .. } => self.has_exited = true,
                 Output::Log { priority: Priority::Notice, subsys: "QUORUM", text } if verbose => {

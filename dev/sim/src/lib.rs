@@ -13,6 +13,7 @@
 pub mod check;
 mod command;
 mod engine;
+mod files;
 pub mod gray;
 pub mod node;
 pub mod rule;

@@ -2,7 +2,8 @@
 //! engine's services. A run of the ring alone has a minimal service instead: as in corosync, the
 //! members exchange barriers after each regular configuration before test messages flow again.
 
-use crate::engine::Services;
+use crate::engine::{Services, map_of};
+use crate::files::{Files, Loaded};
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
 use corosync::daemon::RING_SEQ_AHEAD;
@@ -97,6 +98,9 @@ pub struct Node {
     pub(crate) policy: Policy,
     pub(crate) monitor: Option<Monitor>,
     pub(crate) services: Option<Services>,
+    /// Its own files, which replace the settings of the `World`.
+    pub(crate) files: Option<Files>,
+    pub(crate) loaded: Option<Loaded>,
     /// Every verdict that the node has reached, with its time.
     pub(crate) verdicts: Vec<(Time, Verdict)>,
     /// When it delivered its own messages.
@@ -135,6 +139,8 @@ impl Node {
             policy: Policy::Report,
             monitor: None,
             services: None,
+            files: None,
+            loaded: None,
             verdicts: Vec::new(),
             own_deliveries: Vec::new(),
             disk_hangs: false,
@@ -163,8 +169,15 @@ impl Node {
         links: Option<Links>,
         conf: Option<Map>,
     ) {
+        let (config, nodes, conf) = match &self.files {
+            Some(files) => (files.ring_config(), 0, Some(map_of(&files.conf))),
+            None => (config, nodes, conf),
+        };
         self.transport =
             Some(Transport::new(now, self.id.0 as usize - 1, nodes, links, config.token, seed));
+        let knet = self.transport.as_mut().and_then(Transport::knet);
+        self.loaded =
+            self.files.as_ref().zip(knet).map(|(files, knet)| Loaded::new(now, files, knet));
         self.monitor = (self.policy != Policy::None).then(Monitor::default);
         self.services = conf.map(|map| Services::new(now, self.id, map));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
@@ -177,7 +190,7 @@ impl Node {
             return;
         }
         (self.transport, self.monitor, self.services) = (None, None, None);
-        (self.frozen, self.unstored_seq) = (false, None);
+        (self.frozen, self.unstored_seq, self.loaded) = (false, None, None);
         self.inbox.clear();
         self.wakeup = None;
         self.remaining_pings = 0;
@@ -279,6 +292,13 @@ impl Node {
         let Some(services) = &mut self.services else { return srp.poll_output() };
         loop {
             services.drain(now, srp, self.verbose);
+            if let Some(step) = services.reloads.pop_front()
+                && let (Some(loaded), Some(files)) = (&mut self.loaded, &self.files)
+                && let Some(knet) = self.transport.as_mut().and_then(Transport::knet)
+            {
+                loaded.perform(now, &step, files, (services, srp, knet));
+                continue;
+            }
             let output = srp.poll_output();
             if output.is_some() || !services.serve_next(now) {
                 return output;

@@ -54,6 +54,8 @@ pub enum Rule {
     JobStuck,
     /// What a job has changed is there without the job.
     JobLost,
+    /// After a job, the nodes have different results, or files that do not fit the result.
+    NodesDiffer,
     /// A revert stops a service that would have kept running.
     RevertHarms,
     /// The status reassures while a service stays down.

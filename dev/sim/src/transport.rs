@@ -51,6 +51,11 @@ fn source(position: usize, link: u8) -> IpAddr {
     address(position as u32 + 1, link).ip()
 }
 
+/// The values that the daemon derives from the token timeout.
+pub(crate) fn heartbeat(token: Duration) -> Heartbeat {
+    Heartbeat { interval: token / 4, timeout: token / 2, precision: 2048, pong_count: 2 }
+}
+
 impl Transport {
     pub(crate) fn new(
         now: Time,
@@ -80,9 +85,7 @@ impl Transport {
             knet.use_crypto(now, Some(Slot::One));
             knet.allow_clear(false);
         }
-        // The values that the daemon derives from the token timeout.
-        let heartbeat =
-            Heartbeat { interval: token / 4, timeout: token / 2, precision: 2048, pong_count: 2 };
+        let heartbeat = heartbeat(token);
         for peer in (0..nodes).filter(|peer| *peer != me) {
             for link in 0..links.count {
                 let remote = address(peer as u32 + 1, link);

@@ -22,6 +22,7 @@ mod judge;
 mod locks;
 mod machine;
 mod mix;
+mod node_jobs;
 mod pacemakerd;
 mod report;
 mod run;

@@ -111,7 +111,7 @@ impl Availability {
                 nodes.iter().all(|at| reaches_witness(cluster, *at))
                     && !nodes.is_disjoint(&self.current)
             }
-            Claim::None => false,
+            Claim::Unknown | Claim::None => false,
         }
     }
 

@@ -3,7 +3,6 @@
 mod units;
 
 use base::{CrmExit, NodeId, Time};
-use cib::fencing::watchdog::{Sbd, SbdTimeout};
 use corosync::engine::{Engine, ServiceId};
 use corosync_client::{cfg, votequorum};
 use corosync_conf::timeouts::Timeouts;
@@ -17,7 +16,7 @@ use witness::conf::Device;
 use super::coverage::Rare;
 use super::findings::Findings;
 use super::groups::Groups;
-use super::machine::{Condition, Machine};
+use super::machine::{Condition, Machine, Setup, Units};
 use super::mix::{Mix, Older, Votes, millis, pick};
 use super::pacemakerd::Pacemakerd;
 use super::tcp::Path;
@@ -62,6 +61,8 @@ pub(super) enum Event {
     Scheduled,
     /// A job does something that may stop or move a service.
     JobActs,
+    /// Its engine has loaded another node list or quorum device.
+    VotesChanged,
 }
 
 #[derive(Clone, Copy)]
@@ -74,11 +75,14 @@ enum Source {
 }
 
 pub(super) struct Cluster {
+    /// A job can change its votes, and remove the last host from its nodes.
     pub mix: Mix,
     /// Whether a driver runs real jobs.
     pub has_jobs: bool,
+    /// The driver must run before time passes.
+    has_driver_event: bool,
     pub timeouts: Timeouts,
-    device: Option<Device>,
+    pub setups: Vec<Setup>,
     pub random: StdRng,
     verbose: bool,
     pub world: World,
@@ -111,11 +115,15 @@ impl Cluster {
             world.nodes[at].policy = Policy::None;
         }
         let document = mix.document(&timeouts);
+        let watchdog_s = mix.has_sbd().then_some(timeouts.watchdog_s);
+        let device =
+            Device::read(&conf, watchdog_s.unwrap_or(0)).expect("the generated device is valid");
+        let setup =
+            Setup { units: Units::Enabled, votes: (mix.nodes, mix.votes), device, watchdog_s };
         let host = |at| {
             let mut host = Host::new(at, mix.nodes, document.clone(), true);
             host.minority_may_have_quorum = mix.votes == Votes::Lms;
-            let runs = Sbd::Runs(SbdTimeout::Ms(i64::from(timeouts.watchdog_s) * 1000));
-            host.sbd = Some(if mix.has_sbd() { runs } else { Sbd::Absent });
+            host.sbd = Some(setup.sbd());
             host
         };
         let paths = (0..mix.nodes)
@@ -123,14 +131,14 @@ impl Cluster {
             .collect();
         let machine =
             |_| Machine::off(Time::from_millis(random.random_range(0..2000)), Condition::default());
-        let watchdog_s = if mix.has_sbd() { timeouts.watchdog_s } else { 0 };
         Cluster {
             machines: (0..mix.nodes).map(machine).collect(),
             hosts: (0..mix.nodes).map(host).collect(),
-            device: Device::read(&conf, watchdog_s).expect("the generated device is valid"),
+            setups: vec![setup; mix.nodes],
             witness: Witness::new(paths, millis(pick(&mut random, &[2, 20, 400])), verbose),
             mix,
             has_jobs: false,
+            has_driver_event: false,
             timeouts,
             random,
             verbose,
@@ -147,7 +155,7 @@ impl Cluster {
     }
 
     pub fn all(&self) -> std::ops::Range<usize> {
-        0..self.mix.nodes
+        0..self.hosts.len()
     }
 
     pub fn log(&self, text: impl std::fmt::Display) {
@@ -196,6 +204,9 @@ impl Cluster {
     pub fn step(&mut self, until: Time) -> bool {
         self.all().for_each(|at| self.pass_engine_events(at));
         let (now, next) = (self.now(), self.next_event());
+        if std::mem::take(&mut self.has_driver_event) {
+            return true;
+        }
         let Some((_, source)) = next.filter(|(time, _)| *time <= now) else {
             self.world.run_until(next.map_or(until, |(time, _)| time.min(until)).max(now));
             self.found.now = self.now();
@@ -282,6 +293,9 @@ impl Cluster {
                     machine.locks.as_mut().filter(|it| it.conns.contains(&conn))
                 {
                     locks.on_engine_event(now, conn, &bytes);
+                } else if let Some(inbox) = machine.member.as_mut().filter(|it| it.conn == conn) {
+                    inbox.events.push_back(bytes);
+                    self.has_driver_event = true;
                 } else if let Some((port, event)) =
                     self.groups.receive(at, conn, &bytes, &mut self.found)
                 {

@@ -45,6 +45,16 @@ states! {
     JobReboots = "a node reboots in its turn",
     Reverted = "the cluster reverts a change",
     TrialReplaced = "a correction replaces a trial",
+    NodeJobsRace = "two commands submit a job to the node service at once",
+    NodeJobUndone = "the node service takes a change back",
+    NodeJobStuck = "the node service reports its job as stuck",
+    ResetInNodeJob = "a node is reset during a job of the node service",
+    StartWithTwoKeys = "a node service starts while the key is replaced",
+    TurnAwaited = "a restart waits for a job in the CIB",
+    SbdRestarted = "a node restarts with other settings of sbd",
+    WitnessChanged = "the witness is added or removed",
+    LostNodeRemoved = "a node is removed in its absence",
+    NodeJoined = "a host joins the cluster",
 }
 
 #[derive(Debug, Default)]

@@ -10,6 +10,9 @@ use super::faults::Planned;
 /// Runs the cores of some kinds of jobs, and checks their rules. It pushes `Event::JobActs` before a
 /// step that may stop a service.
 pub(super) trait Driver {
+    /// Called before the first node boots.
+    fn prepare(&mut self, _cluster: &mut Cluster) {}
+
     /// The administrator gives a random command. `random` is not the source of the faults.
     fn draw(&mut self, _cluster: &mut Cluster, _random: &mut StdRng) {}
 
@@ -35,6 +38,11 @@ pub(super) trait Driver {
 impl Driver for () {}
 
 impl<A: Driver, B: Driver> Driver for (A, B) {
+    fn prepare(&mut self, cluster: &mut Cluster) {
+        self.0.prepare(cluster);
+        self.1.prepare(cluster);
+    }
+
     fn draw(&mut self, cluster: &mut Cluster, random: &mut StdRng) {
         match random.random() {
             true => self.0.draw(cluster, random),

@@ -103,12 +103,15 @@ pub(super) enum Claim {
     Quorum,
     /// With the witness's vote, or with `two_node` after both nodes have met.
     Perhaps,
+    /// Its nodes count differently during a job.
+    Unknown,
     None,
 }
 
 pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
-    let (size, all) = (nodes.len(), cluster.mix.nodes);
-    match cluster.mix.votes {
+    let (size, (all, votes)) = (nodes.len(), cluster.setups[*nodes.first().unwrap_or(&0)].votes);
+    match votes {
+        _ if nodes.iter().any(|at| cluster.setups[*at].votes != (all, votes)) => Claim::Unknown,
         Votes::Lms if size < all => Claim::Perhaps,
         _ if size * 2 > all => Claim::Quorum,
         Votes::TwoNode | Votes::Ffsplit if size * 2 == all => Claim::Perhaps,

@@ -284,7 +284,7 @@ pub(super) fn end(cluster: &mut Cluster, fault: &Fault) -> Option<Planned> {
 
 /// Puts the outside into the state that these faults cause together.
 pub(super) fn apply(cluster: &mut Cluster, active: &[Planned]) {
-    let (mut network, mut witness) = (Network::good(cluster.mix.nodes), State::Running);
+    let (mut network, mut witness) = (Network::good(cluster.hosts.len()), State::Running);
     cluster.hosts.iter_mut().for_each(|host| host.running.clear_faults());
     for Planned { fault, .. } in active {
         match *fault {

@@ -198,6 +198,7 @@ impl Judge {
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
                 }
+                Event::VotesChanged => self.disturbed = now,
                 Event::PacemakerStarted | Event::Booted | Event::JobActs => self.disturb(now),
                 _ => {}
             }
@@ -236,6 +237,7 @@ impl Judge {
                 || cluster.machines[*at].pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
         });
         self.stopped.extend(cluster.all().filter(|at| cluster.machines[*at].condition.is_stopped));
+        self.stopped.retain(|at| *at < cluster.mix.nodes);
         let is_left_active = cluster.all().any(|at| {
             cluster.machines[at].has_stopped_cleanly
                 && !cluster.hosts[at].running.resources().is_empty()

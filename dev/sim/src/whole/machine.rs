@@ -1,9 +1,15 @@
 //! The power, the units and the processes of a node, apart from its engine and Pacemaker's daemons.
 
+use std::collections::VecDeque;
+
 use base::Time;
+use cib::fencing::watchdog::{self, SbdTimeout};
+use corosync::engine::ConnId;
 use witness::client::Memory;
+use witness::conf::Device;
 
 use super::locks::Locks;
+use super::mix::Votes;
 use super::pacemakerd::Pacemakerd;
 use super::sbd::Sbd;
 use super::voter::Voter;
@@ -35,6 +41,39 @@ pub(super) struct Keys {
     pub witness_memory: Memory,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Units {
+    Enabled,
+    /// A job stops Pacemaker.
+    Stopping,
+    /// Neither the engine nor Pacemaker starts.
+    Disabled,
+}
+
+/// What a node's files say. Only jobs change it.
+#[derive(Clone)]
+pub(super) struct Setup {
+    pub units: Units,
+    /// The number of nodes, and how they count.
+    pub votes: (usize, Votes),
+    pub device: Option<Device>,
+    /// `None` without sbd.
+    pub watchdog_s: Option<u32>,
+}
+
+impl Setup {
+    pub fn sbd(&self) -> watchdog::Sbd {
+        let runs = |it| watchdog::Sbd::Runs(SbdTimeout::Ms(i64::from(it) * 1000));
+        self.watchdog_s.map_or(watchdog::Sbd::Absent, runs)
+    }
+}
+
+/// The events of the engine for a process that a driver runs.
+pub(super) struct Inbox {
+    pub conn: ConnId,
+    pub events: VecDeque<Vec<u8>>,
+}
+
 pub(super) struct Machine {
     pub power: Power,
     pub condition: Condition,
@@ -45,6 +84,7 @@ pub(super) struct Machine {
     pub has_stopped_cleanly: bool,
     pub voter: Option<Voter>,
     pub locks: Option<Locks>,
+    pub member: Option<Inbox>,
     pub sbd: Option<Sbd>,
     pub keys: Keys,
 }
@@ -60,6 +100,7 @@ impl Machine {
             has_stopped_cleanly: false,
             voter: None,
             locks: None,
+            member: None,
             sbd: None,
             keys: Keys::default(),
         }

@@ -48,7 +48,7 @@ pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),
         silent_dc: cluster.machines[at].keys.silent_dc.clone(),
         silent_nodes: cluster.machines[at].keys.silent_nodes.clone(),
-        absent: cluster.all().filter(|it| !ring.contains(it)).map(name).collect(),
+        absent: (0..cluster.mix.nodes).filter(|it| !ring.contains(it)).map(name).collect(),
         ..Observed::default()
     };
     let host = &cluster.hosts[at];

@@ -21,6 +21,7 @@ use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
+use super::node_jobs::NodeJobs;
 use crate::gray::Outcome;
 use crate::rule::Rule;
 use crate::stack::check::{Nodes, check};
@@ -58,7 +59,7 @@ pub(super) struct Run<D> {
 /// Adds the rare states that the run has reached to `coverage`.
 pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
     match config.has_jobs {
-        true => run_with(config, CibJobs::default(), coverage),
+        true => run_with(config, (CibJobs::default(), NodeJobs::default()), coverage),
         false => run_with(config, (), coverage),
     }
 }
@@ -92,11 +93,12 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
 }
 
 impl<D: Driver> Run<D> {
-    fn new(mut cluster: Cluster, driver: D, job_seed: Option<u64>) -> Run<D> {
+    fn new(mut cluster: Cluster, mut driver: D, job_seed: Option<u64>) -> Run<D> {
         cluster.has_jobs = job_seed.is_some();
         // Every fourth run stores its jobs as a mixed cluster does.
         let has_records = job_seed.is_some_and(|seed| seed % 4 != 0);
         cluster.hosts.iter_mut().for_each(|host| host.finishes_jobs = has_records);
+        driver.prepare(&mut cluster);
         Run {
             judge: Judge::new(cluster.mix.nodes),
             cluster,
@@ -230,7 +232,7 @@ impl<D: Driver> Run<D> {
             let (now, cluster) = (self.cluster.now(), &mut self.cluster);
             cluster.remotes.power_on(REMOTE);
             let (hosts, remotes, has_remote) =
-                (&mut cluster.hosts, &cluster.remotes, cluster.mix.has_remote);
+                (&mut cluster.hosts[..cluster.mix.nodes], &cluster.remotes, cluster.mix.has_remote);
             let mut problems =
                 check(&mut Nodes { hosts, remotes, now, has_remote, has_guest: false });
             let jobs = self.driver.finish(cluster);
@@ -238,7 +240,7 @@ impl<D: Driver> Run<D> {
             let is_own = |it: &Setting| {
                 matches!(it, Setting::Turn | Setting::Standby(_)) && !jobs.is_empty()
             };
-            for setting in Setting::all(cluster.mix.nodes).filter(|it| !is_own(it)) {
+            for setting in Setting::all(cluster.hosts.len()).filter(|it| !is_own(it)) {
                 if cluster.hosts.iter().filter_map(|it| it.document()).any(|cib| setting.is_on(cib))
                 {
                     self.judge.disturb(now);

@@ -2,6 +2,7 @@
 
 use base::{NodeId, Time};
 use corosync::engine::{ConnId, ServiceId};
+use corosync_client::request::votequorum::QDEVICE_UNREGISTER;
 use corosync_client::votequorum::{self, Event};
 use corosync_client::{RingId, TRACK_CHANGES, TRACK_CURRENT};
 use rand::RngExt;
@@ -20,7 +21,7 @@ const NAME: &str = "Qdevice";
 
 pub(super) struct Voter {
     core: Client,
-    device: Device,
+    pub device: Device,
     has_leases: bool,
     memory: Memory,
     revision: Revision,
@@ -69,6 +70,18 @@ impl Voter {
             memory,
             revision: Revision::default(),
         })
+    }
+
+    pub fn has_vote(&self) -> bool {
+        self.logged.is_some_and(|it| it.1)
+    }
+
+    pub fn unregister(&self, world: &mut World, at: usize) {
+        // The two requests differ only in their id.
+        let (now, mut request) =
+            (world.now(), votequorum::register_request(NAME).unwrap_or_default());
+        request.splice(..4, QDEVICE_UNREGISTER.to_ne_bytes());
+        world.with_services(at, |it| it.request(now, self.engine, &request));
     }
 
     /// The process ends, and the kernel closes its connections.

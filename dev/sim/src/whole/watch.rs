@@ -84,6 +84,10 @@ impl Watch {
         self.write = Some(Write { client, sent: cluster.now(), requests });
     }
 
+    pub fn is_writing(&self) -> bool {
+        self.write.is_some()
+    }
+
     /// Once a write has ended, returns whether it was acknowledged, and sends the step's requests.
     pub fn reply(&mut self, cluster: &mut Cluster) -> Option<bool> {
         let write = self.write.as_ref()?;

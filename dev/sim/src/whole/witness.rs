@@ -58,6 +58,14 @@ impl Witness {
         &self.disk
     }
 
+    /// It no longer knows the cluster.
+    pub fn forget(&mut self, now: Time) {
+        let state = self.state;
+        self.set_state(now, State::Off);
+        self.disk = Lease::default();
+        self.set_state(now, state);
+    }
+
     pub fn set_state(&mut self, now: Time, state: State) {
         self.state = state;
         if matches!(state, State::Running | State::Paused) {

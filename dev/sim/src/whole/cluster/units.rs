@@ -10,8 +10,9 @@ use super::{Cause, Cluster, Event};
 use crate::stack::document::REMOTE;
 use crate::stack::power::PowerAction;
 use crate::whole::coverage::Rare;
+use crate::whole::facts::ring_of;
 use crate::whole::locks::Locks;
-use crate::whole::machine::{Condition, Keys, Machine, Power};
+use crate::whole::machine::{Condition, Keys, Machine, Power, Units};
 use crate::whole::mix::{Fencing, millis, pick, seconds};
 use crate::whole::pacemakerd::Pacemakerd;
 use crate::whole::sbd::{LATE_MAX_MS, Sbd, Sight};
@@ -25,6 +26,7 @@ const FIRST_START: Time = Time::from_millis(3000);
 impl Cluster {
     pub fn set_condition(&mut self, at: usize, condition: Condition) {
         self.machines[at].condition = condition;
+        self.machines[at].condition.is_stopped |= self.setups[at].units != Units::Enabled;
         if condition.is_unplugged {
             self.reset(at, Cause::Fault);
         }
@@ -50,7 +52,7 @@ impl Cluster {
             Power::Off { .. } => self.boot(at),
             Power::On => {}
         }
-        if self.machines[at].engine_at <= now {
+        if self.machines[at].engine_at <= now && self.setups[at].units != Units::Disabled {
             self.world.start(at);
         }
         if self.engine(at).is_some_and(|it| it.is_ipc_allowed()) {
@@ -63,9 +65,9 @@ impl Cluster {
     fn boot(&mut self, at: usize) {
         self.log(format_args!("n{} boots", at + 1));
         let now = self.now();
-        let delay = match self.mix.has_sbd() && now > FIRST_START {
-            true => seconds(timeouts::rejoin_s(self.timeouts.watchdog_s)),
-            false => millis(self.random.random_range(0..1500)),
+        let delay = match self.setups[at].watchdog_s.filter(|_| now > FIRST_START) {
+            Some(watchdog_s) => seconds(timeouts::rejoin_s(watchdog_s)),
+            None => millis(self.random.random_range(0..1500)),
         };
         (self.machines[at].power, self.machines[at].pacemaker_at) = (Power::On, now + delay);
         self.events.push((at, Event::Booted));
@@ -92,7 +94,7 @@ impl Cluster {
         let machine = &mut self.machines[at];
         if machine.condition.lacks_voter {
             self.end_voter(at);
-        } else if let (None, Some(device)) = (&machine.voter, &self.device) {
+        } else if let (None, Some(device)) = (&machine.voter, &self.setups[at].device) {
             machine.voter = Voter::start(
                 &mut self.world,
                 &self.hosts[at],
@@ -106,6 +108,21 @@ impl Cluster {
             .is_some_and(|it| it.read_revision(self.world.now(), &self.hosts[at]))
         {
             self.step_voter(at);
+        }
+    }
+
+    /// Starts a new session if the settings have changed. It mirrors `Session::is_replaced_by`.
+    pub fn replace_voter(&mut self, at: usize) {
+        let Some(voter) = &self.machines[at].voter else { return };
+        let is_replaced = match &self.setups[at].device {
+            Some(new) => *new != voter.device && ring_of(self, at).len() >= self.hosts[at].hosts,
+            None => self.engine(at).is_some_and(|it| it.map().get("quorum.device.model").is_none()),
+        };
+        if is_replaced && self.engine(at).is_some_and(|it| !it.is_syncing()) {
+            voter.unregister(&mut self.world, at);
+            self.end_voter(at);
+            self.machines[at].keys.witness_memory = Default::default();
+            self.run_voter(at);
         }
     }
 
@@ -138,11 +155,11 @@ impl Cluster {
         if now < machine.pacemaker_at || now < self.hosts[at].frozen_until {
             return;
         }
-        if self.mix.has_sbd() && machine.sbd.is_none() {
+        if let (Some(watchdog_s), None) = (self.setups[at].watchdog_s, &machine.sbd) {
             let late = millis(pick(&mut self.random, &[0, 2500, LATE_MAX_MS]));
             machine.sbd = Some(Sbd::new(
                 now,
-                seconds(self.timeouts.watchdog_s),
+                seconds(watchdog_s),
                 late,
                 self.mix.fencing == Fencing::SbdDisk,
             ));
@@ -188,8 +205,8 @@ impl Cluster {
         self.end_voter(at);
         self.end_pacemaker(at, false);
         let (now, machine) = (self.now(), &mut self.machines[at]);
-        (machine.locks, machine.keys, machine.engine_at) =
-            (None, Keys::default(), now + seconds(REPAIR_S));
+        (machine.locks, machine.member, machine.keys, machine.engine_at) =
+            (None, None, Keys::default(), now + seconds(REPAIR_S));
     }
 
     /// Cuts a node's power. It boots again by itself.
