@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use scheduler::ClusterState;
 use status::jobs::{self, Job};
-use status::model::ResourceRole;
+use status::model::{Resource, ResourceRole};
 use xml::Element;
 
 use super::{Limits, Stage, Trial};
@@ -97,7 +97,15 @@ impl Trial {
                 (was.running.min(planned.running), was.promoted.min(planned.promoted));
             (running > 0).then_some(Count { running, promoted, ..was })
         };
-        let expected: Vec<Count> = seen.services().map(Count::of).filter_map(expect).collect();
+        // A healthy service may be between its stop on one node and its start on another.
+        let arriving = anyway.as_ref().map(|it| it.state.placement());
+        let count = |service: &Resource| match &arriving {
+            Some(placement) if service.failures.is_empty() => {
+                Count::planned(&service.id, placement)
+            }
+            _ => Count::of(service),
+        };
+        let expected: Vec<Count> = seen.services().map(count).filter_map(expect).collect();
         if std::mem::take(&mut limits.covers_monitors) {
             let is_judged = |id: &str| {
                 scope.affected.contains(id) && expected.iter().any(|it| it.resource == id)

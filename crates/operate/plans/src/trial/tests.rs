@@ -250,3 +250,10 @@ fn a_new_agent_or_parameter_restarts_a_service_once() {
         assert_eq!((end.stable, starts.count()), (true, 1), "{change}");
     }
 }
+
+#[test]
+fn a_service_that_is_moving_at_the_commit_is_judged() {
+    let moving = with_result(&running(CLUSTER), "web_stop_0@n2=0");
+    assert_eq!(Count::of(seen(&moving).model.resource("web").unwrap()).running, 0);
+    assert!(job(&on_trial(&moving, TYPO)).expected.iter().any(|it| it.resource == "web"));
+}
