@@ -136,7 +136,9 @@ many_seeds() { # FIRST-SEED
 # The shipped build lacks the cores' assertions. A rare state that no seed reaches fails the part.
 whole_nodes() { # FIRST-SEED
     cargo run --quiet --profile checked --package sim --example sim -- \
-        --whole --coverage --seeds "$1..$(($1 + 10000))" && echo "ok   10000 seeds from $1 --whole"
+        --whole --coverage --seeds "$1..$(($1 + 10000))" && echo "ok   10000 seeds from $1 --whole" &&
+        cargo run --quiet --profile checked --package sim --example sim -- \
+            --whole --jobs --coverage --seeds "$1..$(($1 + 1000))" && echo "ok   1000 seeds from $1 --whole --jobs"
 }
 
 fuzzing() {

@@ -130,7 +130,10 @@ impl Rules {
         if seen.can_decide() && !is_reported && summaries(&seen.cib).len() > usize::from(is_drained)
         {
             let what = format!("n{} has a job, and does not report it as stuck", at + 1);
-            cluster.found.lasts(Rule::JobStuck, self.disturbed, seconds(TIMEOUT_S * STAGES), what);
+            // The node service takes the turn with a longer limit.
+            let of_turn = turn_of(&seen.cib).map_or(0, |it| it.timeout_s + TIMEOUT_S);
+            let limit = seconds(of_turn.max(TIMEOUT_S * STAGES));
+            cluster.found.lasts(Rule::JobStuck, self.disturbed, limit, what);
         }
     }
 

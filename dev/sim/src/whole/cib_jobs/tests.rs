@@ -68,25 +68,20 @@ fn pair() -> Mix {
 }
 
 #[test]
-fn a_trial_survives_each_interruption() {
-    JOBS[..2].iter().for_each(|job| interrupt_each_step(pair(), *job));
+fn each_job_ends_without_its_command() {
+    JOBS.into_iter().for_each(|job| interrupt(pair(), job, 1, &[]));
 }
 
 #[test]
-fn a_move_and_a_drain_survive_each_interruption() {
-    JOBS[2..4].iter().for_each(|job| interrupt_each_step(pair(), *job));
-}
-
-#[test]
-fn a_reboot_survives_each_interruption() {
-    interrupt_each_step(pair(), JOBS[4]);
+fn a_revert_survives_a_power_cut_after_each_step() {
+    (1..=JOBS[1].1).for_each(|step| interrupt(pair(), JOBS[1], step, &[0]));
 }
 
 #[test]
 #[ignore = "long"]
-fn long_jobs_survive_each_interruption_in_other_layouts() {
+fn long_jobs_survive_each_interruption() {
     let with_witness = Mix { votes: Votes::Ffsplit, fencing: Fencing::Watchdog, ..Mix::plain(2) };
-    for mix in [Mix::plain(3), with_witness] {
+    for mix in [pair(), Mix::plain(3), with_witness] {
         JOBS.into_iter().for_each(|job| interrupt_each_step(mix, job));
     }
 }
