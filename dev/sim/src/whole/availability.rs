@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
+use status::partition::configuration_version;
 use status::problems::{Kind, Level, headline};
 use xml::Element;
 
@@ -131,8 +132,18 @@ impl Availability {
         }
     }
 
+    /// A job's write can reach some nodes just before a power cut, without any acknowledgement.
+    fn follow_versions(&mut self, cluster: &Cluster) {
+        let version = |at: &usize| configuration_version(configuration(cluster, *at));
+        let newest = self.current.iter().map(version).max();
+        self.current.retain(|at| cluster.machines[*at].is_on() || Some(version(at)) == newest);
+    }
+
     fn follow_quorum(&mut self, cluster: &mut Cluster, facts: &Facts) {
         self.follow_lease(cluster);
+        if cluster.has_jobs {
+            self.follow_versions(cluster);
+        }
         for ring in &facts.rings {
             let quorate = ring.iter().filter(|at| cluster.is_quorate(**at)).count();
             // A partition that can use the vote must not lose it to one that cannot.

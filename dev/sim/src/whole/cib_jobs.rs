@@ -176,7 +176,7 @@ impl Driver for CibJobs {
         match turn_of(cib) {
             Some(turn) if turn.stage == Stage::Drained => self.start(cluster, at, Command::Undrain),
             Some(turn) if turn.is_stuck(now) => self.start(cluster, at, Command::Cancel),
-            _ if !has_any(cib) && Change::of(cib).is_broken => {
+            _ if stays_broken(cib) => {
                 self.start(cluster, at, Command::Apply(Change::default()));
             }
             _ => {}
