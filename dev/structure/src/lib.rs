@@ -4,6 +4,7 @@
 mod circles;
 mod impls;
 mod layers;
+mod limits;
 mod manual;
 mod paths;
 

@@ -212,6 +212,7 @@ fn complete(incidents: &mut [Incident], view: &View, problems: &[Problem]) {
 }
 
 /// Publishes a claim, and sends what no other node has claimed. Returns false if delivery failed.
+#[expect(clippy::disallowed_methods, reason = "claims and retries have prescribed delays")]
 fn send(
     name: &Name,
     alert: &Alert,

@@ -18,6 +18,7 @@ pub const SEND: &str = "--send";
 /// Starts the background process. It exits at once if another one is running.
 pub fn start(program: &str, trigger: &Trigger) -> std::io::Result<()> {
     trigger.set()?;
+    #[expect(clippy::disallowed_methods, reason = "the sender outlives this process")]
     let mut sender = base::program::command(program);
     sender.arg(SEND).process_group(0);
     sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)

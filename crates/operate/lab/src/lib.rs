@@ -4,6 +4,7 @@
 //! A *lab* is a set of such hosts, and the process that controls it is its *director*. A *tree* is
 //! an installation of Quorate that is overlaid on a host's `/usr`. Start reading at [`Lab`]
 //! (operations on hosts), then [`sandbox`] (isolation and cleanup).
+#![allow(clippy::disallowed_methods, reason = "the lab supervises processes, and paces its demo")]
 
 pub mod cable;
 pub mod client;

@@ -61,6 +61,7 @@ pub(super) fn start(parsed: &Parsed, args: &[String]) -> Result<CrmExit, Fail> {
             ),
         )
     };
+    #[expect(clippy::disallowed_methods, reason = "the daemon outlives this process")]
     base::program::command("crm_mon")
         .args(args.iter().skip(1))
         .env(BACKGROUND, "1")
@@ -205,6 +206,7 @@ impl Agent<'_> {
     fn notify(&mut self, what: &AgentEvent) {
         // Reap the children that have exited.
         self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
+        #[expect(clippy::disallowed_methods, reason = "crm_mon never waits for the agent")]
         let started = Command::new(self.program)
             .env("CRM_notify_recipient", self.recipient)
             .env("CRM_notify_node", &what.node)

@@ -164,6 +164,7 @@ impl Service {
             account::groups_of_user(user).iter().any(|group| group == account::DAEMON_GROUP)
         };
         let Some(user) = account::user(&login.user).map(|user| user.name).filter(is_member) else {
+            #[expect(clippy::disallowed_methods, reason = "the delay hides which users exist")]
             std::thread::sleep(REJECTION_DELAY);
             // The name is not logged: it may be a password typed into the wrong field.
             return Verdict::Rejected(

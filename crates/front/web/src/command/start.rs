@@ -84,6 +84,7 @@ fn start_service() -> Result<Child, String> {
              command as root to see its errors"
         )
     };
+    #[expect(clippy::disallowed_methods, reason = "the service runs as long as the server")]
     let mut command = base::program::command("quorate");
     command.args(["web", SERVICE, AS_CHILD]);
     command.stdin(Stdio::piped()).env_remove("NOTIFY_SOCKET");

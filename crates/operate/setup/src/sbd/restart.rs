@@ -125,7 +125,7 @@ pub(crate) fn before_start() -> Result<(), Error> {
     let left_s = left_s.saturating_sub(uptime.unsigned_abs());
     if left_s > 0 && !SBD_CONFIGURED.path().exists() {
         println!("waiting {left_s} s, in case the other nodes are still fencing this one");
-        // The delay itself is the purpose.
+        #[expect(clippy::disallowed_methods, reason = "the delay itself is the purpose")]
         std::thread::sleep(Duration::from_secs(left_s));
     }
     settings.watchdog.driver.as_deref().map_or(Ok(()), local::load).map_err(Error::Refused)

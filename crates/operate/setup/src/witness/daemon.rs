@@ -196,7 +196,10 @@ impl Daemon {
         let Ok((stream, peer)) =
             listener.accept().and_then(|(it, peer)| Ok((Stream::new(it)?, peer)))
         else {
-            // Without a free descriptor, the listener stays readable.
+            #[expect(
+                clippy::disallowed_methods,
+                reason = "without a free descriptor, the listener stays readable"
+            )]
             return std::thread::sleep(Duration::from_millis(1));
         };
         self.last_id += 1;

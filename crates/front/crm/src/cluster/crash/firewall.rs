@@ -73,6 +73,7 @@ impl Firewall {
 
     /// Starts the script from [`Firewall::plan`] and waits until it has inserted the rules.
     pub(super) fn block(line: String) -> Result<Firewall, String> {
+        #[expect(clippy::disallowed_methods, reason = "the script must outlive a killed test")]
         let mut command = Command::new("/bin/sh");
         command.args(["-c", &line]).stdin(Stdio::piped()).stdout(Stdio::piped());
         // The script must survive a signal to our process group, such as `timeout` sends.
