@@ -1,6 +1,8 @@
 //! The alert program `quorate-alert-jobs`. It starts the background process that finishes the
 //! cluster's [jobs](plans::jobs).
 
+use std::time::Duration;
+
 use base::{CrmExit, paths};
 
 use crate::trigger::Trigger;
@@ -22,9 +24,9 @@ pub fn run(args: &[String]) -> i32 {
         trigger.serve(|| {
             trigger.clear();
             // A controller that starts runs this program again.
-            while plans::takeover::serve().is_err() && paths::EVENTS_SOCKET.path().exists() {
-                std::thread::sleep(std::time::Duration::from_secs(5));
-            }
+            programs::wait::until_true(Duration::MAX, Duration::from_secs(5), || {
+                plans::takeover::serve().is_ok() || !paths::EVENTS_SOCKET.path().exists()
+            });
         })
     });
     let Err(error) = result else { return CrmExit::Ok.code() };

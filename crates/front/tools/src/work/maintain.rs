@@ -1,9 +1,10 @@
 //! `quorate maintain`: runs a command or reboots this node, when it is its turn.
 
-use std::process;
+use std::time::Duration;
 
 use admin::source::CibLocation;
 use cli::{Command, flag, operands};
+use programs::{Cause, Program};
 use status::model::NodeKind;
 use status::turn::{Holder, Stage};
 
@@ -69,8 +70,9 @@ fn check_reboot(work: &Work) -> Result<(), Fail> {
             "--reboot works only on cluster nodes; use `quorate drain` and `undrain`",
         ));
     }
-    let enabled =
-        process::Command::new("systemctl").args(["is-enabled", "pacemaker.service"]).output();
+    let enabled = Program::new("systemctl")
+        .args(["is-enabled", "pacemaker.service"])
+        .output(Duration::from_secs(120));
     enabled.is_ok_and(|it| it.status.success()).then_some(()).ok_or_else(|| {
         failed(
             "the node would not return, because systemd does not start Pacemaker at boot. Run \
@@ -84,10 +86,13 @@ fn perform(work: &mut Work, words: &[String]) -> Result<(), Fail> {
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
     // The arguments may contain secrets.
     work.console.line(&format!("Running {program}"));
-    let why = match process::Command::new(program).args(arguments).status() {
+    let why = match Program::new(program).args(arguments).interactive() {
         Ok(status) if status.success() => return Ok(()),
         Ok(status) => format!("{program} has failed ({status})"),
-        Err(error) => format!("cannot run {program} ({})", base::text::strerror(&error)),
+        Err(programs::Error { cause: Cause::System(error), .. }) => {
+            format!("cannot run {program} ({})", base::text::strerror(&error))
+        }
+        Err(error) => error.to_string(),
     };
     let recorded = work.report(Some(&why));
     let is_in_standby = work.node().is_some_and(|it| it.standby);
