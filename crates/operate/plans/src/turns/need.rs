@@ -63,7 +63,11 @@ pub(super) fn for_services(seen: &Seen, node: &str) -> Option<String> {
     };
     seen.services().find_map(|service| {
         let (id, planned) = (&service.id, Count::planned(&service.id, &placement));
-        if placement.of(id).iter().any(|(at, _)| at == node) {
+        // The cluster does not stop an unmanaged service, which may be active after a failure.
+        let may_stay = !service.managed
+            && (service.instances.iter().any(|it| it.node == node)
+                || service.failures.iter().any(|it| it.node == node));
+        if may_stay || placement.of(id).iter().any(|(at, _)| at == node) {
             Some(format!("{id} would stay on {node}."))
         } else if service.fence_device || !planned.is_down_compared_with(&Count::of(service)) {
             None

@@ -275,6 +275,15 @@ fn a_node_restarts_for_sbd_while_a_missing_fence_device_blocks_its_services() {
 }
 
 #[test]
+fn a_node_with_a_failed_unmanaged_service_is_not_removed() {
+    let unmanaged = load(&running(""), "primitive a ocf:t:A meta maintenance=true");
+    let failed = seen(&settled(&unmanaged, &["a_monitor_0@n1=1"]));
+    let remove = |node| take_for_job(&failed, node, 1, "j", Absence::Removal);
+    assert!(matches!(remove("n1"), Err(Hindrance::Needed(_))));
+    assert!(remove("n2").is_ok());
+}
+
+#[test]
 fn a_drained_node_stays_drained_after_a_job() {
     let out = seen(&drained(&running(WEB), "n1", Holder::Hand));
     for absence in [Absence::Restart, Absence::Removal] {
