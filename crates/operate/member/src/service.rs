@@ -146,6 +146,10 @@ impl Service {
             Input::Group { left } => {
                 self.is_interrupted |= self.peers.on_left(&left);
                 self.sent = None;
+                // A skipped node may sign its reports with a key that the others have dropped.
+                if self.state.record.as_ref().is_some_and(|it| !it.skipped.is_empty()) {
+                    self.send_record();
+                }
             }
             Input::Stored(result) => self.on_stored(result),
             Input::Attempted(attempt) => {
@@ -190,14 +194,18 @@ impl Service {
         (self.disk, self.effort) = (Disk::Outdated, Effort { since: now, ..Effort::default() });
     }
 
+    fn send_record(&mut self) {
+        let record = self.state.record.clone().map(Box::new);
+        self.outputs.extend(record.map(|it| Output::Send(JobMessage::Record(it))));
+    }
+
     fn on_report(&mut self, now: Time, from: Peer, report: Report) {
         let rank = self.state.rank();
         if report.is_cancelled {
             self.on_cancel(now, report.rank.id, Force::No);
         }
         if report.rank < rank && from.node != self.own {
-            let record = self.state.record.clone().map(Box::new);
-            self.outputs.extend(record.map(|it| Output::Send(JobMessage::Record(it))));
+            self.send_record();
         }
         // The others have received this verdict too, so they need not fence this node.
         let has_stopped = (from.node, report.rank) == (self.own, rank)

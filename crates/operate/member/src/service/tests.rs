@@ -130,6 +130,19 @@ fn a_job_without_a_node_is_stuck_until_it_is_forced_and_the_node_catches_up() {
 }
 
 #[test]
+fn a_skipped_node_catches_up_although_it_has_the_dropped_key() {
+    let mut group = Group::new(2, 0);
+    group.submit(0, 1, key_job(&group));
+    group.until(|it| it.hosts[1].files.1.has_new_secret);
+    group.split(1);
+    group.send(0, &JobMessage::Cancel(JobId(1), Force::Without(vec![node(1)])));
+    group.until(|it| it.result(0, 1).is_some());
+    group.repair();
+    group.until(Group::is_idle);
+    assert_all_use(&group, Files::default());
+}
+
+#[test]
 fn a_write_that_cannot_be_undone_is_retried_until_it_is_given_up() {
     let mut group = Group::new(2, 0);
     group.hosts[1].fails = Some(Step::Install(NEW_KEY));

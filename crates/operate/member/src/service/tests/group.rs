@@ -72,7 +72,14 @@ impl Group {
 
     pub fn send(&mut self, at: usize, message: &JobMessage) {
         let from = Peer { node: node(at).id, pid: self.hosts[at].pid };
-        self.multicast(at, || Event::Input(Input::Message(from, message.clone())));
+        let has_new_key = self.hosts[at].files.1.has_new_secret;
+        for peer in self.ring(at) {
+            let host = &mut self.hosts[peer.node.0 as usize - 1];
+            // Otherwise the signature is invalid there.
+            if host.files.1.accepts_both_keys || host.files.1.has_new_secret == has_new_key {
+                host.inbox.push_back(Event::Input(Input::Message(from, message.clone())));
+            }
+        }
     }
 
     pub fn submit(&mut self, at: usize, id: u32, job: Job) {
