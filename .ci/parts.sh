@@ -88,7 +88,8 @@ machine_base() { needs_namespaces && as_root env SUITE="$1" bash -c '. tests/mac
 
 # Tests that take long and seldom fail, and the examples in the crates' documentation.
 long_tests() {
-    cargo test "${workspace[@]}" --doc --quiet && .ci/cargo-test "${workspace[@]}" -- --ignored long_
+    cargo test "${workspace[@]}" --doc --quiet && .ci/cargo-test "${workspace[@]}" --exclude sim -- --ignored long_ &&
+        .ci/cargo-test --profile checked --package sim -- --ignored long_
 }
 
 # Skipped if Quorate is installed in /usr: it would be compared with itself.

@@ -77,9 +77,11 @@ fn two_at_once(runner: &mut Runner) -> io::Result<()> {
 
 /// Starts the command on host 1, and cuts the power of host 3 when the file changes there.
 fn cut_when_changed(runner: &mut Runner, file: &str, command: &str) -> io::Result<()> {
+    // With a normal priority, a busy machine could finish the job before the loop runs again.
     let trap = format!(
-        "pid=$(pgrep -f '^quorate cluster member'); ln -f {file} {file}.was; : >/run/lab/go; \
-         while [ {file} -ef {file}.was ]; do :; done; kill -KILL $pid"
+        "chrt --fifo --pid 1 $$; \
+         pid=$(pgrep -f '^quorate cluster member'); ln -f {file} {file}.was; : >/run/lab/go; \
+         while [ {file} -ef {file}.was ]; do sleep 0.002; done; kill -KILL $pid"
     );
     runner.lab.start(
         1,

@@ -1,4 +1,4 @@
-//! Tells the judge which votes and timeouts the engines use.
+//! The votes and timeouts that the engines use, for the judge.
 
 use corosync_conf::timeouts::Timeouts;
 use witness::conf::last;

@@ -117,6 +117,7 @@ fn start_new_node(cluster: &mut Cluster, members: &mut [Member], from: usize) {
     let at = members.len() - 1;
     if cluster.machines[at].is_awake() {
         cluster.world.nodes[at].files = Some(members[from].files(cluster).clone());
+        members[at].credentials = members[from].credentials.clone();
         members[at].sbd = members[from].sbd.clone();
         members[at].follow_files(cluster);
         cluster.setups[at].units = Units::Enabled;
