@@ -397,7 +397,7 @@ impl Service {
         let restarting = record.step()?.restarts().filter(|node| absent.iter().eq([*node]));
         let (why, limit) = match (restarting, down) {
             (Some(node), _) => (format!("{} restarts", node.name), RESTART_MAX),
-            (None, Some(names)) => (format!("{names} is not running"), ABSENCE_MAX),
+            (None, Some(names)) => (format!("cannot reach {names}"), ABSENCE_MAX),
             (None, None) => {
                 (format!("no reply from quorate-member on {}", names(&absent)?), ABSENCE_MAX)
             }

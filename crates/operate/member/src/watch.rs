@@ -3,6 +3,7 @@
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::{Duration, Instant};
 
+use corosync_client::quorum::Quorum;
 use programs::wait;
 use status::job_summary::JobSummary;
 use status::model::Time;
@@ -19,8 +20,8 @@ use crate::published::Published;
 use crate::service::{ABSENCE_MAX, RESTART_MAX, STEP_MAX};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// A shorter delay is not reported.
-const QUIET: Duration = Duration::from_secs(3);
+/// A shorter delay is not reported. A new link needs that long to connect.
+const QUIET: Duration = Duration::from_secs(8);
 /// For the local service to receive a message, even if a new ring has to form.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// For a cancelled job to get past the step in which it was stuck.
@@ -165,6 +166,15 @@ pub fn cancel(id: &str, force: bool, progress: &dyn Fn(&str)) -> Result<String, 
     let job = published.current.as_ref().filter(|it| it.id == id);
     let job = job.ok_or_else(|| format!("there is no job {id}; `quorate jobs` lists them"))?;
     let (rank, skipped) = (published.rank, names(&published.absent).filter(|_| force));
+    if let Some(names) = &skipped
+        && Quorum::connect().and_then(|mut it| it.is_quorate()) != Ok(true)
+    {
+        return Err(Error::Refused(format!(
+            "nothing was changed: this partition has no quorum, so it could lock itself out from \
+             {names}. Start the missing nodes, or cancel the job there. If they are lost, `quorate \
+             status` shows how to continue without them"
+        )));
+    }
     let force = match () {
         () if skipped.is_some() => Force::Without(published.absent.clone()),
         () if force && job.stuck => Force::GiveUp(rank),

@@ -31,11 +31,15 @@ fn await_ring(runner: &mut Runner, n: usize) -> io::Result<()> {
     runner.start_member(n)
 }
 
-pub(super) fn reboot(runner: &mut Runner, n: usize) -> io::Result<()> {
-    runner.lab.power_off(n)?;
+fn boot(runner: &mut Runner, n: usize) -> io::Result<()> {
     runner.lab.power_on(n)?;
     runner.lab.second_cable(n)?;
-    runner.lab.start_engine(n)?;
+    runner.lab.start_engine(n)
+}
+
+pub(super) fn reboot(runner: &mut Runner, n: usize) -> io::Result<()> {
+    runner.lab.power_off(n)?;
+    boot(runner, n)?;
     await_ring(runner, n)
 }
 
@@ -93,7 +97,7 @@ fn cut_when_changed(runner: &mut Runner, file: &str, command: &str) -> io::Resul
     must(&runner.lab, 1, &format!("pkill -KILL -f '^{command}'"))?;
     let step = runner.step("  the job waits without its command", 2, "quorate jobs");
     step.any_status()
-        .has(&["root on pacemaker01", "pacemaker03 is not running"])
+        .has(&["root on pacemaker01", "cannot reach pacemaker03"])
         .eventually()
         .check();
     Ok(())
@@ -118,6 +122,20 @@ fn cancel_without_a_node(runner: &mut Runner) -> io::Result<()> {
     let before = expect_same_files(runner)?;
     println!("   a node loses power as its link changes");
     cut_when_changed(runner, CONF, "crm corosync link update 1 options mcastport=6000")?;
+    runner.lab.power_off(1)?;
+    let quorum = runner.step("  a second node is lost", 2, "corosync-quorumtool -s");
+    quorum.any_status().has(&["Quorate:*No"]).eventually().check();
+    let alone = runner.step("  without quorum, it is not forced", 2, "quorate jobs cancel --force");
+    alone.fails().has(&["has no quorum"]).check();
+    boot(runner, 1)?;
+    runner
+        .step("  a second node returns", 1, "corosync-quorumtool -s")
+        .has(&["Nodes:*2"])
+        .eventually()
+        .check();
+    runner.start_member(1)?;
+    let absent = r#"grep -F '"absent":[{"id":3,' /run/quorate-job.json"#;
+    runner.step("  and reports", 2, absent).eventually().check();
     runner
         .step("  the job is cancelled without it", 2, "quorate jobs cancel --force")
         .has(&["pacemaker03 may have other files", "was taken back"])

@@ -58,7 +58,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             });
             if let Some(Ended { id, title, result, .. }) = last {
                 let end =
-                    result.map_or_else(|why| format!("has failed: {why}"), |()| "is done".into());
+                    result.map_or_else(|why| format!("has ended: {why}"), |()| "is done".into());
                 Console::new(parsed)
                     .line(&format!("The last job on all nodes, {id} ({title}), {end}."));
             }

@@ -120,7 +120,7 @@ fn a_job_without_a_node_is_stuck_until_it_is_forced_and_the_node_catches_up() {
     group.until(|it| it.hosts[2].files.1 == NEW_CONF);
     group.cut(2);
     group.send(0, &JobMessage::Cancel(JobId(1), Force::No));
-    assert_eq!(await_stuck(&mut group), "n3 is not running");
+    assert_eq!(await_stuck(&mut group), "cannot reach n3");
     group.send(0, &JobMessage::Cancel(JobId(1), Force::Without(vec![node(2)])));
     group.until(Group::is_idle);
     assert!(matches!(group.result(0, 1), Some(Err(Error::Refused(_)))));
