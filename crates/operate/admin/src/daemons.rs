@@ -68,7 +68,7 @@ impl Daemons {
         is_changed |= self.read_fencing(readings);
         is_changed |= self.read_notice(readings);
         if is_poll_due {
-            is_changed |= replace(&mut readings.observed.node_job, crate::problems::node_job());
+            is_changed |= replace(&mut readings.observed.node_job, crate::node_job::current());
         }
         let mut daemons = vec![
             ("corosync", self.corosync.is_some()),

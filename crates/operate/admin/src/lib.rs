@@ -21,6 +21,7 @@ pub mod insight;
 pub mod leftovers;
 pub mod log;
 pub mod moves;
+pub mod node_job;
 pub mod nodes;
 pub mod nvpairs;
 pub mod params;

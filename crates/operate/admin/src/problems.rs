@@ -1,15 +1,12 @@
 //! Reads the local cluster's current problems ([`status::problems`]), for commands and alert
 //! programs.
 
-use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use cib::ResultCode;
 use events::Filter;
 use pacemaker_client::client::Client;
 use scheduler::model::NodeKind;
-use status::job_summary::JobSummary;
-use status::model::Time;
 use status::problems::{Observed, Problem, Votes, problems};
 use status::{View, incident};
 
@@ -55,7 +52,7 @@ pub fn of(view: &View) -> Vec<Problem> {
         let report = Corosync::connect().and_then(|mut it| it.report(name));
         Report::store(report.ok().as_ref(), &mut observed);
         observed.daemons_down = daemons_down();
-        observed.node_job = node_job();
+        observed.node_job = crate::node_job::current();
         observed.daemons_outdated = daemons_outdated();
         if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
             let events = timeline::read(&Filter::default()).unwrap_or_default().events;
@@ -78,31 +75,11 @@ pub fn without_pacemaker() -> Vec<Problem> {
     let mut observed = Observed {
         node,
         daemons_outdated: daemons_outdated(),
-        node_job: node_job(),
+        node_job: crate::node_job::current(),
         ..Observed::default()
     };
     Report::store(report.as_ref(), &mut observed);
     problems(None, &observed)
-}
-
-/// The current job of the node service, as this node knows it.
-pub fn node_job() -> Option<JobSummary> {
-    let path = base::paths::NODE_JOB_SUMMARY.path();
-    let read = || -> std::io::Result<Option<JobSummary>> {
-        let file: serde_json::Value = serde_json::from_slice(&std::fs::read(path)?)?;
-        Ok(serde_json::from_value(file.get("current").cloned().unwrap_or_default())?)
-    };
-    read().unwrap_or_else(|error| {
-        (error.kind() != std::io::ErrorKind::NotFound).then(|| JobSummary {
-            id: "unknown".into(),
-            title: "change all nodes".into(),
-            owner: "an unknown user".into(),
-            since: Time::from_s(path.metadata().map_or(0, |it| it.mtime())),
-            step: format!("cannot read {}: {error}", path.display()),
-            delay: Some("restart quorate-member to rewrite it".into()),
-            stuck: true,
-        })
-    })
 }
 
 /// The state of the local votequorum, if it responds.

@@ -1,14 +1,13 @@
 //! Runs the jobs of the node service: key, links, witness, token timeout, sbd, join and removal.
 //!
 //! A `terminal` plans its `command` and submits the job. Each `member` runs the real service in a
-//! `process`, and performs the `steps`. The `layout` follows the files, and the `rules` check them.
+//! `process`, and performs the `steps`. The `engines` follow the files, and the `rules` check them.
 
 mod command;
+mod engines;
 mod layout;
 mod member;
-mod process;
 mod rules;
-mod steps;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -124,7 +123,7 @@ impl Driver for NodeJobs {
             member.run_units(cluster, is_stopped);
         }
         self.terminals.retain_mut(|it| it.advance(cluster, &mut self.members, &self.shared));
-        layout::follow(cluster, &mut self.members);
+        engines::follow(cluster, &mut self.members);
         rules::check_progress(cluster, &self.members);
     }
 

@@ -29,7 +29,7 @@ pub fn command() -> Command {
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     super::run(command(), args, |parsed| {
-        let of_nodes = location.is_local().then(admin::problems::node_job).flatten();
+        let of_nodes = location.is_local().then(admin::node_job::current).flatten();
         let stored = match super::read_cib(location) {
             Ok(cib) => jobs::summaries(&cib, Time::now()),
             Err(_) if location.is_local() && qb::access::advice().is_none() => {

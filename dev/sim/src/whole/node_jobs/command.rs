@@ -11,12 +11,13 @@ use witness::conf::{self, is_configured, with_witness, without_witness};
 use xml::Element;
 
 use super::layout::Layout;
-use super::member::KEY_SIZE;
 use crate::files::conf_of;
 use crate::stack::engine::id_of;
 use crate::whole::cluster::Cluster;
 use crate::whole::facts::Nodes;
 use crate::whole::mix::{Fencing, Votes, pick, seconds};
+
+pub(super) const KEY_SIZE: usize = 128;
 
 /// Most commands switch between two states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,5 +1,8 @@
 //! The disk and the units of a node, as far as jobs change them.
 
+pub(super) mod process;
+mod steps;
+
 use std::sync::Arc;
 
 use base::{NodeId, Time};
@@ -10,18 +13,16 @@ use member::service::State;
 use pacemaker_client::sbd::DiskTimeouts;
 use witness::conf::Device;
 
+use self::process::Process;
 use super::Shared;
-use super::command::with_link;
+use super::command::{KEY_SIZE, with_link};
 use super::layout::Layout;
-use super::process::Process;
 use crate::files::{Files, conf_of};
 use crate::whole::cluster::{Cluster, Event};
 use crate::whole::coverage::Rare;
 use crate::whole::facts::{has_joined, ring_of};
 use crate::whole::machine::Units;
 use crate::whole::mix::Fencing;
-
-pub(super) const KEY_SIZE: usize = 128;
 
 /// Mirrors `setup::sbd::restart`.
 #[derive(PartialEq)]

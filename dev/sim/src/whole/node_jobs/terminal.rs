@@ -8,7 +8,7 @@ use member::nodes::Node;
 use super::Shared;
 use super::command::{Command, Situation};
 use super::member::Member;
-use super::process::{self, Process};
+use super::member::process::{self, Process};
 use crate::stack::engine::id_of;
 use crate::whole::cluster::{Cluster, Event};
 use crate::whole::coverage::Rare;

@@ -14,14 +14,14 @@ use member::nodes::Peer;
 use member::service::{Input, Output, Secrets, Service};
 use rand::RngExt;
 
-use super::Shared;
-use super::member::Member;
+use super::Member;
 use super::steps::Work;
 use crate::stack::engine::id_of;
 use crate::whole::cluster::Cluster;
 use crate::whole::machine::Inbox;
+use crate::whole::node_jobs::Shared;
 
-pub(super) struct Process {
+pub(in crate::whole::node_jobs) struct Process {
     pub service: Service,
     own: Peer,
     conn: ConnId,
@@ -33,7 +33,10 @@ pub(super) struct Process {
 }
 
 /// Joins the group as a new process.
-pub(super) fn join(cluster: &mut Cluster, at: usize) -> Option<(ConnId, Peer)> {
+pub(in crate::whole::node_jobs) fn join(
+    cluster: &mut Cluster,
+    at: usize,
+) -> Option<(ConnId, Peer)> {
     cluster.hosts[at].next_pid += 1;
     let (now, pid) = (cluster.now(), cluster.hosts[at].next_pid);
     let request = cpg::join_request(GROUP, pid, cpg::DELIVER_INITIAL_TOTEM_CONF).ok()?;
@@ -44,7 +47,12 @@ pub(super) fn join(cluster: &mut Cluster, at: usize) -> Option<(ConnId, Peer)> {
     })
 }
 
-pub(super) fn send(cluster: &mut Cluster, from: &Member, conn: ConnId, message: &Message) {
+pub(in crate::whole::node_jobs) fn send(
+    cluster: &mut Cluster,
+    from: &Member,
+    conn: ConnId,
+    message: &Message,
+) {
     let json = serde_json::to_vec(message).expect("a message is JSON");
     let signature = vec![from.files(cluster).key[0]];
     let request = [cpg::mcast_header(1 + json.len()), signature, json].concat();

@@ -19,9 +19,7 @@ use plans::turns::{self, Hindrance};
 use status::View;
 use xml::Element;
 
-use super::Shared;
-use super::layout::Layout;
-use super::member::{Member, Restart};
+use super::{Member, Restart};
 use crate::stack::admin;
 use crate::stack::engine::id_of;
 use crate::stack::host::ADMIN;
@@ -30,6 +28,8 @@ use crate::whole::cluster::{Cluster, Event};
 use crate::whole::coverage::Rare;
 use crate::whole::machine::Units;
 use crate::whole::mix::{millis, seconds};
+use crate::whole::node_jobs::Shared;
+use crate::whole::node_jobs::layout::Layout;
 use crate::whole::watch::Watch;
 
 const IDLE_WAIT: Duration = seconds(5);
