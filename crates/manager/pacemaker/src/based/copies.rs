@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base::{Now, Time};
-use cib::{CibVersion, Op, diff, digest};
+use cib::{CibVersion, Op, ResultCode, diff, digest, jobs};
 use xml::{Element, Node};
 
-use super::core::Based;
+use super::core::{Based, Output};
 use super::messages;
 
 /// How long a requested copy is expected.
@@ -65,6 +65,23 @@ fn is_intact(message: &Element, copy: &Element) -> bool {
     message.get("digest").is_none_or(|wanted| digest::is_v2(copy, wanted))
 }
 
+/// Whether `ours` is newer than `copy` only by updates of the nodes' status.
+fn is_ahead_in_status(ours: &Element, copy: &Element) -> bool {
+    let (own, theirs) = (CibVersion::of(ours), CibVersion::of(copy));
+    own > theirs
+        && own == CibVersion { num_updates: own.num_updates, ..theirs }
+        && !diff::configuration_changed(ours, copy)
+        && !jobs::differ(ours, copy)
+}
+
+/// Puts another document into the message of a copy, whose digest then no longer applies.
+fn set_document(message: &mut Element, document: Arc<Element>) {
+    message.unset("digest");
+    if let Some(data) = message.child_mut("cib_calldata") {
+        *data.nodes_mut() = vec![Node::Element(document)];
+    }
+}
+
 impl Based {
     /// Starts recording changes for a sync request from `node`.
     pub(super) fn await_copy(&mut self, now: Time, node: &str, request: &Element) {
@@ -88,9 +105,13 @@ impl Based {
         let awaited = self.copies.0.iter().position(|copy| copy.request_id == request_id);
         let awaited = awaited.map(|at| self.copies.0.remove(at));
         let copy = messages::field(&message, "cib_calldata").cloned();
+        // The DC has chosen this CIB in a join.
+        let is_chosen =
+            awaited.is_some() && !self.primary && message.get("cib_clientname") == Some("crmd");
         if let (Some(awaited), Some(copy)) = (awaited, copy)
             && !awaited.changes.is_empty()
-            && CibVersion::of(&copy) >= CibVersion::of(&awaited.document)
+            && (CibVersion::of(&copy) >= CibVersion::of(&awaited.document)
+                || is_chosen && is_ahead_in_status(&awaited.document, &copy))
             && is_intact(&message, &copy)
         {
             // No replay is needed if our CIB already matched the copy.
@@ -103,13 +124,43 @@ impl Based {
                     outcome.document.unwrap_or(document)
                 })
             };
-            // The digest does not cover the replayed changes.
-            message.unset("digest");
-            if let Some(data) = message.child_mut("cib_calldata") {
-                *data.nodes_mut() = vec![Node::Element(document)];
-            }
+            set_document(&mut message, document);
         }
         self.copies.note(now.mono, Op::Replace, &message);
-        self.execute(now, Op::Replace, &message, answer);
+        let overtaken = messages::field(&message, "cib_calldata").filter(|copy| {
+            is_chosen && is_ahead_in_status(&self.cib, copy) && is_intact(&message, copy)
+        });
+        match overtaken.cloned() {
+            Some(copy) => self.adopt_overtaken(now, message, copy, answer),
+            None => self.execute(now, Op::Replace, &message, answer),
+        }
+    }
+
+    /// Adopts a copy whose `num_updates` is below ours. A joining node also counts the updates that
+    /// change nothing on the members. If it kept its own CIB, it would acknowledge patches that all
+    /// other nodes reject.
+    ///
+    /// Clients ignore a patch that lowers the version. So they get the content under a higher
+    /// version, and then a notification that makes them query the CIB.
+    fn adopt_overtaken(
+        &mut self,
+        now: Now,
+        mut message: Element,
+        mut copy: Arc<Element>,
+        answer: bool,
+    ) {
+        let (own, wanted) = (CibVersion::of(&self.cib), CibVersion::of(&copy));
+        let above_own = |by| CibVersion { num_updates: own.num_updates.saturating_add(by), ..own };
+        above_own(1).store(Arc::make_mut(&mut copy));
+        set_document(&mut message, copy);
+        let (rc, output) = self.perform(now, Op::Replace, &message);
+        if rc == ResultCode::OK {
+            wanted.store(Arc::make_mut(&mut self.cib));
+            let xml = messages::redacted_notification(Op::Replace.as_str(), rc, above_own(2));
+            self.push(Output::Notify { clients: self.subscribers("cib_diff_notify"), xml });
+        }
+        if answer {
+            self.answer_client(&message, rc, output);
+        }
     }
 }

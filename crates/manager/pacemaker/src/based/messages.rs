@@ -82,13 +82,12 @@ pub fn diff_notification(
     notify
 }
 
-/// The notification for clients restricted by ACLs. It reports a change without its content.
+/// Reports a change without its content, for example to clients that ACLs restrict.
 ///
-/// Both source and target of its patch are the new version. A client with an older copy gets
+/// Both source and target of its patch are `version`. A client with an older copy gets
 /// `DIFF_RESYNC` and queries the CIB again, subject to ACLs. A client with a newer copy ignores the
 /// patch (`spec/cib.md` §9.4, step 1).
-pub fn redacted_notification(op: &str, rc: ResultCode, document: &Element) -> Element {
-    let version = CibVersion::of(document);
+pub fn redacted_notification(op: &str, rc: ResultCode, version: CibVersion) -> Element {
     let counters = |name: &str| {
         let mut element = Element::new(name);
         version.store(&mut element);

@@ -203,7 +203,8 @@ impl Based {
             let (redacted, clients): (Vec<u64>, Vec<u64>) =
                 clients.into_iter().partition(|client| self.is_restricted(*client, &before));
             if !redacted.is_empty() {
-                let xml = messages::redacted_notification(op.as_str(), outcome.rc, &self.cib);
+                let version = CibVersion::of(&self.cib);
+                let xml = messages::redacted_notification(op.as_str(), outcome.rc, version);
                 self.push(Output::Notify { clients: redacted, xml });
             }
             if !clients.is_empty() {

@@ -16,7 +16,7 @@ fn written_by(world: &mut World, set: &str) {
 }
 
 /// Subscribes the node's client 1 to diff notifications.
-fn follow(world: &mut World, at: usize) {
+pub(super) fn follow(world: &mut World, at: usize) {
     let follow = "<cib-callback cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
                   cib_notify_activate='1'/>";
     world.request(at, 1, 2, follow);
