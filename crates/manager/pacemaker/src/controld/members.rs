@@ -124,6 +124,8 @@ impl Controller {
         let name = peer.label();
         if !peer.online {
             self.election.remove_voter(name);
+            // An election may have waited only for this controller.
+            self.fsm.queue_actions(Actions::of(&[Action::ElectionCheck]), None);
         } else if !local.is_dc && !local.is_own {
             let hello = self.cx().request("hello", Some(name), "crmd", "crmd", None);
             self.cx().send_peer(Some(name), &hello);

@@ -377,6 +377,24 @@ fn a_controller_votes_if_it_enters_its_group_after_dc_deadtime() {
 }
 
 #[test]
+fn an_election_ends_when_its_last_voter_exits_without_leaving_the_ring() {
+    let mut cluster = Cluster::new(3);
+    cluster.start();
+    cluster.wait(Duration::from_secs(5));
+    let all = Vec::from_iter(cluster.nodes.iter().map(|it| it.address));
+    (cluster.nodes[0].up, cluster.nodes[1].up) = (false, false);
+    for at in 0..2 {
+        let (now, core) = (cluster.now(), &mut cluster.nodes[2].core);
+        for event in core.group.confchg(now.mono, &all[at + 1..], &all[at..=at]) {
+            core.handle_input(now, Input::Group(&event));
+        }
+        cluster.drain(2);
+        cluster.wait(Duration::from_millis(100));
+    }
+    assert_eq!(cluster.dcs(), [2]);
+}
+
+#[test]
 fn a_node_joins_once_its_attribute_manager_listens() {
     let mut cluster = Cluster::new(2);
     cluster.nodes[1].has_attributes = false;
