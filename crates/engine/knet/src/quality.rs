@@ -110,6 +110,11 @@ impl Quality {
         *self = Quality { watched_until: self.watched_until, ..Quality::default() };
     }
 
+    /// Pings count only from the first answer on.
+    pub(crate) fn is_measured(&self) -> bool {
+        self.usual.is_some()
+    }
+
     pub(crate) fn heard(&mut self) {
         self.heard = self.heard.saturating_add(1);
     }

@@ -223,6 +223,9 @@ impl super::peer::Peer {
 impl Knet {
     /// The evidence about each link to another host: host, link, evidence. `pause_min` is the
     /// shortest pause of a peer that counts.
+    ///
+    /// A link that is down and was never measured shows no fault, and would pass for a good path.
+    /// It is omitted if the host has a better one.
     pub fn evidence(
         &self,
         now: Time,
@@ -230,7 +233,10 @@ impl Knet {
     ) -> impl Iterator<Item = (u16, u8, Evidence)> + '_ {
         let others = self.peers.iter().filter(|(host, _)| **host != self.config.me);
         others.flat_map(move |(host, peer)| {
-            peer.each_link().map(move |(number, it)| (*host, number, it.evidence(now, pause_min)))
+            let is_known = |link: &Link| link.connected || link.quality.is_measured();
+            let has_known = peer.each_link().any(|(_, it)| is_known(it));
+            let links = peer.each_link().filter(move |(_, it)| is_known(it) || !has_known);
+            links.map(move |(number, it)| (*host, number, it.evidence(now, pause_min)))
         })
     }
 

@@ -98,6 +98,17 @@ fn traffic_fails_over_and_back() {
 }
 
 #[test]
+fn a_link_that_never_worked_does_not_hide_the_faults_of_the_other() {
+    let mut world = World::new(2, 2, 3, |_| {});
+    world.cut = vec![1];
+    world.run(ms(12_000));
+    world.network.loss = 0.3;
+    world.run(ms(12_000));
+    let evidence = world.nodes[&1].evidence(world.now, ms(700));
+    assert_eq!(Vec::from_iter(evidence.map(|(_, link, it)| (link, it.is_poor()))), [(0, true)]);
+}
+
+#[test]
 fn a_failed_link_is_distinguished_from_a_failed_peer() {
     for (cut, silent, expected) in [(vec![0], vec![], true), (vec![], vec![2], false)] {
         let mut world = World::new(2, 2, 3, |_| {});
