@@ -21,6 +21,8 @@ use crate::units;
 const COROSYNC: &str = "corosync.service";
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A job may outlast its command by a few steps, as after `quorate cluster leave`.
+const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 /// systemd gives Pacemaker 30 minutes.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 
@@ -50,12 +52,14 @@ impl Stop {
         if !hindrances.is_empty() {
             return Err(format!("nothing was stopped. {}", hindrances.join(". ")).into());
         }
-        if force == Force::No
-            && let Some(why) = unfinished_work(&absent)?
-        {
-            return Err(Error::NotYet(format!(
-                "nothing was stopped: {why}. To stop anyway, run `quorate cluster stop --force`"
-            )));
+        if force == Force::No {
+            let check = || match unfinished_work(&absent) {
+                Ok(Some(why)) => Continue(Error::NotYet(format!(
+                    "nothing was stopped: {why}. To stop anyway, run `quorate cluster stop --force`"
+                ))),
+                result => Break(result),
+            };
+            wait::until(JOB_TIMEOUT, POLL_INTERVAL, check).flatten()?;
         }
         Ok(Stop { cluster, running, absent })
     }

@@ -166,7 +166,7 @@ pub enum SbdOrder {
 pub fn token(start: Start, conf: Vec<u8>, ms: u32, sbd: SbdOrder) -> Job {
     let mut job = Builder::new(format!("set the token timeout to {ms} ms"), start);
     if let SbdOrder::Before(change) | SbdOrder::After(change) = &sbd {
-        check_restarts(&mut job, change);
+        check_turns(&mut job, change);
     }
     if let SbdOrder::Before(change) = &sbd {
         change_sbd(&mut job, change);
@@ -181,12 +181,12 @@ pub fn token(start: Start, conf: Vec<u8>, ms: u32, sbd: SbdOrder) -> Job {
 
 pub fn sbd(title: &str, start: Start, change: &sbd::Change) -> Job {
     let mut job = Builder::new(title, start);
-    check_restarts(&mut job, change);
+    check_turns(&mut job, change);
     change_sbd(&mut job, change);
     job.finish()
 }
 
-fn check_restarts(job: &mut Builder, change: &sbd::Change) {
+fn check_turns(job: &mut Builder, change: &sbd::Change) {
     if !change.restarts.is_empty() {
         job.then(Step::Await(Condition::AllVotes));
     }
