@@ -1,5 +1,8 @@
 //! Passes the votes and timeouts that the engines use to the judge.
 
+use member::job::{HostStep, Step};
+use member::sbd::Edit;
+
 use super::layout::Layout;
 use super::member::Member;
 use crate::stack::engine::id_of;
@@ -25,6 +28,13 @@ fn follow_engine(cluster: &mut Cluster, member: &mut Member) {
     (host.hosts, host.minority_may_have_quorum) = (nodes, votes == Votes::Lms);
 }
 
+/// The timeout that the administrator has asked for, when the job adapts the wait for a reset to it.
+fn requested_watchdog_s(member: &Member) -> Option<u32> {
+    let Step::Host(HostStep::EditOptions(edit)) = member.step()? else { return None };
+    let Edit::Begin(plan) = &**edit else { return None };
+    Some(plan.timeouts.watchdog_s)
+}
+
 /// While the nodes differ, the longest timeouts and the weakest promise apply.
 pub(super) fn follow(cluster: &mut Cluster, members: &mut [Member]) {
     members.iter_mut().for_each(|it| follow_engine(cluster, it));
@@ -33,9 +43,10 @@ pub(super) fn follow(cluster: &mut Cluster, members: &mut [Member]) {
     let votes = [Votes::TwoNode, Votes::Lms, Votes::Ffsplit].into_iter().find(has);
     cluster.mix.votes = votes.unwrap_or(Votes::Majority);
     cluster.mix.nodes = all().map(|it| it.nodes).max().unwrap_or_default();
-    let watchdog_s = cluster.setups.iter().filter_map(|it| it.watchdog_s).max().unwrap_or(0);
-    // The wait for a reset is lowered only after the last restart.
-    let watchdog_s = watchdog_s.max(cluster.timeouts.watchdog_s);
+    // The wait for a reset is raised before the first restart, and lowered after the last.
+    let running = cluster.setups.iter().filter_map(|it| it.watchdog_s);
+    let requested = members.iter().filter_map(requested_watchdog_s);
+    let watchdog_s = running.chain(requested).fold(cluster.timeouts.watchdog_s, u32::max);
     if let Some(longest) = all().map(|it| it.timeouts).max_by_key(|it| it.detection) {
         cluster.timeouts = longest.with_watchdog(watchdog_s);
     }
