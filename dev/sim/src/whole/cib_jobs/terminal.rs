@@ -54,6 +54,8 @@ pub(super) struct Terminal {
     pub pid: u32,
     command: Command,
     started: Time,
+    /// When the node's CIB manager last ran.
+    connected_at: Time,
     has_begun: bool,
 }
 
@@ -63,7 +65,8 @@ fn write(cib: Element) -> Step {
 
 impl Terminal {
     pub fn new(at: usize, pid: u32, command: Command, started: Time) -> Terminal {
-        Terminal { watch: Watch::new(at), pid, command, started, has_begun: false }
+        let watch = Watch::new(at);
+        Terminal { watch, pid, command, started, connected_at: started, has_begun: false }
     }
 
     /// Returns whether a write was acknowledged.
@@ -76,6 +79,11 @@ impl Terminal {
     pub fn advance(&mut self, cluster: &mut Cluster, here: &Here, rules: &mut Rules) -> Then {
         let (at, command) = (self.watch.at, self.command);
         if !self.has_begun && cluster.now().since(self.started) > seconds(WAIT_S) {
+            return Then::Exit;
+        }
+        if cluster.hosts[at].document().is_some() {
+            self.connected_at = cluster.now();
+        } else if cluster.now().since(self.connected_at) >= seconds(command.reconnect_s()) {
             return Then::Exit;
         }
         let Some(seen) = self.watch.update(cluster).filter(|it| it.model.status.live) else {
@@ -100,6 +108,14 @@ impl Terminal {
 }
 
 impl Command {
+    /// How long the command waits for a CIB manager that has exited.
+    fn reconnect_s(self) -> u32 {
+        match self {
+            Command::Drain(_) | Command::Maintain(_) | Command::Undrain => TIMEOUT_S,
+            Command::Apply(_) | Command::Move(_) | Command::Cancel => 0,
+        }
+    }
+
     fn holder(self, pid: u32, here: &Here) -> Holder {
         let Command::Maintain(work) = self else { return Holder::Hand };
         let process = Process { boot: here.boot.clone(), pid, started: 0 };
