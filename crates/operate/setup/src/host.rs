@@ -130,11 +130,15 @@ fn not_yet(error: plans::Error) -> Error {
     Error::NotYet(format!("{error} Check `systemctl status pacemaker` on {node}"))
 }
 
-/// Until the node has joined a DC, its CIB may be outdated.
+/// Another node's CIB may replace this one, unless the node has quorum and has joined a DC. Two
+/// partitions that have just merged are idle only after the join.
 fn watch() -> Result<Watch, Error> {
-    let watch = Watch::open(&CibLocation::local()).map_err(not_yet)?;
-    let has_dc = watch.seen.model.status.dc.is_some();
-    has_dc.then_some(watch).ok_or_else(|| Error::NotYet("the cluster has no DC".into()))
+    let mut watch = Watch::open(&CibLocation::local()).map_err(not_yet)?;
+    if watch.seen.idle_for.is_none() {
+        watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
+    }
+    let undecided = || Error::NotYet("the cluster has no DC or no quorum".into());
+    watch.seen.can_decide().then_some(watch).ok_or_else(undecided)
 }
 
 fn write(watch: &mut Watch, cib: &xml::Element) -> Result<Attempt, Error> {
@@ -150,9 +154,6 @@ fn turn_for(
     then: fn(&mut Watch, &xml::Element) -> Result<Attempt, Error>,
 ) -> Result<Attempt, Error> {
     let (mut watch, name) = (watch()?, &node.name);
-    if watch.seen.idle_for.is_none() {
-        watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
-    }
     let votes = admin::problems::votes_of(node.id.0).unwrap_or(1);
     match turns::take_for_job(&watch.seen, name, votes, &job.to_string(), absence) {
         // The restart would start a Pacemaker that an administrator has stopped.

@@ -196,7 +196,7 @@ impl Work {
             HostStep::CheckTurn(node) => self.turn_for(cluster, &node, Absence::Restart)?,
             HostStep::TakeTurn(node, absence) => self.turn_for(cluster, &node, absence)?,
             HostStep::EndTurn => {
-                self.edit(cluster, |seen| Some(Ok(turns::end_for_job(seen, &job.to_string()))))?
+                self.edit(cluster, |seen| Ok(turns::end_for_job(seen, &job.to_string())))?
             }
             HostStep::AwaitOnline(node) => {
                 let is_member = cluster.engine(at)?.members().contains(&node.id);
@@ -216,7 +216,7 @@ impl Work {
             HostStep::Forget(node) => self.forget(cluster, &node.name)?,
             HostStep::EditOptions(edit) => self.edit(cluster, |seen| {
                 let mut cib = seen.cib.clone();
-                Some(edit.apply(&mut cib).map(|_| cib).map_err(|it| Attempt::Failed(it.into())))
+                edit.apply(&mut cib).map(|_| cib).map_err(|it| Attempt::Failed(it.into()))
             })?,
             HostStep::WriteHeader(it) => {
                 shared.header = Some(it.timeouts);
@@ -242,17 +242,19 @@ impl Work {
     fn edit(
         &mut self,
         cluster: &mut Cluster,
-        edit: impl FnOnce(&Seen) -> Option<Result<Element, Attempt>>,
+        edit: impl FnOnce(&Seen) -> Result<Element, Attempt>,
     ) -> Option<Attempt> {
         if let Stage::WritingCib = self.stage {
             let is_written = self.watch.reply(cluster)?;
             return Some(if is_written { Attempt::DONE } else { Attempt::Busy("conflict".into()) });
         }
-        let Some(seen) = self.watch.update(cluster).filter(|it| it.model.status.dc.is_some())
-        else {
-            return Some(Attempt::NotYet("no DC".into()));
+        let may_wait = cluster.now().since(self.since) < IDLE_WAIT;
+        let seen = match self.watch.update(cluster) {
+            Some(seen) if seen.idle_for.is_none() && may_wait => return None,
+            Some(seen) if seen.can_decide() => seen,
+            _ => return Some(Attempt::NotYet("no DC or no quorum".into())),
         };
-        let cib = match edit(seen)? {
+        let cib = match edit(seen) {
             Ok(cib) => cib,
             Err(result) => return Some(result),
         };
@@ -269,14 +271,11 @@ impl Work {
     ) -> Option<Attempt> {
         let (job, name) = (self.task.record.id.to_string(), &node.name);
         let is_check = matches!(self.task.step, Step::Host(HostStep::CheckTurn(_)));
-        let (may_wait, mut has_rival) = (cluster.now().since(self.since) < IDLE_WAIT, false);
+        let mut has_rival = false;
         let result = self.edit(cluster, |seen| {
-            if seen.idle_for.is_none() && may_wait {
-                return None;
-            }
             let taken = turns::take_for_job(seen, name, 1, &job, absence);
             has_rival = taken.is_err() && is_check && status::jobs::has_any(&seen.cib);
-            Some(match taken {
+            match taken {
                 Ok(_) if absence == Absence::Restart && !turns::is_online(seen, name) => {
                     Err(Attempt::NotYet("Pacemaker is not online".into()))
                 }
@@ -284,7 +283,7 @@ impl Work {
                 Ok(cib) => Ok(cib),
                 Err(Hindrance::Busy(why)) => Err(Attempt::Busy(why)),
                 Err(Hindrance::Needed(why)) => Err(Attempt::NotYet(why)),
-            })
+            }
         });
         cluster.found.reach(Rare::TurnAwaited, has_rival);
         result
