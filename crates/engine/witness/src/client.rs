@@ -64,6 +64,9 @@ pub enum Input {
     Revision(Revision),
     /// An administrator has confirmed that all nodes except these are off.
     Force(Vec<u32>),
+    /// Whether some nodes may count their votes without the witness. More than half of the nodes
+    /// then have quorum by themselves, so fewer than half must not use its vote.
+    MixedVotes(bool),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -111,6 +114,7 @@ pub struct Client {
     has_leases: bool,
     /// Why the connection has failed, until the next one is ready.
     failure: Option<String>,
+    has_mixed_votes: bool,
     ballot: Ballot,
     /// What the shell has received last.
     polled: Option<(Ring, bool)>,
@@ -143,6 +147,7 @@ impl Client {
             revision: Revision::default(),
             has_leases: false,
             failure: None,
+            has_mixed_votes: false,
             polled: None,
             remembered: memory,
             trouble: None,
@@ -224,6 +229,7 @@ impl Client {
                 }
             }
             Input::Force(confirmed) => self.force(confirmed),
+            Input::MixedVotes(are_mixed) => self.has_mixed_votes = are_mixed,
         }
         self.publish(now);
     }
@@ -428,6 +434,8 @@ impl Client {
         let Some((ring, members)) = &self.membership else { return };
         let is_needed =
             self.settings.algorithm.needs_vote(members.len(), self.configuration.0.len());
+        let is_minority = members.len() * 2 < self.configuration.0.len();
+        self.ballot.may_have_rival = self.has_mixed_votes && is_minority;
         let vote = self.ballot.cast(now, is_needed, self.failure.is_none()).map(|it| (*ring, it));
         if self.remembered != *self.ballot.memory() {
             self.remembered = self.ballot.memory().clone();

@@ -377,6 +377,21 @@ fn a_forced_vote_outlasts_the_return_of_the_others() {
 }
 
 #[test]
+fn a_minority_needs_the_administrator_while_the_others_may_count_without_the_witness() {
+    let mut it = Cluster::new(Lms, 3);
+    (1..=3).for_each(|id| it.input(id, client::Input::MixedVotes(true)));
+    it.power_off(3);
+    it.rings(&[&[1, 2]]);
+    assert_eq!(it.run(10), [1, 2]);
+    it.power_off(1);
+    it.rings(&[&[2]]);
+    assert_eq!(it.run(10), NO_NODE);
+    assert!(it.node(2).trouble.as_ref().unwrap().starts_with("a job adds or removes"));
+    it.input(2, client::Input::Force(vec![2]));
+    assert_eq!(it.run(10), [2]);
+}
+
+#[test]
 fn a_forced_vote_ends_when_a_node_leaves() {
     let mut it = Cluster::new(Lms, 3);
     it.stop_witness();

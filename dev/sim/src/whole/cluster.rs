@@ -120,8 +120,13 @@ impl Cluster {
         let watchdog_s = mix.has_sbd().then_some(timeouts.watchdog_s);
         let device =
             Device::read(&conf, watchdog_s.unwrap_or(0)).expect("the generated device is valid");
-        let setup =
-            Setup { units: Units::Enabled, votes: (mix.nodes, mix.votes), device, watchdog_s };
+        let setup = Setup {
+            units: Units::Enabled,
+            votes: (mix.nodes, mix.votes),
+            has_mixed_votes: false,
+            device,
+            watchdog_s,
+        };
         let host = |at| {
             let mut host = Host::new(at, mix.nodes, document.clone(), true);
             host.minority_may_have_quorum = mix.votes == Votes::Lms;
@@ -274,6 +279,7 @@ impl Cluster {
             verbose: self.verbose,
         };
         if let Some(voter) = &mut self.machines[at].voter {
+            voter.set_mixed_votes(env.now, self.setups[at].has_mixed_votes);
             voter.step(&mut env, &mut self.world, host, &mut self.witness.paths[at]);
         }
     }

@@ -56,6 +56,8 @@ pub(super) struct Setup {
     pub units: Units,
     /// The number of nodes, and how they count.
     pub votes: (usize, Votes),
+    /// Whether a job adds or removes the witness.
+    pub has_mixed_votes: bool,
     pub device: Option<Device>,
     /// `None` without sbd.
     pub watchdog_s: Option<u32>,

@@ -23,6 +23,7 @@ pub(super) struct Voter {
     core: Client,
     pub device: Device,
     has_leases: bool,
+    has_mixed_votes: bool,
     memory: Memory,
     revision: Revision,
     pub engine: ConnId,
@@ -61,6 +62,7 @@ impl Voter {
             core,
             device,
             has_leases,
+            has_mixed_votes: false,
             engine,
             registering,
             connection: None,
@@ -102,6 +104,12 @@ impl Voter {
             self.core.handle_input(now, Input::Revision(revision));
         }
         has_changed
+    }
+
+    pub fn set_mixed_votes(&mut self, now: Time, are_mixed: bool) {
+        if std::mem::replace(&mut self.has_mixed_votes, are_mixed) != are_mixed {
+            self.core.handle_input(now, Input::MixedVotes(are_mixed));
+        }
     }
 
     fn close(&mut self, now: Time, path: &mut Path) {

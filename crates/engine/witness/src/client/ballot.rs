@@ -53,6 +53,10 @@ pub(super) struct Ballot {
     waits_until: Time,
     settles_at: Time,
     barred_until: Time,
+    /// Whether the missing nodes may have quorum without the witness.
+    pub may_have_rival: bool,
+    /// The ring whose missing nodes an administrator has confirmed to be off.
+    confirmed: Option<Ring>,
 }
 
 impl Ballot {
@@ -68,6 +72,8 @@ impl Ballot {
             waits_until: Time::ZERO,
             settles_at: Time::ZERO,
             barred_until: Time::ZERO,
+            may_have_rival: false,
+            confirmed: None,
         }
     }
 
@@ -91,6 +97,10 @@ impl Ballot {
         self.had_vote() && self.memory.granted == self.ring
     }
 
+    fn must_abstain(&self) -> bool {
+        self.may_have_rival && self.confirmed != self.ring
+    }
+
     /// Whether the partition runs the services, if the votes say more about that than the CIB.
     pub fn runs_services(&self) -> Option<Heuristics> {
         let has_stopped = self.last == Some(false) && !self.memory.is_leased;
@@ -105,6 +115,9 @@ impl Ballot {
     pub fn explanation(&self) -> Option<&'static str> {
         match self.answer {
             Answer::Denied(denial) => denial.map(Denial::explanation),
+            Answer::Granted if self.must_abstain() => Some(
+                "a job adds or removes the witness, so the missing nodes may have quorum without it",
+            ),
             Answer::Granted if self.last == Some(false) => Some(
                 "this node lost the vote during a split, and other nodes may count it as reset",
             ),
@@ -152,7 +165,7 @@ impl Ballot {
 
     pub fn force(&mut self, members: Vec<u32>, is_connected: bool) {
         if self.last != Some(true) {
-            self.memory.forced = Some(members);
+            (self.memory.forced, self.confirmed) = (Some(members), self.ring);
             self.answer = if is_connected { Answer::Requested } else { Answer::None };
             self.barred_until = Time::ZERO;
         }
@@ -169,6 +182,7 @@ impl Ballot {
         let may_wait = expects_answer || (uses_lease && now < self.waits_until);
         let vote = match self.answer {
             _ if is_needed && now < self.barred_until => Some(false),
+            _ if self.must_abstain() => Some(false),
             Answer::Granted => Some(true),
             Answer::Requested => Some(false),
             _ if self.is_forced() => Some(true),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::job::{Rank, Record, Secret, Verdict};
+use crate::job::{Rank, Record, Secret, SecretKind, Verdict};
 use crate::published::Ended;
 
 /// A command that was suspended still finds the result of its job among these.
@@ -34,6 +34,14 @@ impl State {
     /// The job that has not ended.
     pub fn current(&self) -> Option<&Record> {
         self.record.as_ref().filter(|it| it.step().is_some())
+    }
+
+    /// Whether a job adds or removes the witness. A node can then boot with or without it.
+    pub fn has_mixed_votes(&self) -> bool {
+        self.current().is_some_and(|Record { job, .. }| {
+            job.secret_kind == Some(SecretKind::WitnessCredentials)
+                && !job.confs.iter().all(|it| witness::conf::is_configured(it))
+        })
     }
 
     pub(super) fn adopt(&mut self, record: Record) {

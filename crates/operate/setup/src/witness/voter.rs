@@ -1,6 +1,7 @@
 //! The witness's client on a node. It has its own thread in `quorate-member`, which never waits for
 //! the disk, a name server or Pacemaker.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::JoinHandle;
@@ -60,6 +61,7 @@ type Voting = Arc<Mutex<Option<Wanted>>>;
 pub(crate) struct Voter {
     thread: Option<(JoinHandle<()>, Sender<Update>)>,
     voting: Voting,
+    has_mixed_votes: Arc<AtomicBool>,
     known: Option<Result<Option<Wanted>, String>>,
 }
 
@@ -84,7 +86,8 @@ impl Voter {
     }
 
     /// `is_final` is false while other nodes may lack the change of the files.
-    pub fn update(&mut self, is_final: bool) {
+    pub fn update(&mut self, is_final: bool, has_mixed_votes: bool) {
+        self.has_mixed_votes.store(has_mixed_votes, Ordering::Relaxed);
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
         }
@@ -107,8 +110,9 @@ impl Voter {
             }
             (Ok(Some(wanted)), None) => {
                 let ((sender, updates), voting) = (channel(), self.voting.clone());
+                let has_mixed_votes = self.has_mixed_votes.clone();
                 let thread = std::thread::spawn(move || {
-                    if let Err(error) = run(wanted, &updates, &voting) {
+                    if let Err(error) = run(wanted, &updates, &voting, &has_mixed_votes) {
                         eprintln!("cannot pass the witness's vote to corosync: {error}");
                     }
                 });
@@ -141,11 +145,17 @@ fn read_wanted() -> Result<Option<Wanted>, String> {
     Ok(Device::read(&conf, watchdog_s)?.map(|device| Wanted { device, credentials, nodes }))
 }
 
-fn run(first: Wanted, updates: &Receiver<Update>, voting: &Voting) -> Result<(), CsError> {
+fn run(
+    first: Wanted,
+    updates: &Receiver<Update>,
+    voting: &Voting,
+    has_mixed_votes: &AtomicBool,
+) -> Result<(), CsError> {
     let mut wanted = Some(first);
     while let Some(current) = wanted.clone() {
         let mut session = Session::start(current)?;
         loop {
+            session.handle(Input::MixedVotes(has_mixed_votes.load(Ordering::Relaxed)))?;
             session.step()?;
             if let Ok(mut voting) = voting.lock() {
                 *voting = session.has_vote.then(|| session.wanted.clone());

@@ -114,6 +114,7 @@ impl Member {
     /// `is_stopped` says that an administrator has stopped Pacemaker.
     pub fn run_units(&mut self, cluster: &mut Cluster, is_stopped: bool) {
         let at = self.at;
+        cluster.setups[at].has_mixed_votes = self.state.has_mixed_votes();
         if cluster.machines[at].is_awake() {
             self.continue_restart(cluster);
             self.run_service(cluster);
