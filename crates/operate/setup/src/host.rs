@@ -63,8 +63,8 @@ impl Host for ThisHost {
         machine::check(&Files { conf: conf.to_vec(), ring_key: key.to_vec(), ..machine::files()? })
     }
 
-    fn follow_files(&self, is_on_all_nodes: bool, has_mixed_votes: bool) {
-        voter().update(is_on_all_nodes, has_mixed_votes);
+    fn follow_files(&self, is_on_all_nodes: bool, before: Option<&[u8]>) {
+        voter().update(is_on_all_nodes, before);
     }
 
     fn erase(&self) -> Result<(), Error> {

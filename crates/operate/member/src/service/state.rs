@@ -36,12 +36,13 @@ impl State {
         self.record.as_ref().filter(|it| it.step().is_some())
     }
 
-    /// Whether a job adds or removes the witness. A node can then boot with or without it.
-    pub fn has_mixed_votes(&self) -> bool {
-        self.current().is_some_and(|Record { job, .. }| {
-            job.secret_kind == Some(SecretKind::WitnessCredentials)
-                && !job.confs.iter().all(|it| witness::conf::is_configured(it))
-        })
+    /// While a job adds or removes the witness, the `corosync.conf` from before it. Each engine may
+    /// then use either file.
+    pub fn before_witness_change(&self) -> Option<&[u8]> {
+        let job = &self.current()?.job;
+        let is_change = job.secret_kind == Some(SecretKind::WitnessCredentials)
+            && !job.confs.iter().all(|it| witness::conf::is_configured(it));
+        job.confs.first().filter(|_| is_change).map(Vec::as_slice)
     }
 
     pub(super) fn adopt(&mut self, record: Record) {

@@ -86,12 +86,12 @@ impl Voter {
     }
 
     /// `is_final` is false while other nodes may lack the change of the files.
-    pub fn update(&mut self, is_final: bool, has_mixed_votes: bool) {
-        self.has_mixed_votes.store(has_mixed_votes, Ordering::Relaxed);
+    pub fn update(&mut self, is_final: bool, before: Option<&[u8]>) {
+        self.has_mixed_votes.store(before.is_some(), Ordering::Relaxed);
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
         }
-        let read = read_wanted();
+        let read = read_wanted(before);
         // A new witness takes a connection as proof that this node has left the old one.
         if let (Some(Ok(Some(old))), Ok(Some(new))) = (&self.known, &read)
             && !is_final
@@ -129,15 +129,16 @@ static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
     is_used.then(sbd::settings_path)
 });
 
-fn read_wanted() -> Result<Option<Wanted>, String> {
+fn read_wanted(before: Option<&[u8]>) -> Result<Option<Wanted>, String> {
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
     };
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let text = file::read()?;
-    let conf = Conf::parse(&text).map_err(|error| error.to_string())?;
-    let names = member::nodes::from_conf(&text)?.into_iter().map(|it| (it.id.0, it.name));
+    let text = witness::conf::for_client(&text, before);
+    let conf = Conf::parse(text).map_err(|error| error.to_string())?;
+    let names = member::nodes::from_conf(text)?.into_iter().map(|it| (it.id.0, it.name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
     let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
