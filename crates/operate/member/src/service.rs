@@ -265,7 +265,12 @@ impl Service {
         let recovery = RECOVERY * u32::from(self.is_interrupted && step.is_for_one_node());
         let limit = step.limit().saturating_add(recovery);
         let not_yet_since = self.effort.not_yet_since.take().unwrap_or(now);
+        let is_split = !record.participants().all(|it| self.peers.has(it.id));
         let (why, needs_administrator) = match attempt {
+            // The CIB of the missing nodes may replace this one, so the step is repeated with them.
+            Attempt::Done(_) if is_split && step.changes_cib() => {
+                ("a node has left during this step".into(), false)
+            }
             Attempt::Done(note) => return self.decide(Verdict::Done(note)),
             Attempt::Busy(why) => (why, false),
             Attempt::Blocked(why) => (why, true),

@@ -146,6 +146,11 @@ impl Step {
         matches!(self, Step::Leave { .. } | Step::Host(_))
     }
 
+    pub fn changes_cib(&self) -> bool {
+        use HostStep::{EditOptions, EndTurn, Forget, TakeTurn};
+        matches!(self, Step::Host(TakeTurn(..) | EndTurn | EditOptions(_) | Forget(_)))
+    }
+
     /// The node that is out of the ring for a part of this step.
     pub fn restarts(&self) -> Option<&Node> {
         if let Step::Host(HostStep::Restart(node, _)) = self { Some(node) } else { None }
