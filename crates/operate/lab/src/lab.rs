@@ -410,14 +410,15 @@ impl Lab {
     }
 
     /// Starts a daemon in a host, its output appended to `log` (a path in the host's `/var`).
+    /// Returns when its process exists there, so that the next command can find it.
     pub fn start(&self, n: usize, words: &[&str], log: &str) -> io::Result<()> {
-        let log = format!("exec \"$@\" >>{log} 2>&1");
+        let log = format!("echo; exec \"$@\" >>{log} 2>&1");
         let mut line = vec!["/bin/sh", "-c", &log, "daemon"];
         line.extend(words);
         let mut command = self.command(n, &line)?;
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        sandbox::spawn_detached(&mut command)?;
-        Ok(())
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let output = sandbox::spawn_detached(&mut command)?.stdout;
+        output.map_or(Ok(()), |mut it| io::Read::read(&mut it, &mut [0]).map(drop))
     }
 
     /// Starts the engine and the resource manager of a host.

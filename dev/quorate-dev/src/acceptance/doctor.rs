@@ -66,7 +66,7 @@ fn mismatched_nodes(runner: &mut Runner) -> io::Result<()> {
         .step(
             "a node that cannot send gets no reply",
             3,
-            "pkill -f '[d]octor --answer'; while pgrep -f '[d]octor --answer'; do sleep 0.1; done; \
+            "while pkill -f '[d]octor --answer'; do sleep 0.1; done; \
              quorate doctor --peers --seconds 3",
         )
         .fails()
