@@ -22,12 +22,6 @@ pub fn is_configured(conf: &[u8]) -> bool {
     Conf::parse(conf).is_ok_and(|conf| last(&conf, "quorum.device.model").is_some())
 }
 
-/// The file with the client's settings. While a job removes the witness, the engine may still count
-/// on the vote that the file `before` configures.
-pub fn for_client<'a>(current: &'a [u8], before: Option<&'a [u8]>) -> &'a [u8] {
-    before.filter(|it| is_configured(it)).unwrap_or(current)
-}
-
 pub fn last(conf: &Conf, path: &str) -> Option<String> {
     conf.get(path).ok()?.pop().filter(|value| !value.is_empty())
 }

@@ -47,7 +47,7 @@ struct Daemon {
 pub fn run(host: &'static dyn Host) -> Result<(), Error> {
     let state = load();
     // No process can join a group while a new ring waits for the witness's vote.
-    host.follow_files(true, state.before_witness_change());
+    host.follow_files(true, state.changing_witness());
     let group = Group::listen(GROUP)?;
     let mut service = Service::new(now(), group.own.node, state);
     service.handle_input(now(), Input::Ring(group.ring().to_vec()));
@@ -168,8 +168,7 @@ impl Daemon {
     fn follow_files(&self) {
         let state = self.service.state();
         let step = state.current().and_then(Record::step);
-        self.host
-            .follow_files(!matches!(step, Some(Step::Install(_))), state.before_witness_change());
+        self.host.follow_files(!matches!(step, Some(Step::Install(_))), state.changing_witness());
     }
 
     fn perform(&mut self) -> Result<(), Error> {

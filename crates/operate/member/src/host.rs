@@ -16,9 +16,9 @@ pub trait Host: Sync {
     fn check(&self, conf: &[u8], key: &[u8]) -> Result<(), Error>;
 
     /// Passes the current files to the witness's client. Unless `is_on_all_nodes`, it must not move
-    /// to another witness. `before` is the previous `corosync.conf`, while a job adds or removes
-    /// the witness.
-    fn follow_files(&self, is_on_all_nodes: bool, before: Option<&[u8]>);
+    /// to another witness. `changing` is the `corosync.conf` with the witness, while a job adds
+    /// or removes it.
+    fn follow_files(&self, is_on_all_nodes: bool, changing: Option<&[u8]>);
 
     /// Deletes the cluster's files and stops the engine, after [`HostStep::StopServices`].
     fn erase(&self) -> Result<(), Error>;

@@ -63,8 +63,8 @@ impl Host for ThisHost {
         machine::check(&Files { conf: conf.to_vec(), ring_key: key.to_vec(), ..machine::files()? })
     }
 
-    fn follow_files(&self, is_on_all_nodes: bool, before: Option<&[u8]>) {
-        voter().update(is_on_all_nodes, before);
+    fn follow_files(&self, is_on_all_nodes: bool, changing: Option<&[u8]>) {
+        voter().update(is_on_all_nodes, changing);
     }
 
     fn erase(&self) -> Result<(), Error> {
@@ -137,8 +137,11 @@ fn watch() -> Result<Watch, Error> {
     if watch.seen.idle_for.is_none() {
         watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
     }
-    let undecided = || Error::NotYet("the cluster has no DC or no quorum".into());
-    watch.seen.can_decide().then_some(watch).ok_or_else(undecided)
+    if !watch.seen.can_decide() {
+        let what = watch.seen.activity();
+        return Err(Error::NotYet(format!("the cluster waits for {what}; see `quorate status`")));
+    }
+    Ok(watch)
 }
 
 fn write(watch: &mut Watch, cib: &xml::Element) -> Result<Attempt, Error> {

@@ -24,6 +24,8 @@ pub struct Memory {
     is_leased: bool,
     /// The members, while an administrator's command replaces the witness.
     forced: Option<Vec<u32>>,
+    /// The ring whose missing nodes an administrator has confirmed to be off.
+    confirmed: Option<Ring>,
     /// Whether the node is barred, or would be if it lost the vote now.
     is_unsettled: bool,
 }
@@ -55,8 +57,6 @@ pub(super) struct Ballot {
     barred_until: Time,
     /// Whether the missing nodes may have quorum without the witness.
     pub may_have_rival: bool,
-    /// The ring whose missing nodes an administrator has confirmed to be off.
-    confirmed: Option<Ring>,
 }
 
 impl Ballot {
@@ -73,7 +73,6 @@ impl Ballot {
             settles_at: Time::ZERO,
             barred_until: Time::ZERO,
             may_have_rival: false,
-            confirmed: None,
         }
     }
 
@@ -98,7 +97,7 @@ impl Ballot {
     }
 
     fn must_abstain(&self) -> bool {
-        self.may_have_rival && self.confirmed != self.ring
+        self.may_have_rival && self.memory.confirmed != self.ring
     }
 
     /// Whether the partition runs the services, if the votes say more about that than the CIB.
@@ -165,7 +164,7 @@ impl Ballot {
 
     pub fn force(&mut self, members: Vec<u32>, is_connected: bool) {
         if self.last != Some(true) {
-            (self.memory.forced, self.confirmed) = (Some(members), self.ring);
+            (self.memory.forced, self.memory.confirmed) = (Some(members), self.ring);
             self.answer = if is_connected { Answer::Requested } else { Answer::None };
             self.barred_until = Time::ZERO;
         }
@@ -204,5 +203,36 @@ impl Ballot {
             "a vote for a ring that has got none: {self:?}"
         );
         vote
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::{Tests, Tls};
+
+    #[test]
+    fn a_forced_minority_keeps_its_vote_when_the_client_restarts() {
+        let settings = Settings {
+            cluster: "c".into(),
+            node: 1,
+            tls: Tls::Required,
+            algorithm: Algorithm::Lms,
+            tie_breaker: Default::default(),
+            keeps_active: true,
+            timeout: Duration::from_secs(10),
+            settled: Duration::ZERO,
+            tests: Tests::None,
+            waits_for_all: false,
+        };
+        let start = |memory| {
+            let mut ballot = Ballot { may_have_rival: true, ..Ballot::new(&settings, memory) };
+            ballot.on_ring(Time::ZERO, Ring { node: 1, seq: 4 }, &[1]);
+            ballot
+        };
+        let mut first = start(Memory::default());
+        assert_eq!(first.cast(Time::ZERO, true, false), Some(false));
+        first.force(vec![1], false);
+        assert_eq!(start(first.memory().clone()).cast(Time::ZERO, true, false), Some(true));
     }
 }

@@ -139,6 +139,12 @@ pub fn witness(start: Start, conf: Vec<u8>, credentials: Secret, vote: Condition
     let mut job = Builder::new("set up the witness", start);
     let files = job.with_secret(conf, SecretKind::WitnessCredentials, credentials);
     job.install(files);
+    if job.job.confs.first().is_some_and(|it| !witness::conf::is_configured(it)) {
+        // The undo has the order of `no_witness`.
+        let old = Files::default();
+        let first = Files { has_new_secret: true, ..old };
+        job.fallback.steps = vec![Step::Install(first), Step::Reload, Step::Install(old)];
+    }
     job.then(Step::Await(vote));
     job.then(Step::Reload);
     job.finish()

@@ -36,13 +36,13 @@ impl State {
         self.record.as_ref().filter(|it| it.step().is_some())
     }
 
-    /// While a job adds or removes the witness, the `corosync.conf` from before it. Each engine may
-    /// then use either file.
-    pub fn before_witness_change(&self) -> Option<&[u8]> {
+    /// While a job adds or removes the witness, the `corosync.conf` that has it. Each engine may
+    /// then use either file, so the witness's client follows this one.
+    pub fn changing_witness(&self) -> Option<&[u8]> {
         let job = &self.current()?.job;
         let is_change = job.secret_kind == Some(SecretKind::WitnessCredentials)
             && !job.confs.iter().all(|it| witness::conf::is_configured(it));
-        job.confs.first().filter(|_| is_change).map(Vec::as_slice)
+        job.confs.iter().find(|it| is_change && witness::conf::is_configured(it)).map(Vec::as_slice)
     }
 
     pub(super) fn adopt(&mut self, record: Record) {

@@ -86,12 +86,12 @@ impl Voter {
     }
 
     /// `is_final` is false while other nodes may lack the change of the files.
-    pub fn update(&mut self, is_final: bool, before: Option<&[u8]>) {
-        self.has_mixed_votes.store(before.is_some(), Ordering::Relaxed);
+    pub fn update(&mut self, is_final: bool, changing: Option<&[u8]>) {
+        self.has_mixed_votes.store(changing.is_some(), Ordering::Relaxed);
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
         }
-        let read = read_wanted(before);
+        let read = read_wanted(changing);
         // A new witness takes a connection as proof that this node has left the old one.
         if let (Some(Ok(Some(old))), Ok(Some(new))) = (&self.known, &read)
             && !is_final
@@ -129,14 +129,14 @@ static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
     is_used.then(sbd::settings_path)
 });
 
-fn read_wanted(before: Option<&[u8]>) -> Result<Option<Wanted>, String> {
+fn read_wanted(changing: Option<&[u8]>) -> Result<Option<Wanted>, String> {
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
     };
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let text = file::read()?;
-    let text = witness::conf::for_client(&text, before);
+    let text = changing.unwrap_or(&text);
     let conf = Conf::parse(text).map_err(|error| error.to_string())?;
     let names = member::nodes::from_conf(text)?.into_iter().map(|it| (it.id.0, it.name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());

@@ -114,7 +114,7 @@ impl Member {
     /// `is_stopped` says that an administrator has stopped Pacemaker.
     pub fn run_units(&mut self, cluster: &mut Cluster, is_stopped: bool) {
         let at = self.at;
-        if cluster.setups[at].has_mixed_votes != self.state.before_witness_change().is_some() {
+        if cluster.setups[at].has_mixed_votes != self.state.changing_witness().is_some() {
             self.follow_files(cluster);
         }
         if cluster.machines[at].is_awake() {
@@ -148,14 +148,14 @@ impl Member {
     pub fn follow_files(&self, cluster: &mut Cluster) {
         let files = cluster.world.nodes[self.at].files.as_ref();
         let watchdog_s = self.sbd.as_ref().map(Settings::reset_s);
-        let before = self.state.before_witness_change();
+        let changing = self.state.changing_witness();
         let read = |it: &Files| {
-            let conf = conf_of(witness::conf::for_client(&it.conf, before));
+            let conf = conf_of(changing.unwrap_or(&it.conf));
             Device::read(&conf, watchdog_s.unwrap_or(0)).expect("the device is valid")
         };
         let setup = &mut cluster.setups[self.at];
         setup.device = files.filter(|_| !self.credentials.0.is_empty()).and_then(read);
-        (setup.watchdog_s, setup.has_mixed_votes) = (watchdog_s, before.is_some());
+        (setup.watchdog_s, setup.has_mixed_votes) = (watchdog_s, changing.is_some());
         cluster.hosts[self.at].sbd = Some(setup.sbd());
     }
 

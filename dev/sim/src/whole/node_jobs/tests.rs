@@ -154,6 +154,19 @@ fn witness_and_sbd_survive_interruptions() {
 }
 
 #[test]
+fn the_witness_client_runs_until_the_engines_have_reloaded_in_an_undo() {
+    let mut run = begin((pair(), &[Witness]));
+    run.inject(Fault::WitnessCut(1), seconds(20));
+    run.wait_for(|run| rank(run).position >= 2);
+    run.driver.1.start(&run.cluster, 1, Cancel);
+    let reload = Some(&::member::job::Step::Reload);
+    run.wait_for(|run| run.driver.1.record().and_then(Record::step) == reload);
+    assert!(run.cluster.setups.iter().all(|it| it.device.is_some()));
+    assert!(end(&mut run).is_err());
+    assert!(run.cluster.setups.iter().all(|it| it.device.is_none()));
+}
+
+#[test]
 fn removal_and_join_survive_interruptions() {
     interrupt((three(), &[Remove]), 1, Moment::Ended, Blow::PowerCut(2));
     // The node is purged while the DC integrates n2.
