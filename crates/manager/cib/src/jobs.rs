@@ -10,6 +10,8 @@ pub const ELEMENT: &str = "quorate_jobs";
 pub const RECORD: &str = "job";
 /// A controller sets this node attribute if its node keeps the records and finishes their jobs.
 pub const SUPPORT_ATTRIBUTE: &str = "#job-records";
+/// Is `1` in the registration reply and in the `node_state` of a remote node that reads the records.
+pub const REMOTE_SUPPORT: &str = "job_records";
 /// The program that finishes jobs. It is installed next to the executable.
 pub const PROGRAM: &str = "quorate-alert-jobs";
 /// The name of the pair that describes a job without secrets.

@@ -19,8 +19,9 @@ const DELAY: Duration = Duration::from_secs(8);
 
 /// The first change that a job needs. An unreadable job is left to a node that can read it.
 pub fn due(seen: &Seen, here: &Here) -> Option<Step> {
+    let converted = status::jobs::alerts::convert(&seen.cib).filter(|_| seen.can_decide());
     let steps = [
-        status::jobs::alerts::convert(&seen.cib).map(|cib| Step::Change(Vec::new(), cib)),
+        converted.map(|cib| Step::Change(Vec::new(), cib)),
         Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, here)),
@@ -33,6 +34,8 @@ pub fn delay(seen: &Seen, here: &Here) -> Duration {
     match seen.model.status.dc.as_ref() == Some(&here.node) {
         // No other node can notice that, and a successor of the command may be waiting.
         _ if here.is_command_gone => Duration::ZERO,
+        // A node of another release has joined, and does not see the job yet.
+        _ if status::jobs::alerts::convert(&seen.cib).is_some() => Duration::ZERO,
         // Fencing would erase a failed stop before the delay ends.
         _ if Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.is_urgent(seen)) => {
             Duration::ZERO

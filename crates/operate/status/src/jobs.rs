@@ -133,6 +133,10 @@ pub fn has_any(cib: &Element) -> bool {
     entries(cib).next().is_some()
 }
 
+pub fn differ(old: &Element, new: &Element) -> bool {
+    !entries(old).eq(entries(new))
+}
+
 /// Whether a patch creates, changes or removes a job.
 pub fn is_in_patch(patch: &Element) -> bool {
     let mut places = patch.descendants().filter_map(|it| it.id().or(it.get("path")));

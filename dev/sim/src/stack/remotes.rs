@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use agents::Call;
 use base::Time;
-use pacemaker::controld::executor::connection::Failure;
+use pacemaker::controld::executor::connection::{Failure, Report};
 use pacemaker::controld::output::{ConnectAttempt, RemoteAction};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Core as Executor, Input, Output};
-use pacemaker_client::remote::executor::Report;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use xml::Element;

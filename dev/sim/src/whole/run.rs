@@ -95,9 +95,10 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
 impl<D: Driver> Run<D> {
     fn new(mut cluster: Cluster, mut driver: D, job_seed: Option<u64>) -> Run<D> {
         cluster.has_jobs = job_seed.is_some();
-        // Every fourth run stores its jobs as a mixed cluster does.
-        let has_records = job_seed.is_some_and(|seed| seed % 4 != 0);
-        cluster.hosts.iter_mut().for_each(|host| host.finishes_jobs = has_records);
+        // In every fourth run, the first node needs jobs in the form of release 0.3.0.
+        for (at, host) in cluster.hosts.iter_mut().enumerate() {
+            host.finishes_jobs = job_seed.is_some_and(|seed| seed % 4 != 0 || at > 0);
+        }
         driver.prepare(&mut cluster);
         Run {
             judge: Judge::new(cluster.mix.nodes),

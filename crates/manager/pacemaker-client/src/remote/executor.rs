@@ -115,6 +115,7 @@ pub struct RemoteExecutor {
     commands: u32,
     /// The client id that the remote node assigned at registration.
     token: String,
+    reads_job_records: bool,
 }
 
 impl RemoteExecutor {
@@ -151,6 +152,7 @@ impl RemoteExecutor {
             deadline: Some(deadline),
             commands: 0,
             token: String::new(),
+            reads_job_records: false,
         };
         new.update_interest().map_err(Failure::Connect)?;
         Ok(new)
@@ -269,6 +271,11 @@ impl RemoteExecutor {
         }
     }
 
+    /// Whether the registered node's commands find jobs in the CIB's status section.
+    pub fn reads_job_records(&self) -> bool {
+        self.reads_job_records
+    }
+
     fn check_deadline(&self, now: Time) -> Result<Option<Event>, Failure> {
         match self.deadline {
             Some(deadline) if deadline <= now => {
@@ -295,6 +302,7 @@ impl RemoteExecutor {
         match reply.get("lrmd_clientid") {
             Some(token) if rc >= 0 => {
                 self.token = token.to_owned();
+                self.reads_job_records = reply.has(::cib::jobs::REMOTE_SUPPORT);
                 let seconds = reply.get("uptime").and_then(|text| text.parse().ok());
                 Ok(Report {
                     uptime: seconds.map(Duration::from_secs),

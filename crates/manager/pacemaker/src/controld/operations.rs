@@ -11,12 +11,11 @@ use std::collections::BTreeMap;
 use base::Time;
 use base::log::Priority;
 use cib::digest::Escaping;
-use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
 use super::context::{AttributeFlags, Context, Recipient};
 use super::engine::{Engine, EngineHandler};
-use super::executor::connection::{self, Failure};
+use super::executor::connection::{self, Failure, Report};
 use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
 use super::executor::request::{Request, Task};

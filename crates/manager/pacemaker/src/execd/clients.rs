@@ -103,6 +103,7 @@ impl Clients {
             .with("lrmd_protocol_version", wire::PROTOCOL_VERSION);
         if self.node_kind == NodeKind::RemoteNode {
             reply.set("uptime", now.since(self.started).as_secs().to_string());
+            reply.set(cib::jobs::REMOTE_SUPPORT, "1");
             if let Some(state) = &self.start_state {
                 reply.set("node_start_state", state.as_str());
             }

@@ -1,9 +1,12 @@
-//! Stores a job as an entry of the `alerts` section, while a node may run another release.
+//! Stores a job as an entry of the `alerts` section, while a node of another release is online.
 //!
 //! Release 0.3.0 reads only this form, and Pacemaker saves only the configuration. Every controller
 //! of Quorate starts the program of such an entry.
 
-use cib::jobs::{PROGRAM, SECTIONS, SUMMARY, SUPPORT_ATTRIBUTE, value};
+use std::collections::HashSet;
+
+use cib::jobs::{PROGRAM, REMOTE_SUPPORT, SECTIONS, SUMMARY, SUPPORT_ATTRIBUTE, value};
+use cib::presence::MembershipAttr;
 use xml::Element;
 
 use super::{PREFIX, id_of};
@@ -11,40 +14,47 @@ use crate::turn::Turn;
 
 const ALERTS: [&str; 2] = ["configuration", "alerts"];
 
-/// For each cluster node, whether it supports records. That is known only while it has joined.
-fn support(cib: &Element) -> impl Iterator<Item = Option<bool>> {
-    let nodes = cib.at(&["configuration", "nodes"]).into_iter().flat_map(Element::children);
-    nodes.filter(|it| it.get("type") != Some("remote")).map(|node| {
-        let state = cib.child("status")?.child_with_id("node_state", node.id()?)?;
-        let attributes = state.child("transient_attributes")?;
-        value(attributes, "#feature-set").map(|_| value(attributes, SUPPORT_ATTRIBUTE).is_some())
+/// For each online node that takes part in this job, whether it supports records. A node says so
+/// when it joins. Remote nodes only take turns.
+fn support<'a>(cib: &'a Element, id: &str) -> impl Iterator<Item = Option<bool>> + use<'a> {
+    let remote_nodes = if id == id_of::<Turn>() { remote_nodes(cib) } else { HashSet::new() };
+    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
+    states.filter_map(move |state| {
+        if remote_nodes.contains(state.id()?) {
+            let answer = state.get(REMOTE_SUPPORT).map(|it| it == "1");
+            return MembershipAttr::Ring.is_member(state).then_some(answer);
+        }
+        let has = |name| state.child("transient_attributes").and_then(|it| value(it, name));
+        let answer = has("#feature-set").map(|_| has(SUPPORT_ATTRIBUTE).is_some());
+        (answer.is_some() || MembershipAttr::Controllers.is_member(state)).then_some(answer)
     })
 }
 
-fn has_remote_nodes(cib: &Element) -> bool {
+/// The remote and guest nodes, without those of bundles.
+fn remote_nodes(cib: &Element) -> HashSet<&str> {
     let resources = cib.at(&["configuration", "resources"]).into_iter();
-    resources.flat_map(Element::descendants).any(|it| {
-        (it.get("provider"), it.get("type")) == (Some("pacemaker"), Some("remote"))
-            || it.get("name") == Some("remote-node")
-    })
+    let names = resources.flat_map(Element::descendants).filter_map(|it| {
+        match (it.get("provider"), it.get("type"), it.get("name")) {
+            (Some("pacemaker"), Some("remote"), _) => it.id(),
+            (.., Some("remote-node")) => it.get("value"),
+            _ => None,
+        }
+    });
+    names.collect()
 }
 
 /// A job keeps its form, so that a running command of 0.3.0 still finds it.
 pub(super) fn is_needed(cib: &Element, id: &str) -> bool {
-    if entries(cib).any(|it| it.id() == Some(id)) {
-        return true;
-    }
-    let is_supported = || support(cib).min().flatten() == Some(true);
-    // Remote nodes take turns too, and do not report their release.
-    cib::jobs::record(cib, id).is_none()
-        && (!is_supported() || id == id_of::<Turn>() && has_remote_nodes(cib))
+    entries(cib).any(|it| it.id() == Some(id))
+        || cib::jobs::record(cib, id).is_none() && support(cib, id).min().flatten() != Some(true)
 }
 
 /// The CIB in which a record has become an alert, if a node of another release has joined. A job
 /// that is limited to a user's roles stays, because that node would not limit it.
 pub fn convert(cib: &Element) -> Option<Element> {
-    let record = cib::jobs::records(cib).find(|it| !it.has(SECTIONS))?;
-    support(cib).find(|it| *it == Some(false))?;
+    let is_unsupported = |id| support(cib, id).any(|it| it == Some(false));
+    let record = cib::jobs::records(cib)
+        .find(|it| !it.has(SECTIONS) && it.id().is_some_and(is_unsupported))?;
     let (id, mut converted) = (record.id()?, cib.clone());
     cib::jobs::put(&mut converted, id, None);
     if entries(cib).all(|it| it.id() != Some(id)) {

@@ -32,13 +32,40 @@ fn is_alert(cib: &Element) -> bool {
 }
 
 #[test]
-fn a_job_is_an_alert_while_a_node_may_run_another_release() {
-    let [record, alert, unknown] = [CURRENT, EARLIER, OFFLINE].map(|it| stored(it, &cib::empty(1)));
-    assert_eq!([&record, &alert, &unknown].map(is_alert), [false, true, true]);
+fn a_job_is_an_alert_while_a_node_of_another_release_is_online() {
+    let [record, alert, alone] = [CURRENT, EARLIER, OFFLINE].map(|it| stored(it, &cib::empty(1)));
+    assert_eq!([&record, &alert, &alone].map(is_alert), [false, true, false]);
+    let mut joining = pair(OFFLINE, &cib::empty(1));
+    joining.child_or_new("status").children_mut().for_each(|it| it.set("crmd", "online"));
+    Turn::default().store(&mut joining);
+    assert!(is_alert(&joining));
     assert!(is_alert(&stored(CURRENT, &alert)) && !is_alert(&stored(OFFLINE, &record)));
     assert_eq!(alerts::convert(&pair(OFFLINE, &record)), None);
     assert!(is_alert(&alerts::convert(&pair(EARLIER, &record)).unwrap()));
     assert_eq!(without(&record), pair(CURRENT, &cib::empty(1)));
+}
+
+#[test]
+fn the_turn_is_an_alert_while_a_remote_node_of_another_release_is_online() {
+    let with_remote = |in_ccm: &str, support: &str, earlier: &Element| {
+        let mut cib = pair(CURRENT, earlier);
+        let connection = xml::parse("<primitive id='r' provider='pacemaker' type='remote'/>");
+        cib.at_mut(&["configuration", "resources"]).unwrap().push(connection.unwrap());
+        let state = Element::new("node_state").with("id", "r").with("in_ccm", in_ccm);
+        cib.child_or_new("status").push(state.with(cib::jobs::REMOTE_SUPPORT, support));
+        cib
+    };
+    let record = stored(CURRENT, &cib::empty(1));
+    for (in_ccm, support, expected) in
+        [("true", "1", false), ("false", "0", false), ("true", "0", true)]
+    {
+        assert_eq!(alerts::convert(&with_remote(in_ccm, support, &record)).is_some(), expected);
+        let mut cib = with_remote(in_ccm, support, &cib::empty(1));
+        Turn::default().store(&mut cib);
+        assert_eq!(is_alert(&cib), expected);
+        Move.store(&mut cib);
+        assert!(cib::jobs::record(&cib, "quorate-job-move").is_some());
+    }
 }
 
 #[test]

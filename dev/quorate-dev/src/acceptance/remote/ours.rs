@@ -197,6 +197,10 @@ fn maintain(runner: &mut Runner) -> io::Result<()> {
     runner.lab.sh(REMOTE_HOST, line)?;
     let line = "cat /run/lab/maintain && crm_mon -1";
     runner.step("maintain stops the daemon", 1, line).has(&["stopped"]).eventually().check();
+    runner
+        .step("  its job is a record", 1, "cibadmin -Q -o status")
+        .has(&["quorate-job-turn"])
+        .check();
     start_remoted(runner, &[DAEMON])?;
     runner.step("  its turn ends", 1, line).has(&["far is back", RUNS]).eventually().check();
     Ok(())

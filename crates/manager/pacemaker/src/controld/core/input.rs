@@ -1,12 +1,11 @@
 //! The controller's inputs.
 
 use base::NodeId;
-use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
 use crate::cluster::election::Age;
 use crate::cluster::group::Event as GroupEvent;
-use crate::controld::executor::connection::Failure;
+use crate::controld::executor::connection::{Failure, Report};
 use crate::controld::fencing::FencerReply;
 use crate::controld::output::Service;
 use crate::controld::transition::throttle::Sample;

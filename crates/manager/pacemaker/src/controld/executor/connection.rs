@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{Now, Time};
-use pacemaker_client::remote::executor::Report;
 
 use super::super::output::ConnectAttempt;
 use super::history::{OpRecord, status};
@@ -26,6 +25,15 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// An attempt is retried only if more than this is left of the operation's timeout.
 const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
+
+/// What a remote node has reported of itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    pub uptime: Option<Duration>,
+    /// Its `PCMK_node_start_state`.
+    pub start_state: Option<String>,
+    pub reads_job_records: bool,
+}
 
 /// Why an attempt to connect failed.
 #[derive(Clone, PartialEq, Eq, Debug)]

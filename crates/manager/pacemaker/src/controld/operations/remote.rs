@@ -134,6 +134,9 @@ impl OperationsHandler<'_> {
         let here =
             MembershipAttr::Ring.value(self.cx.feature_set.current(), Some(self.cx.unix_seconds()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
+        let remote = self.state.executors.remote(node);
+        let reads_records = remote.is_some_and(|it| it.connection.report().reads_job_records);
+        let state = state.with(cib::jobs::REMOTE_SUPPORT, if reads_records { "1" } else { "0" });
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
 

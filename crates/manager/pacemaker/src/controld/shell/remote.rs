@@ -170,7 +170,13 @@ impl Shell {
         let was_registered = link.executor.is_registered();
         match link.executor.next(qb::mainloop::now()) {
             Ok(None) => return false,
-            Ok(Some(Event::Registered(report))) => {
+            Ok(Some(Event::Registered(it))) => {
+                let reads_job_records = link.executor.reads_job_records();
+                let report = connection::Report {
+                    uptime: it.uptime,
+                    start_state: it.start_state,
+                    reads_job_records,
+                };
                 self.input(Input::RemoteOpened { node: &node, link: number, result: Ok(report) });
             }
             Ok(Some(Event::Reply { command, reply })) => {

@@ -1,9 +1,9 @@
 //! Tests of remote nodes: connecting, running operations, connection loss and fencing.
 
-use pacemaker_client::remote::executor::Report;
 use pacemaker_client::remote::proxy::ToRemote;
 
 use super::*;
+use crate::controld::executor::connection::Report;
 use crate::controld::output::RemoteAction;
 
 const REMOTE: &str = "<primitive id='rem1' class='ocf' provider='pacemaker' type='remote'/>";
@@ -129,7 +129,7 @@ fn a_remote_node_that_outlives_its_connection_host_keeps_its_attributes() {
         cluster.nodes[1].core.feature_set.follow_dc(set.parse().unwrap());
         cluster.execute(&action(1, "start", "rem1", ON_N2, ""));
         let now = cluster.now();
-        let result = Ok(Report { uptime: Some(Duration::from_secs(uptime)), start_state: None });
+        let result = Ok(Report { uptime: Some(Duration::from_secs(uptime)), ..Report::default() });
         cluster.nodes[1]
             .core
             .handle_input(now, Input::RemoteOpened { node: "rem1", link: 1, result });
