@@ -17,6 +17,8 @@ use crate::envelope;
 /// The transient attribute that the DC sets for a node whose configuration a join has discarded
 /// although it was not older. The value is the epoch of that configuration.
 pub const DISCARDED_ATTRIBUTE: &str = "#discarded-configuration";
+/// The DC adds this attribute to its reply to a ping while a join may replace the sender's CIB.
+pub const JOIN_PENDING: &str = "join-pending";
 
 /// The key in the local engine's cmap that names the DC while it does not respond.
 pub const SILENT_DC_KEY: &str = "quorate.silent_dc";
@@ -188,6 +190,19 @@ impl Controld {
             state: get("crmd_state"),
             result: get("result"),
         })
+    }
+
+    /// Returns the DC's state, or `None` while a join may still replace this node's CIB.
+    ///
+    /// # Errors
+    /// No answer in time: there is no DC.
+    pub fn dc_state_after_join(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Option<String>, ClientError> {
+        let reply = self.call("ping", "dc", None, None, timeout)?;
+        let data = envelope::data(&reply).filter(|it| !it.has(JOIN_PENDING));
+        Ok(data.and_then(|it| it.get("crmd_state")).map(str::to_owned))
     }
 
     /// Looks up a node by id or name. With neither, describes the local node.

@@ -401,7 +401,7 @@ impl Based {
         if self.stand_alone {
             return self.execute(now, op, &request, true);
         }
-        if op == Op::Sync {
+        if op == Op::Sync || op == Op::SyncOne && !local {
             // Broadcast it, so that every node knows which changes the copy contains (see
             // `copies`).
             request.set("cib_host", host.as_deref().unwrap_or(&self.node));

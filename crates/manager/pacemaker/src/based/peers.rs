@@ -93,6 +93,7 @@ impl Based {
                     self.execute(now, op, &message, false);
                 }
             }
+            Op::SyncOne if delegated => self.await_copy(now.mono, from, &message),
             Op::Ping if is_reply => self.on_ping_reply(from, &message),
             Op::Upgrade => self.upgrade(now, message, delegated, is_reply),
             _ if message.get("cib_update") == Some("true") => self.ask_for_copy(None),
@@ -136,14 +137,7 @@ impl Based {
             _ if op.modifies() => self.execute(now, op, message, delegated),
             // Only the local controller may change this instance's role.
             Op::Secondary | Op::AllSecondary | Op::Noop => {}
-            Op::SyncOne => {
-                let requester = message.get("cib_delegated_from").unwrap_or(from);
-                if requester.eq_ignore_ascii_case(&self.node) {
-                    self.await_copy(now.mono, requester, message);
-                } else {
-                    self.execute(now, op, message, false);
-                }
-            }
+            Op::SyncOne => self.execute(now, op, message, false),
             Op::Ping => {
                 let response = messages::ping_response(message, &self.cib);
                 self.answer_peer(from, message, ResultCode::OK, Some(Arc::new(response)));

@@ -156,6 +156,14 @@ impl Controller {
         self.fsm.state()
     }
 
+    /// On the DC: whether a join may still replace the CIB of this node. A change made there could
+    /// be lost, or could displace a newer one.
+    pub fn may_replace_cib_of(&self, node: &str, now: Time) -> bool {
+        let other = self.group.peers().by_name(node).filter(|_| !self.is_own(node));
+        other.is_some_and(|it| self.nodes.phase(it.id) != Phase::Confirmed)
+            || self.join.expects_newer_cib(&self.nodes, now)
+    }
+
     /// Names an invariant that does not hold. Only tests call this.
     pub fn broken_invariant(&self) -> Option<&'static str> {
         let has_actions = self.transition().is_some_and(|(_, mut all)| all.next().is_some());

@@ -86,6 +86,16 @@ impl Controller {
             }
             CibCall::Config => self.on_config(rc, output),
             CibCall::JoinQuery { offer } => self.join().on_query_reply(&offer, rc, output),
+            CibCall::JoinFetch { offer } => {
+                let call = CibCall::JoinQueryAgain { offer, has_copy: rc == 0 };
+                self.out.cib(call, CibRequest::whole());
+            }
+            CibCall::JoinQueryAgain { offer, has_copy } => {
+                if let Some(cib) = output.filter(|_| has_copy) {
+                    self.join().on_fetched(&offer, cib);
+                }
+                self.join().send_request(&offer, rc, output);
+            }
             CibCall::JoinCompare { join_id } => {
                 self.join().on_own_cib(join_id, output.filter(|_| rc == 0))
             }

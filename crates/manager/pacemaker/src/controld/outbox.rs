@@ -19,6 +19,10 @@ pub(super) enum CibCall {
     Config,
     /// Reads the local CIB version in order to answer this join offer.
     JoinQuery { offer: Element },
+    /// Fetches the DC's newer CIB before the answer to this offer.
+    JoinFetch { offer: Element },
+    /// Like `JoinQuery`, after `JoinFetch`.
+    JoinQueryAgain { offer: Element, has_copy: bool },
     /// Reads the DC's CIB in order to compare it with that of a node that joins late.
     JoinCompare { join_id: u32 },
     /// Distributes the chosen CIB.

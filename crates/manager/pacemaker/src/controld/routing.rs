@@ -235,10 +235,14 @@ impl Controller {
     }
 
     fn on_ping(&mut self, message: &Element) {
-        let data = Element::new("ping_response")
+        let mut data = Element::new("ping_response")
             .with("crm_subsystem", message.get("crm_sys_to").unwrap_or("crmd"))
             .with("crmd_state", self.fsm.state().as_str())
             .with("result", "ok");
+        let from = message.get("src").unwrap_or("");
+        if self.flags.is_dc && self.may_replace_cib_of(from, self.now.mono) {
+            data.set(pacemaker_client::controld::JOIN_PENDING, "true");
+        }
         self.respond(message, data);
     }
 

@@ -10,8 +10,10 @@ mod candidates;
 mod client;
 mod history;
 
-use base::NodeId;
+use std::time::Duration;
+
 use base::log::Priority;
+use base::{NodeId, Time};
 use cib::{FeatureSet, ResultCode};
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use xml::Element;
@@ -27,6 +29,12 @@ use crate::controld::output::{CibRequest, LastQuorum, Output, cib_option};
 use candidates::{CibCandidates, Winner};
 use history::{QuorumHistory, QuorumRank};
 
+/// How often the DC asks for new requests in one join. The CIB may never stop changing.
+const REPEATS_MAX: u8 = 2;
+/// How long planned work waits for Pacemaker on a member of the ring. sbd may delay its start for
+/// minutes, but an administrator may also have left it stopped.
+const START_WAIT: Duration = Duration::from_secs(300);
+
 /// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
@@ -39,6 +47,13 @@ pub(in crate::controld) struct Join {
     /// A node has sent its request after the round's CIB was distributed. That CIB may have changed
     /// since the DC's own request.
     is_own_outdated: bool,
+    /// The epoch has changed while a node answered its offer, or since. Requests from before and
+    /// after a change cannot be compared.
+    has_mixed_requests: bool,
+    /// How often that has made the DC repeat its offers.
+    repeats: u8,
+    /// When the ring or its quorum last changed.
+    quorum_changed_at: Time,
     /// The CIB that was distributed last.
     winner: Option<Winner>,
     quorum_history: QuorumHistory,
@@ -74,6 +89,14 @@ impl Join {
         self.has_joined
     }
 
+    /// On the DC: whether a member of the ring that has not joined may still bring a newer CIB.
+    pub fn expects_newer_cib(&self, nodes: &Nodes, now: Time) -> bool {
+        let is_missing = |id: &u32| nodes.phase(NodeId(*id)) != Phase::Confirmed;
+        self.quorum_history.quorum_rank() != QuorumRank::Member
+            && self.quorum_history.members().iter().any(is_missing)
+            && now.since(self.quorum_changed_at) < START_WAIT
+    }
+
     pub fn became_dc(&mut self) {
         self.has_joined = true;
     }
@@ -98,6 +121,7 @@ impl JoinHandler<'_> {
 
     pub fn on_quorum(&mut self, ring: u64, quorate: bool, members: &[NodeId]) {
         let members = Vec::from_iter(members.iter().map(|id| id.0));
+        self.join.quorum_changed_at = self.cx.now.mono;
         self.change_quorum_history(|history| history.update(ring, quorate, &members));
     }
 
@@ -109,6 +133,8 @@ impl JoinHandler<'_> {
                 && self.cx.group.peers().iter().any(|it| {
                     it.id != self.cx.group.own_id() && self.nodes.phase(it.id) == Phase::Integrated
                 });
+            let n_asked = self.nodes.count(Phase::Welcomed) + self.nodes.count(Phase::Integrated);
+            self.join.has_mixed_requests |= before != after && n_asked > 0;
             let is_unproven = has_joiner || !self.join.has_joined;
             self.change_quorum_history(|history| match (is_joining, is_unproven) {
                 (true, _) => history.on_epoch_before_join(before, after),
@@ -149,6 +175,7 @@ impl JoinHandler<'_> {
         self.join.candidates = CibCandidates::default();
         self.join.have_cib = false;
         self.join.is_own_outdated = false;
+        self.join.has_mixed_requests = false;
         *self.cx.dc_name = None;
         let peers = self.cx.group.peers().iter().filter(|peer| peer.is_active());
         let active: Vec<(NodeId, String)> =
@@ -170,6 +197,9 @@ impl JoinHandler<'_> {
         offer.set("join_id", self.join.id.to_string());
         offer.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
         offer.set("crm_feature_set", self.cx.feature_set.current().to_string());
+        if self.engine.in_transition() {
+            self.join.quorum_history.write_offer(&mut offer);
+        }
         let text = format!("Sending join-{} offer to {name}", self.join.id);
         self.cx.log(Priority::Info, text);
         self.cx.send_peer(Some(name), &offer);
@@ -350,6 +380,12 @@ impl JoinHandler<'_> {
             return;
         }
         self.join.candidates.retain(|node| self.cx.group.peers().is_active(node));
+        if std::mem::take(&mut self.join.has_mixed_requests)
+            && self.join.repeats < REPEATS_MAX
+            && self.join.candidates.differ()
+        {
+            return self.repeat_offers();
+        }
         let own = self.cx.own_name().to_owned();
         let winner = self.join.candidates.winner(&own, &self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
@@ -419,6 +455,17 @@ impl JoinHandler<'_> {
         );
     }
 
+    fn repeat_offers(&mut self) {
+        self.join.repeats += 1;
+        self.cx.log(Priority::Info, "Repeating the join offers: the configuration has changed");
+        for peer in self.cx.group.peers().iter() {
+            if self.nodes.phase(peer.id) == Phase::Integrated {
+                self.nodes.join_step(peer.id, JoinStep::Announced);
+            }
+        }
+        self.cx.fsm.queue_input_first(FsmInput::NodeJoin, Cause::Internal, "do_dc_join_finalize");
+    }
+
     /// Renews the DC's own request, and continues to finalize the join.
     pub fn on_own_cib(&mut self, join_id: u32, cib: Option<&Element>) {
         if join_id != self.join.id || !std::mem::take(&mut self.join.is_own_outdated) {
@@ -479,6 +526,7 @@ impl JoinHandler<'_> {
             return;
         }
         self.join.have_cib = true;
+        (self.join.has_mixed_requests, self.join.repeats) = (false, 0);
         let integrated: Vec<(NodeId, String, bool)> = self
             .cx
             .group

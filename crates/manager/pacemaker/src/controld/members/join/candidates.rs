@@ -137,6 +137,14 @@ impl CibCandidates {
         });
     }
 
+    /// Whether the requests name different configurations or epochs.
+    pub(super) fn differ(&self) -> bool {
+        self.all.iter().zip(self.all.iter().skip(1)).any(|(a, b)| {
+            let digests = a.digest.as_ref().zip(b.digest.as_ref());
+            a.generation.epoch != b.generation.epoch || digests.is_some_and(|(a, b)| a != b)
+        })
+    }
+
     /// Forgets the nodes that have left. They cannot send their CIB, and the join would wait for it.
     pub(super) fn retain(&mut self, is_active: impl Fn(&str) -> bool) {
         self.all.retain(|candidate| is_active(&candidate.node));

@@ -8,6 +8,10 @@ use crate::controld::nodes::node_state::StateFields;
 /// The DC rejected the join request.
 pub struct Rejected;
 
+fn epoch_of(cib: &Element) -> u64 {
+    cib::CibVersion::of(cib).epoch.unsigned_abs()
+}
+
 impl JoinHandler<'_> {
     /// Broadcasts that this node is ready to join.
     pub fn announce(&mut self) {
@@ -48,8 +52,24 @@ impl JoinHandler<'_> {
         true
     }
 
-    /// Sends the join request with the local CIB version.
+    /// Answers an offer. If the join must wait for a transition, an outdated node first fetches the
+    /// DC's CIB: its vote already counts, so its disk may be needed to keep the next change.
     pub fn on_query_reply(&mut self, offer: &Element, rc: i32, output: Option<&Element>) {
+        if !output.is_some_and(|cib| self.join.quorum_history.is_behind(offer, epoch_of(cib))) {
+            return self.send_request(offer, rc, output);
+        }
+        let host = offer.get("src").map(str::to_owned);
+        let options = cib_option::QUORUM_OVERRIDE;
+        let request = CibRequest { op: "cib_sync_one", options, host, ..CibRequest::whole() };
+        self.cx.out.cib(CibCall::JoinFetch { offer: offer.clone() }, request);
+    }
+
+    pub fn on_fetched(&mut self, offer: &Element, cib: &Element) {
+        self.change_quorum_history(|history| history.fetched(offer, epoch_of(cib)));
+    }
+
+    /// Sends the join request with the local CIB version.
+    pub fn send_request(&mut self, offer: &Element, rc: i32, output: Option<&Element>) {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
             let text = format!(

@@ -8,7 +8,7 @@ use crate::controld::output::LastQuorum;
 /// Join request attributes with the fields of a [`Claim`].
 pub(super) const HAD_QUORUM: &str = "had-quorum";
 const UNPROVEN: &str = "quorum-unproven";
-/// Attributes of join requests and acknowledgements with the fields of a [`Record`].
+/// Attributes of offers, requests and acknowledgements with the fields of a [`Record`].
 pub(super) const LAST_QUORUM: &str = "last-quorum";
 const STORED_QUORUM: &str = "stored-quorum";
 const QUORATE_EPOCH: &str = "quorate-epoch";
@@ -156,6 +156,25 @@ impl QuorumHistory {
         self.review(true);
     }
 
+    /// On the DC: says in an offer that its CIB has all acknowledged changes, if that is known.
+    pub fn write_offer(&self, offer: &mut Element) {
+        if self.is_member && self.is_proven {
+            self.record.write_to(offer);
+        }
+    }
+
+    /// Whether the offer shows that the DC's CIB will replace this node's, which has this epoch.
+    pub fn is_behind(&self, offer: &Element, epoch: u64) -> bool {
+        !self.is_member && Record::read(offer).epoch > Some(epoch)
+    }
+
+    /// Call when this node has fetched the CIB that the offer describes.
+    pub fn fetched(&mut self, offer: &Element, epoch: u64) {
+        if !self.is_member {
+            self.record = Record { epoch: Some(epoch), ..Record::read(offer) };
+        }
+    }
+
     /// Records a quorum notification.
     pub fn update(&mut self, ring: u64, is_quorate: bool, members: &[u32]) {
         // No join follows a witness's late vote, or the loss of a node that had not joined.
@@ -208,6 +227,10 @@ impl QuorumHistory {
         } else if epoch > before {
             self.record.epoch = self.record.epoch.map(|it| it.saturating_add(1));
         }
+    }
+
+    pub fn members(&self) -> &[u32] {
+        &self.members
     }
 
     pub fn quorum_rank(&self) -> QuorumRank {
