@@ -66,6 +66,12 @@ fn read_cib(location: &CibLocation) -> Result<Element, Fail> {
     Ok(cib.map_err(plans::Error::unreachable)?)
 }
 
+fn await_join(location: &CibLocation, console: &mut Console) -> Result<(), Fail> {
+    /// Longer than the DC waits for a node.
+    const LIMIT: std::time::Duration = std::time::Duration::from_secs(600);
+    Ok(plans::jobs::await_join(location, LIMIT, &mut |what| console.waiting(what))?)
+}
+
 fn watch(location: &CibLocation) -> Result<plans::jobs::Watch, Fail> {
     if location.file.is_some() || location.shadow.is_some() {
         return Err(Fail::usage(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cib::ResultCode;
+use pacemaker_client::ClientError;
 use pacemaker_client::controld::Controld;
 use scheduler::{Input, PlanOptions};
 use status::clock;
@@ -68,16 +69,37 @@ impl Dc {
     /// # Errors
     /// The controller does not run. The next call connects again.
     pub fn ask(&mut self) -> Result<DcState, ResultCode> {
+        self.ask_with(|it| Ok(Some(it.ping(None, PING_TIMEOUT)?.state)))
+    }
+
+    /// Like [`ask`](Self::ask), but the state is unknown while a join may replace the local CIB.
+    pub fn ask_after_join(&mut self) -> Result<DcState, ResultCode> {
+        self.ask_with(|it| it.dc_state_after_join(PING_TIMEOUT))
+    }
+
+    /// Whether this node has quorum, and so accepts changes, although a join may replace its CIB.
+    pub fn is_join_pending(&mut self) -> bool {
+        let state = self.ask_with(|it| match it.node_info(None, None, PING_TIMEOUT)?.has_quorum {
+            true => it.dc_state_after_join(PING_TIMEOUT),
+            false => Ok(Some(String::new())),
+        });
+        state == Ok(DcState::Unknown)
+    }
+
+    fn ask_with(
+        &mut self,
+        ask: fn(&mut Controld) -> Result<Option<String>, ClientError>,
+    ) -> Result<DcState, ResultCode> {
         if !self.is_asked {
             return Ok(DcState::NotAsked);
         }
         let connected = self.controller.take().map_or_else(|| Controld::connect("quorate"), Ok);
         let mut controller = connected.map_err(result_code)?;
-        let state = match controller.ping(None, PING_TIMEOUT).map_err(result_code) {
-            Ok(ping) if ping.state == "S_IDLE" => DcState::Idle,
-            Ok(_) => DcState::Busy,
-            // The cluster has no DC; an election will follow.
-            Err(ResultCode::ETIMEDOUT) => DcState::Unknown,
+        let state = match ask(&mut controller).map_err(result_code) {
+            Ok(Some(state)) if state == "S_IDLE" => DcState::Idle,
+            Ok(Some(_)) => DcState::Busy,
+            // Without a DC, nobody answers. An election will follow.
+            Ok(None) | Err(ResultCode::ETIMEDOUT) => DcState::Unknown,
             Err(rc) => return Err(rc),
         };
         self.controller = Some(controller);

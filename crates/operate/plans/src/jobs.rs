@@ -47,6 +47,35 @@ pub(crate) fn after(now: Time, seconds: u32) -> Time {
     Time::from_s(now.s() + i64::from(seconds))
 }
 
+/// Follows "Waiting for".
+pub(crate) const JOIN: &str =
+    "Pacemaker to be online on all running nodes, because one may have a newer configuration";
+
+/// Call it before reading the CIB on which a new job is planned.
+///
+/// # Errors
+/// After `limit`, a join may still replace that CIB.
+pub fn await_join(
+    location: &CibLocation,
+    limit: Duration,
+    waiting: &mut dyn FnMut(&str),
+) -> Result<()> {
+    let mut dc = Dc::new(location.is_local());
+    let has_ended = || {
+        let is_pending = dc.is_join_pending();
+        if is_pending {
+            waiting(JOIN);
+        }
+        !is_pending
+    };
+    if programs::wait::until_true(limit, POLL_INTERVAL, has_ended) {
+        return Ok(());
+    }
+    let detail = format!("The cluster is still waiting for {JOIN}. Nothing was changed.");
+    Err(Error::new(ErrorKind::Busy, detail)
+        .with_help("Retry when `quorate status` shows them online."))
+}
+
 /// A connection that follows the cluster's state.
 pub struct Watch {
     location: CibLocation,
@@ -90,10 +119,10 @@ impl Watch {
 
     /// A drain may last for days, so an idle DC is asked again only after a change.
     fn observe(&mut self, has_changed: bool) {
-        if !self.seen.can_decide() {
+        if !self.seen.has_quorum_and_dc() {
             self.dc_state = DcState::Unknown;
         } else if has_changed || self.dc_state != DcState::Idle || !self.seen.model.status.at_rest {
-            self.dc_state = self.dc.ask().unwrap_or(DcState::Unknown);
+            self.dc_state = self.dc.ask_after_join().unwrap_or(DcState::Unknown);
         }
         (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
         self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);

@@ -104,7 +104,7 @@ impl Relocation {
     }
 
     pub fn next(&self, seen: &Seen) -> Step {
-        match seen.is_idle_for(QUIET) || seen.model.status.live && seen.now >= self.deadline {
+        match seen.is_idle_for(QUIET) || seen.can_decide() && seen.now >= self.deadline {
             true => self.cancel(seen),
             false => Step::Wait(seen.activity()),
         }

@@ -14,6 +14,7 @@ use status::secrets::Secrets;
 use xml::Element;
 
 use crate::NotRunning;
+use crate::jobs::JOIN;
 
 pub struct Seen {
     pub cib: Element,
@@ -21,6 +22,7 @@ pub struct Seen {
     pub now: Time,
     /// For how long the cluster has been idle.
     pub idle_for: Option<Duration>,
+    pub(crate) dc: DcState,
 }
 
 /// How many instances of a service run, and how many of them are promoted.
@@ -67,20 +69,24 @@ impl Seen {
         let mut readings = Readings { as_of: now, ..Readings::of_cib(cib.clone(), node) };
         readings.observed.votes = votes;
         let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
-        let mut seen = Seen { cib, model, now, idle_for: None };
+        let mut seen = Seen { cib, model, now, idle_for: None, dc: DcState::NotAsked };
         seen.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
         seen
     }
 
-    /// Whether the partition has quorum and a DC.
+    /// Whether the partition has quorum, and a DC that expects no join to replace this CIB.
     pub fn can_decide(&self) -> bool {
+        self.has_quorum_and_dc() && self.dc != DcState::Unknown
+    }
+
+    pub(crate) fn has_quorum_and_dc(&self) -> bool {
         self.model.status.live && self.model.status.dc.is_some()
     }
 
     /// Sets `idle_for` from the DC's answer.
     pub fn observe(&mut self, idle: &mut Idle, now: base::Time, dc: DcState) {
-        let dc = if self.can_decide() { dc } else { DcState::Unknown };
-        self.idle_for = idle.observe(now, dc, &self.cib, !self.model.status.at_rest);
+        self.dc = if self.has_quorum_and_dc() { dc } else { DcState::Unknown };
+        self.idle_for = idle.observe(now, self.dc, &self.cib, !self.model.status.at_rest);
     }
 
     pub fn is_idle_for(&self, time: Duration) -> bool {
@@ -139,7 +145,7 @@ impl Seen {
     /// What keeps the cluster from being idle, to follow "Waiting for".
     pub fn activity(&self) -> String {
         if !self.can_decide() {
-            return "quorum and a DC".into();
+            return if self.has_quorum_and_dc() { JOIN } else { "quorum and a DC" }.into();
         }
         let describe = |it: &Resource| {
             let stopping = it.instances.iter().find(|it| it.state == ResourceState::Stopping);

@@ -21,7 +21,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     lost_terminal(runner);
     interrupted_command(runner);
     roles(runner);
-    storage(runner)
+    storage(runner)?;
+    outdated_node(runner)
 }
 
 fn runs_on(runner: &mut Runner, host: usize) {
@@ -111,5 +112,48 @@ fn storage(runner: &mut Runner) -> io::Result<()> {
     shows(runner, "  the cluster ends the drain", &["No jobs."]);
     let line = "sed '1s/admin_epoch=\"0\"/admin_epoch=\"1\"/' /run/lab/drained.xml | cibadmin -R -p && quorate jobs";
     runner.step("  a backup does not bring it back", 1, line).has(&["No jobs."]).check();
+    Ok(())
+}
+
+/// Node 1 misses a change, and then has quorum through an engine whose Pacemaker starts late.
+fn outdated_node(runner: &mut Runner) -> io::Result<()> {
+    let line = "crm_attribute -n dc-deadtime -v 2s && \
+                until grep -q 'dc-deadtime.*2s' /var/lib/pacemaker/cib/cib.xml; do sleep 0.1; done";
+    runner.step("a lone node will elect itself soon", 1, line).check();
+    runner.lab.power_off(1)?;
+    runner
+        .step("  node 1 is lost", 2, "crm_mon -1")
+        .has(&["OFFLINE*pacemaker01"])
+        .eventually()
+        .check();
+    let line = "quorate drain --force pacemaker03 && cibadmin -Q -o configuration";
+    runner
+        .step("  a job is still outside the configuration", 2, line)
+        .lacks(&["quorate-job"])
+        .check();
+    let line = "grep -q Drained /var/lib/pacemaker/cib/cib.xml";
+    runner.step("  the disk has it", 2, line).eventually().check();
+    (2..=3).try_for_each(|n| runner.lab.power_off(n))?;
+    (1..=2).try_for_each(|n| runner.power_on(n))?;
+    runner.lab.start_cluster(1)?;
+    runner.lab.start_engine(2)?;
+    let dc = "Current DC: pacemaker01*with quorum";
+    runner.step("the outdated node has quorum", 1, "crm_mon -1").has(&[dc]).eventually().check();
+    runner.lab.share("limit.crm", "property batch-limit=9\n")?;
+    runner
+        .step("  a file is applied there", 1, &in_background("apply --yes /run/lab/limit.crm"))
+        .check();
+    let line = "cat /run/lab/out && quorate jobs";
+    runner
+        .step("  the command waits", 1, line)
+        .has(&["Waiting for Pacemaker"])
+        .eventually()
+        .check();
+    runner.lab.start(2, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")?;
+    runner
+        .step("  both changes are kept", 1, line)
+        .has(&["The change is applied.", "drain pacemaker03"])
+        .eventually()
+        .check();
     Ok(())
 }

@@ -48,14 +48,6 @@ impl Changes {
         }
     }
 
-    /// A command forks the configuration like any other change. The later steps of a job, which the
-    /// cluster decides on, excuse no loss.
-    pub fn on_command(&mut self, cluster: &Cluster, at: usize) {
-        if let Some(cib) = cluster.hosts[at].document().filter(|_| cluster.is_quorate(at)) {
-            self.stored.retain(|id| has_change(cib, id));
-        }
-    }
-
     pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts) {
         for (id, ring) in std::mem::take(&mut self.unstored) {
             if !facts.quorate_rings(cluster).any(|it| *it == ring) {
@@ -89,3 +81,6 @@ fn exists(cluster: &Cluster, id: &str) -> bool {
         .iter()
         .any(|it| has_change(&it.disk, id) || it.document().is_some_and(|cib| has_change(cib, id)))
 }
+
+#[cfg(test)]
+mod tests;

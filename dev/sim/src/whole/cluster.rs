@@ -58,8 +58,6 @@ pub(super) enum Event {
     /// Its controller has exited with this status.
     Exited(i32),
     Acknowledged(u64),
-    /// The administrator changes the configuration with the command of a job.
-    Commanded,
     Scheduled,
     /// A job does something that may stop or move a service.
     JobActs,

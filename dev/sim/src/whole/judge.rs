@@ -194,7 +194,6 @@ impl Judge {
                     self.changes.on_acknowledged(cluster, at, client);
                     self.availability.on_change(cluster, at);
                 }
-                Event::Commanded => self.changes.on_command(cluster, at),
                 // The start of a node outside the calm ring justifies no action in that ring.
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now

@@ -39,6 +39,9 @@ fn ask_dc(cluster: &Cluster, at: usize) -> DcState {
     };
     let dc = ring_of(cluster, at).into_iter().find(answers);
     match dc.and(cluster.hosts[at].controller()).and_then(|_| cluster.hosts[dc?].controller()) {
+        Some(dc) if dc.may_replace_cib_of(&cluster.hosts[at].name, cluster.now()) => {
+            DcState::Unknown
+        }
         Some(dc) if dc.state() == State::Idle => DcState::Idle,
         Some(_) => DcState::Busy,
         None => DcState::Unknown,

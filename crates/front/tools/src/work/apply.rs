@@ -98,6 +98,9 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
         covers_monitors: !parsed.has("settle"),
     };
     let host = Local(location.clone());
+    if !parsed.has("check") && !parsed.has("keep") {
+        super::await_join(location, &mut console)?;
+    }
     let mut proposal = propose(&host, parsed)?;
     report.plan = Some(proposal.plan.clone());
     if !proposal.changes_configuration() {

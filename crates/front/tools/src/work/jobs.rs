@@ -110,9 +110,10 @@ fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<S
     loop {
         let seen = &watch.seen;
         if !seen.can_decide() {
-            return Err(failed(
-                "cannot cancel the job without quorum and a DC; see `quorate status`",
-            ));
+            return Err(failed(format!(
+                "cannot cancel the job while the cluster waits for {}; see `quorate status`",
+                seen.activity()
+            )));
         }
         // The next node may have taken the turn meanwhile.
         let is_same =

@@ -38,6 +38,9 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         let (mut console, host) = (Console::new(parsed), Local(location.clone()));
         let resource = parsed.rest.first().cloned().unwrap_or_default();
         let op = Op::Relocate { resource: resource.clone(), to: parsed.rest.get(1).cloned() };
+        if !parsed.has("check") {
+            super::await_join(location, &mut console)?;
+        }
         let seen = Seen::new(read_cib(location)?, None, &Default::default());
         let target = seen.model.resource(&resource).zip(parsed.rest.get(1));
         if let Some((service, node)) = target.filter(|(it, node)| has_arrived(it, node)) {

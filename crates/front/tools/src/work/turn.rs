@@ -122,6 +122,7 @@ impl Work {
             let then = match self.watch.update() {
                 // A node that has not joined has only its stored configuration.
                 Ok(()) if !self.watch.seen.model.status.live => Then::Wait("quorum".into()),
+                Ok(()) if !self.watch.seen.can_decide() => Then::Wait(self.watch.seen.activity()),
                 Ok(()) => match self.advance() {
                     Some(what) => step(&self.watch.seen, what)?,
                     None => continue,

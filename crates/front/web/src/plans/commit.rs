@@ -22,6 +22,9 @@ use crate::state::{AppState, Cancelled, Entry, Progress, blocking};
 /// client can request the result.
 const REST_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// Long enough for an election and its join.
+const JOIN_WAIT: Duration = Duration::from_secs(10);
+
 /// Reports each stage through `entry.progress`.
 pub(super) async fn run(
     state: AppState,
@@ -153,6 +156,9 @@ fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Optio
     // The caller's role may have changed since the plan was made.
     access::require_roles(caller, &proposal.ops)?;
     access::require_live(state)?;
+    if proposal.trial.is_some() || status::jobs::differ(&proposal.read, &proposal.wanted) {
+        plans::jobs::await_join(&state.backend().cib, JOIN_WAIT, &mut |_| {})?;
+    }
     let written = plans::commit::write(&Request(state, caller), access::current(state)?, proposal);
     match written.map_err(Error::from) {
         Err(mut error) if error.kind == ErrorKind::PlanOutdated => {

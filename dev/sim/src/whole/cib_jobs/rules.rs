@@ -15,7 +15,7 @@ use xml::Element;
 use super::change::{Change, has_move, version};
 use super::{TIMEOUT_S, turn_of};
 use crate::rule::Rule;
-use crate::whole::cluster::{Cluster, Event};
+use crate::whole::cluster::Cluster;
 use crate::whole::commands::Setting;
 use crate::whole::coverage::Rare;
 use crate::whole::facts::{Nodes, ring_of};
@@ -72,9 +72,6 @@ impl Rules {
     pub fn on_command(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, step: &Step) {
         let Step::Change(_, cib) = step else { return };
         (self.disturbed, self.writes) = (cluster.now(), 0);
-        if cib::diff::configuration_changed(&seen.cib, cib) {
-            cluster.events.push((at, Event::Commanded));
-        }
         let is_correction = trial_of(&seen.cib).is_some() && version(cib) > version(&seen.cib);
         cluster.found.reach(Rare::TrialReplaced, is_correction);
         self.on_write(cluster, at, cib);

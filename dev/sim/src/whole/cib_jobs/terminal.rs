@@ -86,7 +86,7 @@ impl Terminal {
         } else if cluster.now().since(self.connected_at) >= seconds(command.reconnect_s()) {
             return Then::Exit;
         }
-        let Some(seen) = self.watch.update(cluster).filter(|it| it.model.status.live) else {
+        let Some(seen) = self.watch.update(cluster).filter(|it| it.can_decide()) else {
             return Then::Continue;
         };
         let holder = command.holder(self.pid, here);
@@ -163,9 +163,8 @@ impl Command {
             (Command::Apply(_), _) => Trial::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::Move(_), _) => Relocation::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::Maintain(work), Some(turn)) if turn.holder == *holder => {
-                let has_ended = work != Work::Hangs
-                    && seen.can_decide()
-                    && seen.now.s().abs_diff(turn.stage_since.s()) >= WORK_S;
+                let has_ended =
+                    work != Work::Hangs && seen.now.s().abs_diff(turn.stage_since.s()) >= WORK_S;
                 let failure = (work == Work::Fails).then_some("its program has failed");
                 match (&turn.stage, turn.progress) {
                     (Stage::Rebooting { .. }, _) => return Err(Then::Reboot),

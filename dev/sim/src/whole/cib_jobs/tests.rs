@@ -77,6 +77,39 @@ fn a_revert_survives_a_power_cut_after_each_step() {
     (1..=JOBS[1].1).for_each(|step| interrupt(pair(), JOBS[1], step, &[0]));
 }
 
+/// n1 has missed a change. It has quorum while Pacemaker is stopped on n2 for this long.
+fn outdated_node(delay_s: u32) -> Run<CibJobs> {
+    // Without a device, no node is reset for its late start.
+    let mix = Mix { votes: Votes::Ffsplit, fencing: Fencing::None, ..Mix::plain(2) };
+    let mut run = Run::scripted(mix, CibJobs::default());
+    run.inject(Fault::PacemakerStopped(0), seconds(30));
+    run.run_for(seconds(10));
+    run.inject(Fault::Change, Duration::ZERO);
+    run.run_for(seconds(10));
+    run.inject(Fault::PacemakerStopped(1), seconds(10 + delay_s));
+    run.wait_for(|run| has_joined(&run.cluster, 0));
+    run
+}
+
+#[test]
+fn a_job_waits_for_a_node_that_may_have_a_newer_cib() {
+    let mut run = outdated_node(50);
+    run.driver.start(&run.cluster, 0, GOOD);
+    assert_eq!(run.end(), None);
+    for host in &run.cluster.hosts {
+        assert!(version(&host.disk) == Some(1) && host.disk.to_text().contains("\"change-"));
+    }
+}
+
+#[test]
+fn a_job_does_not_wait_for_a_node_that_stays_stopped() {
+    let mut run = outdated_node(600);
+    run.run_for(seconds(300));
+    run.driver.start(&run.cluster, 0, GOOD);
+    run.run_for(seconds(5));
+    assert_eq!(version(&run.cluster.hosts[0].disk), Some(1));
+}
+
 #[test]
 #[ignore = "long"]
 fn long_jobs_survive_each_interruption() {

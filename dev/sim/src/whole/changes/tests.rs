@@ -1,0 +1,71 @@
+//! Changes that are made while the nodes compare their CIBs.
+
+use std::time::Duration;
+
+use pacemaker::controld::fsm::State;
+
+use crate::stack::admin;
+use crate::stack::agents::AgentFault;
+use crate::whole::cib_jobs::CibJobs;
+use crate::whole::faults::Fault;
+use crate::whole::mix::{Mix, SERVICE, millis, seconds};
+use crate::whole::run::Run;
+
+fn change(run: &mut Run<CibJobs>, at: usize) {
+    let number = run.cluster.now().as_millis();
+    run.cluster.with_host(at, |host, env| admin::change(host, env, number));
+    run.run_for(seconds(1));
+}
+
+fn is_in(run: &Run<CibJobs>, at: usize, state: State) -> bool {
+    run.cluster.hosts[at].controller().is_some_and(|it| it.state() == state)
+}
+
+#[track_caller]
+fn assert_all_keep(mut run: Run<CibJobs>, count: usize) {
+    assert_eq!(run.end(), None);
+    for host in &run.cluster.hosts {
+        let ids = host.disk.descendants().filter_map(xml::Element::id);
+        assert_eq!(ids.filter(|id| id.starts_with("change-")).count(), count, "{}", host.name);
+    }
+}
+
+#[test]
+fn a_node_whose_join_waits_for_a_transition_keeps_a_change() {
+    let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    run.inject(Fault::PacemakerStopped(2), seconds(40));
+    run.run_for(seconds(10));
+    (0..2).for_each(|_| change(&mut run, 0));
+    run.inject(Fault::PacemakerStopped(1), seconds(50));
+    run.run_for(seconds(17));
+    run.inject(Fault::Agent(0, SERVICE, "start", AgentFault::Slow(seconds(18))), seconds(20));
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    run.wait_for(|run| is_in(run, 0, State::FinalizeJoin));
+    change(&mut run, 0);
+    assert!(is_in(&run, 2, State::Pending));
+    run.inject(Fault::PowerCut(0), seconds(90));
+    assert_all_keep(run, 3);
+}
+
+#[test]
+fn a_change_between_two_join_requests_does_not_hide_the_newer_cib() {
+    for (newer, delay_ms) in [0, 1].into_iter().flat_map(|at| (0..12).map(move |ms| (at, ms))) {
+        println!("n{} is newer, {delay_ms} ms", newer + 1);
+        let mut run = Run::scripted(Mix::plain(2), CibJobs::default());
+        run.inject(Fault::PowerCut(1 - newer), seconds(31));
+        run.run_for(seconds(20));
+        change(&mut run, newer);
+        run.inject(Fault::PowerCut(newer), seconds(10));
+        run.run_for(seconds(10));
+        let has_begun = (0..60_000).any(|_| {
+            run.run_for(millis(1));
+            (0..2).any(|at| is_in(&run, at, State::Integration))
+        });
+        assert!(has_begun);
+        run.run_for(millis(delay_ms));
+        // The outdated node applies both changes before it answers its offer.
+        run.inject(Fault::Frozen(1 - newer), seconds(3));
+        (0..2).for_each(|_| change(&mut run, newer));
+        assert_all_keep(run, 3);
+    }
+}
