@@ -117,7 +117,7 @@ fixed_seeds() {
         simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole || return
     # Each of these has found a fault.
     local seed
-    for seed in 297 490 615 621 50183 50354 50358 50503 50537 50568 50669 50862 50921; do
+    for seed in 297 490 615 621 50183 50354 50358 50467 50503 50537 50568 50669 50862 50921; do
         simulate "$seed" 1 --whole --jobs || return
     done
 }

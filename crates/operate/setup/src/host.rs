@@ -87,7 +87,7 @@ impl Host for ThisHost {
 
 fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
     Ok(match step {
-        HostStep::TakeTurn(..) | HostStep::EndTurn | HostStep::Forget(_)
+        HostStep::TakeTurn(..) | HostStep::Drain(_) | HostStep::EndTurn | HostStep::Forget(_)
             if base::paths::is_engine_only() =>
         {
             Attempt::DONE
@@ -96,6 +96,17 @@ fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
             turn_for(job, node, Absence::Restart, |_, _| Ok(Attempt::DONE))?
         }
         HostStep::TakeTurn(node, absence) => turn_for(job, node, *absence, write)?,
+        HostStep::Drain(Node { name, .. }) => {
+            let mut watch = watch()?;
+            match turns::drain_for_job(&watch.seen, name, &job.to_string()) {
+                Ok(None) => Attempt::DONE,
+                Ok(Some(cib)) => {
+                    write(&mut watch, &cib)?;
+                    Attempt::Busy(format!("{name} stops its resources"))
+                }
+                Err(hindrance) => hindered(name, hindrance),
+            }
+        }
         HostStep::EndTurn => {
             let mut watch = watch()?;
             let cib = turns::end_for_job(&watch.seen, &job.to_string());
@@ -164,9 +175,15 @@ fn turn_for(
             Ok(Attempt::NotYet(format!("Pacemaker is not online on {name}; see `quorate status`")))
         }
         Ok(cib) => then(&mut watch, &cib),
-        Err(Hindrance::Busy(why)) => Ok(Attempt::Busy(why)),
-        Err(Hindrance::Needed(why)) => {
-            Ok(Attempt::NotYet(format!("the cluster cannot do without {name} now. {why}")))
+        Err(hindrance) => Ok(hindered(name, hindrance)),
+    }
+}
+
+fn hindered(node: &str, hindrance: Hindrance) -> Attempt {
+    match hindrance {
+        Hindrance::Busy(why) => Attempt::Busy(why),
+        Hindrance::Needed(why) => {
+            Attempt::NotYet(format!("the cluster cannot do without {node} now. {why}"))
         }
     }
 }

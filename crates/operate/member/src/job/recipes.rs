@@ -262,6 +262,7 @@ pub fn removal(start: Start, conf: Vec<u8>, leaving: &Leaving) -> Job {
     let mut job = Builder::new(format!("remove {}", names(nodes).unwrap_or_default()), start);
     if let Leaving::Running(node) = leaving {
         job.take_turn(node, Absence::Removal);
+        job.then(Step::Host(HostStep::Drain(node.clone())));
     }
     let is_confirmed_off = matches!(leaving, Leaving::Forced(_));
     nodes.iter().for_each(|node| job.then(Step::Leave { node: node.clone(), is_confirmed_off }));

@@ -62,6 +62,8 @@ pub enum HostStep {
     /// Checks that the node could take the turn for a restart.
     CheckTurn(Node),
     TakeTurn(Node, Absence),
+    /// Moves all resources off a node that has the turn for its removal.
+    Drain(Node),
     EndTurn,
     AwaitOnline(Node),
     /// Waits until the node has stopped cleanly or is fenced.
@@ -147,8 +149,8 @@ impl Step {
     }
 
     pub fn changes_cib(&self) -> bool {
-        use HostStep::{EditOptions, EndTurn, Forget, TakeTurn};
-        matches!(self, Step::Host(TakeTurn(..) | EndTurn | EditOptions(_) | Forget(_)))
+        use HostStep::{Drain, EditOptions, EndTurn, Forget, TakeTurn};
+        matches!(self, Step::Host(TakeTurn(..) | Drain(_) | EndTurn | EditOptions(_) | Forget(_)))
     }
 
     /// The node that is out of the ring for a part of this step.
@@ -216,6 +218,7 @@ impl fmt::Display for HostStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             HostStep::CheckTurn(node) => write!(f, "check that {} can restart", node.name),
+            HostStep::Drain(node) => write!(f, "drain {}", node.name),
             HostStep::TakeTurn(node, _) => write!(f, "take the turn for {}", node.name),
             HostStep::EndTurn => write!(f, "end the turn"),
             HostStep::AwaitOnline(node) => write!(f, "wait until {} is online", node.name),

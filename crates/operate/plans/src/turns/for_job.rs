@@ -7,12 +7,12 @@ use status::turn::{Absence, Holder, Stage, Turn};
 use xml::Element;
 
 use super::need::{self, Hindrance};
+use super::standby;
 use super::taking::DEFAULT_TIMEOUT_S;
 use crate::Seen;
 use crate::trial::Trial;
 
-/// The CIB in which `job` holds the turn for the node. It sets no standby, because stopping
-/// Pacemaker moves the services. `votes` are those of the node.
+/// The CIB in which `job` holds the turn for the node. `votes` are those of the node.
 ///
 /// Removing a node whose Pacemaker does not run stops no service. That needs no turn, so the CIB
 /// stays as it is if another node has the turn.
@@ -28,9 +28,7 @@ pub fn take_for_job(
     }
     let current = Turn::of(&seen.cib)
         .map_err(|it| Hindrance::Needed(format!("{it} {}", Unreadable::HELP)))?;
-    let state = seen.model.node(node).map(|it| it.state);
-    let is_harmless = absence == Absence::Removal
-        && matches!(state, None | Some(NodeState::Offline | NodeState::Lost));
+    let is_harmless = absence == Absence::Removal && is_off(seen, node);
     let holder = |earlier| Holder::Job { id: job.to_owned(), absence, earlier };
     let may_pass = |it: &Turn| {
         it.stage == Stage::Drained || absence == Absence::Removal && it.is_stuck(seen.now)
@@ -45,7 +43,7 @@ pub fn take_for_job(
         }
         Some(turn) if turn.node != node && is_harmless => {}
         Some(turn) => return Err(occupied(&turn, seen)),
-        None if state.is_none() => {}
+        None if seen.model.node(node).is_none() => {}
         None => {
             let turn = Turn {
                 node: node.to_owned(),
@@ -63,6 +61,39 @@ pub fn take_for_job(
         check(seen, node, votes, absence)?;
     }
     Ok(cib)
+}
+
+/// The CIB in which a node that `job` removes is in standby, or `None` once it runs nothing.
+///
+/// Stopping Pacemaker is not enough. If maintenance began meanwhile, the node would keep its
+/// services, and the cluster would later start them a second time.
+pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Element>, Hindrance> {
+    if is_off(seen, node) {
+        return Ok(None);
+    }
+    let mut cib = take_for_job(seen, node, 0, job, Absence::Removal)?;
+    if standby::is_on(seen, node) {
+        let may_return = Turn::of(&cib).ok().flatten().is_some_and(|it| drains_for_removal(&it));
+        return match need::stranded(seen, node).filter(|_| may_return) {
+            Some(id) => Err(Hindrance::Needed(format!("{id} did not run on another node."))),
+            None => Ok(None),
+        };
+    }
+    standby::set(&mut cib, node, true).map_err(|it| Hindrance::Needed(it.detail))?;
+    if let Ok(Some(turn)) = Turn::of(&cib) {
+        Turn { keeps_standby: false, ..turn }.store(&mut cib);
+    }
+    Ok(Some(cib))
+}
+
+/// Whether the node is in standby only for its removal.
+pub(super) fn drains_for_removal(turn: &Turn) -> bool {
+    !turn.keeps_standby
+        && matches!(turn.holder, Holder::Job { absence: Absence::Removal, earlier: None, .. })
+}
+
+fn is_off(seen: &Seen, node: &str) -> bool {
+    seen.model.node(node).is_none_or(|it| matches!(it.state, NodeState::Offline | NodeState::Lost))
 }
 
 fn is_held_by(turn: &Turn, job: &str) -> bool {
@@ -128,7 +159,10 @@ pub fn end_for_job(seen: &Seen, job: &str) -> Element {
         Holder::Job { absence: Absence::Restart, .. } => {
             turn.at(Stage::Returning, seen.now).store(&mut cib);
         }
-        _ => Turn::remove(&mut cib),
+        _ => {
+            cib = standby::ended_with(seen, &turn).unwrap_or(cib);
+            Turn::remove(&mut cib);
+        }
     }
     cib
 }

@@ -291,3 +291,19 @@ fn a_drained_node_stays_drained_after_a_job() {
         assert_state(&end_for_job(&seen(&held), "j"), "by hand", true);
     }
 }
+
+#[test]
+fn a_node_is_drained_for_its_removal_unless_a_service_needs_it() {
+    let drain = |cib: &Element| drain_for_job(&seen(cib), "n1", "j");
+    let held = take_for_job(&seen(&running(WEB)), "n1", 1, "j", Absence::Removal).unwrap();
+    let moving = drain(&held).unwrap().unwrap();
+    assert!(matches!(drain(&moving), Err(Hindrance::Busy(_))));
+    assert_eq!(drain(&settled(&moving, &[])), Ok(None));
+    assert!(!standby::is_on(&seen(&end_for_job(&seen(&moving), "j")), "n1"));
+    let failed = settled(&moving, &["a_start_0@n2=1"]);
+    assert!(matches!(drain(&failed), Err(Hindrance::Needed(_))));
+    let back = settled(&changed(&failed, &on("n3")).unwrap(), &[]);
+    assert!(!standby::is_on(&seen(&back), "n1"));
+    assert!(matches!(drain(&back), Err(Hindrance::Needed(_))));
+    assert_eq!(Turn::of(&end_for_job(&seen(&back), "j")), Ok(None));
+}

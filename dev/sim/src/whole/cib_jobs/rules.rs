@@ -57,7 +57,8 @@ pub(in crate::whole) fn may_end_standby(cib: &Element, at: usize) -> bool {
     turn_of(cib).is_some_and(|it| {
         it.node == format!("n{}", at + 1)
             && !it.keeps_standby
-            && !matches!(it.stage, Stage::Drained | Stage::Working)
+            && (!matches!(it.stage, Stage::Drained | Stage::Working)
+                || matches!(it.holder, status::turn::Holder::Job { earlier: None, .. }))
     })
 }
 

@@ -167,10 +167,18 @@ fn the_witness_client_runs_until_the_engines_have_reloaded_in_an_undo() {
 }
 
 #[test]
+fn a_node_does_not_leave_with_a_service_that_maintenance_keeps_on_it() {
+    let mut run = begin((three(), &[Remove]));
+    run.wait_for(|run| run.cluster.hosts[0].document().is_some_and(status::jobs::has_any));
+    run.inject(Fault::Setting(crate::whole::commands::Setting::Maintenance), seconds(60));
+    assert!(end(&mut run).is_err());
+}
+
+#[test]
 fn removal_and_join_survive_interruptions() {
-    interrupt((three(), &[Remove]), 1, Moment::Ended, Blow::PowerCut(2));
+    interrupt((three(), &[Remove]), 2, Moment::Ended, Blow::PowerCut(2));
     // The node is purged while the DC integrates n2.
-    interrupt((three(), &[Remove]), 2, Moment::Ended, Blow::PowerCut(1));
+    interrupt((three(), &[Remove]), 3, Moment::Ended, Blow::PowerCut(1));
     interrupt((three(), &[Remove, Join]), 2, Moment::Ended, Blow::PowerCut(1));
 }
 

@@ -193,6 +193,7 @@ impl Work {
     ) -> Option<Attempt> {
         let (at, job) = (member.at, self.task.record.id);
         Some(match step {
+            HostStep::Drain(node) => self.drain(cluster, &node.name)?,
             HostStep::CheckTurn(node) => self.turn_for(cluster, &node, Absence::Restart)?,
             HostStep::TakeTurn(node, absence) => self.turn_for(cluster, &node, absence)?,
             HostStep::EndTurn => {
@@ -287,6 +288,16 @@ impl Work {
         });
         cluster.found.reach(Rare::TurnAwaited, has_rival);
         result
+    }
+
+    fn drain(&mut self, cluster: &mut Cluster, name: &str) -> Option<Attempt> {
+        let (job, has_written) = (self.task.record.id.to_string(), self.watch.is_writing());
+        let result = self.edit(cluster, |seen| match turns::drain_for_job(seen, name, &job) {
+            Ok(cib) => cib.ok_or(Attempt::DONE),
+            Err(Hindrance::Busy(why)) => Err(Attempt::Busy(why)),
+            Err(Hindrance::Needed(why)) => Err(Attempt::NotYet(why)),
+        })?;
+        Some(if has_written { Attempt::Busy("resources move".into()) } else { result })
     }
 
     /// A busy DC may write the node again.
