@@ -506,7 +506,10 @@ fn only_controllers_can_be_proxy_providers() {
     assert!(harness.request(0, 1, PROVIDER)[0].contains("lrmd_rc=\"-13\""));
     let out = harness.request(0, 2, PROVIDER);
     assert!(out[0].contains("lrmd_rc=\"0\"") && out[1] == "provides 2", "{out:?}");
-    assert!(out[0].contains("uptime=\"0\" node_start_state=\"standby\""), "{out:?}");
+    assert!(
+        out[0].contains("uptime=\"0\" job_records=\"1\" node_start_state=\"standby\""),
+        "{out:?}"
+    );
     assert!(harness.request(61_999, 2, PROVIDER)[0].contains("uptime=\"61\""));
     let proxy = "<lrmd_ipc_proxy lrmd_ipc_op='event' lrmd_ipc_session='s' lrmd_op='ipc_fwd'/>";
     let out = harness.request(0, 2, proxy);

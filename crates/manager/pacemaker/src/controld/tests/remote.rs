@@ -106,7 +106,7 @@ fn a_remote_node_is_announced_before_its_start_is_recorded() {
     let state = place("<node_state remote_node=\"true\" id=\"rem1\" uname=\"rem1\"");
     let started = place("rem1_start_0");
     assert!(deleted < state && state < started, "{written}");
-    assert!(written.contains("in_ccm=\"true\" node_fenced=\"0\""), "{written}");
+    assert!(written.contains("in_ccm=\"true\" job_records=\"0\" node_fenced=\"0\""), "{written}");
     let sent: Vec<&str> = cluster.nodes[1].attrd.iter().filter_map(|a| a.get("task")).collect();
     assert_eq!(sent, ["peer-remove", "update"]);
     assert_eq!(cluster.nodes[1].attrd[1].get("attr_is_remote"), Some("1"));
