@@ -111,11 +111,14 @@ simulate() { # FIRST-SEED COUNT OPTION…
     "$quorate" sim --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 ${*:3}"
 }
 
-# `known-seeds` runs many more.
+# `known-seeds` runs these and many more.
 fixed_seeds() {
     simulate 0 150 && simulate 0 12 --knet && simulate 0 25 --gray &&
-        simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole || return
-    # Each of these has found a fault.
+        simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole
+}
+
+# Each of these has found a fault in jobs.
+job_seeds() {
     local seed
     for seed in 297 490 615 621 50183 50354 50358 50467 50503 50537 50568 50669 50862 50921; do
         simulate "$seed" 1 --whole --jobs || return
