@@ -195,7 +195,7 @@ impl Controld {
     /// Returns the DC's state, or `None` while a join may still replace this node's CIB.
     ///
     /// # Errors
-    /// No answer in time: there is no DC.
+    /// The DC does not answer in time, or none is elected.
     pub fn dc_state_after_join(
         &mut self,
         timeout: Duration,

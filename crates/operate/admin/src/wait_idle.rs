@@ -98,7 +98,7 @@ impl Dc {
         let state = match ask(&mut controller).map_err(result_code) {
             Ok(Some(state)) if state == "S_IDLE" => DcState::Idle,
             Ok(Some(_)) => DcState::Busy,
-            // Without a DC, nobody answers. An election will follow.
+            // The request times out until a DC is elected.
             Ok(None) | Err(ResultCode::ETIMEDOUT) => DcState::Unknown,
             Err(rc) => return Err(rc),
         };

@@ -75,7 +75,9 @@ pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Elemen
     if standby::is_on(seen, node) {
         let may_return = Turn::of(&cib).ok().flatten().is_some_and(|it| drains_for_removal(&it));
         return match need::stranded(seen, node).filter(|_| may_return) {
-            Some(id) => Err(Hindrance::Needed(format!("{id} did not run on another node."))),
+            Some(id) => Err(Hindrance::Needed(format!(
+                "{id} did not run on another node; `quorate explain {id}` shows why."
+            ))),
             None => Ok(None),
         };
     }
