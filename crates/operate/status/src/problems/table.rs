@@ -472,9 +472,9 @@ impl Finding<'_> {
 }
 
 /// A problem that still lacks its advice.
-struct Row(Problem);
+pub(super) struct Row(Problem);
 
-fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> Row {
+pub(super) fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> Row {
     Row(Problem {
         id: format!("{}:{subject}", kind.word()),
         level,
@@ -492,11 +492,11 @@ fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> R
 }
 
 impl Row {
-    fn now(self, now: impl Into<String>) -> Row {
+    pub(super) fn now(self, now: impl Into<String>) -> Row {
         Row(Problem { now: Some(now.into()), ..self.0 })
     }
 
-    fn help(self, help: impl Into<String>) -> Problem {
+    pub(super) fn help(self, help: impl Into<String>) -> Problem {
         Problem { help: help.into(), ..self.0 }
     }
 }
@@ -504,7 +504,7 @@ impl Row {
 impl Problem {
     /// Sets the suggested command to `words`, followed by `name`. Administrators paste it into a
     /// root shell, so a name with special characters is quoted.
-    fn command(self, words: &str, name: Option<&str>) -> Problem {
+    pub(super) fn command(self, words: &str, name: Option<&str>) -> Problem {
         let name = name.map(|name| format!(" {}", base::text::shell_word(name)));
         let command = format!("{words}{}", name.unwrap_or_default());
         Problem { command: Some(command), ..self }
