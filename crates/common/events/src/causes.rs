@@ -83,6 +83,7 @@ impl Causes {
                 self.trigger.take_if(|trigger| trigger.transition == Some(*transition));
             }
             EventData::Action { result: ActionResult::Failed | ActionResult::Timeout, .. }
+            | EventData::RanTwice { .. }
             | EventData::Change { .. } => self.trigger = trigger(false),
             EventData::Fencing { target, result: FencingResult::Requested, .. } => {
                 self.fencing.insert(target.clone(), id);

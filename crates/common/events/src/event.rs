@@ -1,5 +1,6 @@
 //! An event and its kinds. The serialized form is that of the API and of the journal.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -228,6 +229,34 @@ pub enum EventData {
         /// Whether a watchdog reset the machine; `None` if no watchdog device reports that.
         watchdog: Option<bool>,
     },
+    /// A daemon of the event's node ended without a request to stop. `signal` and `status` are both
+    /// `None` if only the loss of the connection to it is known.
+    DaemonEnded {
+        daemon: String,
+        /// The signal's name or description.
+        signal: Option<String>,
+        /// The exit status.
+        status: Option<i32>,
+        /// systemd's result for the unit, if it adds something, such as `oom-kill`.
+        result: Option<String>,
+    },
+    /// The engine of the event's node runs again, after it was not scheduled for `for_s`.
+    Paused { for_s: f64 },
+    /// The controller of the event's node is a member, but has sent nothing for up to `for_s`.
+    Unresponsive { for_s: f64 },
+    /// That controller sends again.
+    Responsive {},
+    /// The scheduler found a resource that may run only once running on all of `nodes`.
+    RanTwice { resource: String, nodes: Vec<String> },
+    /// An administrator cleaned up or refreshed `resources`, or all if that is empty.
+    Cleanup { resources: Vec<String> },
+    /// A partition with quorum has done all that it can do.
+    Settled {
+        /// For each node, the services that it provides. See [`Provision`].
+        running: BTreeMap<String, Vec<String>>,
+        /// The services that should run, but do not.
+        down: Vec<String>,
+    },
     /// The wall clock of the event's node jumped forward, or back if `by_s` is negative.
     ClockStep { by_s: f64 },
     /// A kind that a later release added.
@@ -355,6 +384,13 @@ kinds! {
     Alert = "alert",
     TokenLost = "token_lost",
     UncleanStart = "unclean_start",
+    DaemonEnded = "daemon_ended",
+    Paused = "paused",
+    Unresponsive = "unresponsive",
+    Responsive = "responsive",
+    RanTwice = "ran_twice",
+    Cleanup = "cleanup",
+    Settled = "settled",
     ClockStep = "clock_step",
     Other = "other",
 }
@@ -380,6 +416,7 @@ impl Event {
             | EventData::Fencing { target: other, .. }
             | EventData::Problem { subject: other, .. }
             | EventData::ProblemOver { subject: other, .. } => nodes.push(other),
+            EventData::RanTwice { nodes: all, .. } => nodes.extend(all.iter().map(String::as_str)),
             EventData::Decision { steps, .. } => nodes.extend(
                 steps
                     .iter()
@@ -398,13 +435,16 @@ impl Event {
         match &self.data {
             EventData::Action { resource, .. }
             | EventData::Resource { resource, .. }
+            | EventData::RanTwice { resource, .. }
             | EventData::Fencing { device: Some(resource), .. }
             | EventData::Problem { subject: resource, .. }
             | EventData::ProblemOver { subject: resource, .. } => vec![resource],
             EventData::Decision { steps, .. } => {
                 steps.iter().filter_map(|step| step.resource.as_deref()).collect()
             }
-            EventData::Change { objects, .. } => objects.iter().map(String::as_str).collect(),
+            EventData::Change { objects: ids, .. }
+            | EventData::Cleanup { resources: ids }
+            | EventData::Settled { down: ids, .. } => ids.iter().map(String::as_str).collect(),
             _ => Vec::new(),
         }
     }

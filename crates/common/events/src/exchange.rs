@@ -112,10 +112,14 @@ impl<'a> Collection<'a> {
     }
 
     fn add_line(&mut self, id: EventId, line: &[u8]) {
-        if id >= self.filter.first_id()
-            && !self.ids.contains(&id)
-            && let Some(record) = Record::decode(line)
-        {
+        if id < self.filter.first_id() || self.ids.contains(&id) {
+            return;
+        }
+        // Parsing is what makes a full journal slow to read.
+        let kinds = &self.filter.kinds;
+        if !kinds.is_empty() && record::kind_of(line).is_some_and(|it| !kinds.contains(&it)) {
+            self.ids.insert(id);
+        } else if let Some(record) = Record::decode(line) {
             self.ids.insert(id);
             self.records.extend(Some(record).filter(|record| self.filter.matches(&record.event)));
         }

@@ -127,6 +127,13 @@ impl Clock {
         self.latest
     }
 
+    /// Like [`Clock::issue`], for a process that writes while the node's recorder may run. It skips
+    /// the ids that the recorder would issue next, because readers drop a second event with an id.
+    pub(crate) fn issue_apart(&mut self, wall_ms: i64) -> EventId {
+        self.latest.tick = (self.issue(wall_ms).tick + (1 << (COUNTER_BITS - 1))).min(TICK_MAX);
+        self.latest
+    }
+
     /// A new id. `wall_ms` is Unix time in milliseconds.
     pub fn issue(&mut self, wall_ms: i64) -> EventId {
         let wall = EventId::first_at(wall_ms).tick;

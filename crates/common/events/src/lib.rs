@@ -21,6 +21,7 @@ mod follow;
 mod id;
 mod record;
 pub mod recorder;
+mod settling;
 mod store;
 mod submit;
 #[cfg(test)]
@@ -35,7 +36,7 @@ pub use exchange::Collection;
 pub use filter::Filter;
 pub use follow::{Follower, JournalUpdate};
 pub use id::{Clock, EventId, InvalidId};
-pub use record::Record;
+pub use record::{Record, kind_of};
 pub use store::{Journal, Writer};
 pub use submit::{Inbox, append, submit};
 pub use text::NAMED_MAX;

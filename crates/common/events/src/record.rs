@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Event, EventData, Key};
+use crate::event::{Event, EventData, Key, Kind};
 use crate::id::EventId;
 
 /// The limit on a serialized record or [draft](crate::event::Draft), in bytes.
@@ -38,6 +38,13 @@ impl Record {
 pub(crate) fn id_of(line: &[u8]) -> Option<EventId> {
     let id = line.strip_prefix(b"{\"id\":\"")?.get(..EventId::LENGTH)?;
     std::str::from_utf8(id).ok()?.parse().ok()
+}
+
+/// Reads the kind of an encoded record without parsing the rest. `None` if it is not a known one.
+pub fn kind_of(line: &[u8]) -> Option<Kind> {
+    // Quotes within a value are escaped, so this finds only the field.
+    let (_, rest) = str::from_utf8(line).ok()?.split_once(",\"kind\":\"")?;
+    Kind::parse(rest.split_once('"')?.0)
 }
 
 /// Recognizes a fact that another node has already reported.

@@ -12,14 +12,18 @@ use std::time::Duration;
 use base::{NodeId, Time};
 
 use crate::causes::Causes;
-use crate::event::{Draft, EventData, NodeState};
+use crate::event::{ActionResult, Draft, EventData, NodeState};
 use crate::id::{Clock, EventId};
 use crate::record::{Record, Repeats};
+use crate::settling::Settling;
 
 /// How long a new recorder waits for the group's latest id before it issues ids of its own.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a draft waits for the reporter. Exceeds the time to detect a node failure.
 const HOLD_TIME: Duration = Duration::from_secs(120);
+/// How long this node's failed operation waits for the reporter. A reporter that hangs would record
+/// it with the time at which it continues.
+const FAILURE_HOLD_TIME: Duration = Duration::from_secs(5);
 /// The most drafts that are queued while joining, or while waiting for the reporter.
 const WAITING_MAX: usize = 4096;
 /// The first byte of a message that carries a record.
@@ -68,11 +72,17 @@ pub struct Recorder {
     clock: Clock,
     repeats: Repeats,
     causes: Causes,
+    settling: Settling,
     dc: Option<NodeId>,
     members: Vec<NodeId>,
-    /// Shared facts that the reporter has not recorded yet, and when they expire.
+    /// Shared facts that the reporter has not recorded yet, and when they arrived.
     held: VecDeque<(Time, Draft)>,
     outputs: VecDeque<Output>,
+}
+
+/// Whether a node records this about itself if the reporter does not.
+fn is_urgent(data: &EventData) -> bool {
+    matches!(data, EventData::Action { result, .. } if *result != ActionResult::Ok)
 }
 
 impl Recorder {
@@ -93,6 +103,7 @@ impl Recorder {
             clock,
             repeats,
             causes: Causes::default(),
+            settling: Settling::default(),
             dc: None,
             members: Vec::new(),
             held: VecDeque::new(),
@@ -114,6 +125,11 @@ impl Recorder {
         if self.next_deadline().is_some_and(|deadline| deadline <= now) {
             self.finish_joining(now);
         }
+        while let Some((at, _)) = self.held_failure().filter(|(_, due)| *due <= now)
+            && let Some((_, draft)) = self.held.remove(at)
+        {
+            self.record(now, draft);
+        }
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -123,8 +139,16 @@ impl Recorder {
     pub fn next_deadline(&self) -> Option<Time> {
         match self.phase {
             Phase::Joining { until, .. } => Some(until),
-            Phase::Running => None,
+            Phase::Running => self.held_failure().map(|(_, due)| due),
         }
+    }
+
+    /// The position in `held` of this node's first failed operation, and when to record it.
+    fn held_failure(&self) -> Option<(usize, Time)> {
+        self.held.iter().enumerate().find_map(|(at, (since, draft))| {
+            (is_urgent(&draft.data) && draft.node.as_ref() == Some(&self.name))
+                .then(|| (at, *since + FAILURE_HOLD_TIME))
+        })
     }
 
     fn reporter(&self) -> NodeId {
@@ -154,11 +178,11 @@ impl Recorder {
             self.record(now, draft);
         } else {
             while self.held.len() >= WAITING_MAX
-                || self.held.front().is_some_and(|(until, _)| *until <= now)
+                || self.held.front().is_some_and(|(since, _)| *since + HOLD_TIME <= now)
             {
                 self.held.pop_front();
             }
-            self.held.push_back((now + HOLD_TIME, draft));
+            self.held.push_back((now, draft));
         }
     }
 
@@ -174,7 +198,8 @@ impl Recorder {
             self.finish_joining(now);
         }
         if has_lost_reporter && self.reporter() == self.own {
-            for (_, draft) in std::mem::take(&mut self.held).into_iter().filter(|held| now < held.0)
+            for (_, draft) in
+                std::mem::take(&mut self.held).into_iter().filter(|held| now < held.0 + HOLD_TIME)
             {
                 self.on_draft(now, draft);
             }
@@ -196,10 +221,12 @@ impl Recorder {
                 self.clock.observe(record.event.id);
                 if self.repeats.note(&record).is_none() {
                     self.causes.note(now, &record.event);
+                    self.settling.note(&record.event.data);
                 }
                 // Drop the earlier drafts too: the reporter has already observed them.
                 if let Some(at) = self.held.iter().position(|(_, held)| held.key == record.key) {
-                    self.held.drain(..=at);
+                    let is_reporter = !is_urgent(&record.event.data);
+                    self.held.drain(if is_reporter { 0 } else { at }..=at);
                 }
                 // Repeats are stored too, so that all journals have the same checksums.
                 self.outputs.push_back(Output::Store(line.to_owned()));
@@ -212,6 +239,9 @@ impl Recorder {
         if matches!(&draft.data, EventData::Decision { steps, .. } if steps.is_empty()) {
             return self.causes.note_idle();
         }
+        if self.settling.is_redundant(&draft.data) {
+            return;
+        }
         draft.because = draft.because.or_else(|| self.causes.of(now, &draft.data));
         let id = self.clock.issue(draft.at.0);
         let record = Record { key: draft.key.clone(), event: draft.into_event(id, &self.name) };
@@ -219,6 +249,7 @@ impl Recorder {
             && self.repeats.note(&record).is_none()
         {
             self.causes.note(now, &record.event);
+            self.settling.note(&record.event.data);
             self.outputs.push_back(Output::Send([&[RECORD], line.as_bytes()].concat()));
             self.outputs.push_back(Output::Store(line));
         }

@@ -23,6 +23,7 @@ use crate::store::Journal;
 /// A direct write to the journal first reads this many of its last records, to skip an event that
 /// is already recorded and to issue an id later than theirs.
 const TAIL_RECORDS: usize = 256;
+const NODE_FILE: &str = "node";
 /// A sender must complete its draft within this time after connecting.
 const SENDER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most connections that stay open because their draft has not arrived completely.
@@ -63,6 +64,43 @@ pub fn append(draft: Draft) -> io::Result<()> {
 }
 
 impl Journal {
+    /// Stores the node's name for [`Journal::append_synced`]. It may differ from the host name.
+    ///
+    /// # Errors
+    /// The journal's folder cannot be written.
+    pub fn store_node_name(&self, node: &str) -> io::Result<()> {
+        let _lock = self.writer()?;
+        if self.node_name().is_ok_and(|stored| stored == node) {
+            return Ok(());
+        }
+        std::fs::write(self.folder.join(NODE_FILE), format!("{node}\n"))
+    }
+
+    fn node_name(&self) -> io::Result<String> {
+        use rustix::fs::{Mode, OFlags};
+        // Root reads here too, and must not follow a link that the cluster user made.
+        let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        let file = rustix::fs::open(self.folder.join(NODE_FILE), flags, Mode::empty())?;
+        let text = io::read_to_string(std::fs::File::from(file).take(1024))?;
+        Ok(text.strip_suffix('\n').ok_or(io::ErrorKind::UnexpectedEof)?.to_owned())
+    }
+
+    /// Writes an event to this journal only, and waits for the disk. For the last events of a node
+    /// whose recorder is ending, and that may be fenced next.
+    ///
+    /// # Errors
+    /// No recorder has ever run on this node, or the journal cannot be written.
+    pub fn append_synced(&self, draft: Draft) -> io::Result<()> {
+        let node = self.node_name()?;
+        let (mut writer, mut clock) = (self.writer()?, Clock::new(&node));
+        self.tail(TAIL_RECORDS)?.iter().for_each(|record| clock.observe(record.event.id));
+        let id = clock.issue_apart(draft.at.0);
+        let record = Record { key: None, event: draft.into_event(id, &node) };
+        let file = writer.append(&[record.encode().ok_or_else(too_large)?])?;
+        drop(writer);
+        file.sync_data()
+    }
+
     /// Writes an event of `node` to this journal only.
     ///
     /// # Errors

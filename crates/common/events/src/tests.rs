@@ -201,3 +201,17 @@ fn the_inbox_keeps_a_burst_in_order_and_skips_invalid_senders() {
     writeln!(slow, "{}", serde_json::to_string(&note(NOW, "slow")).unwrap()).unwrap();
     assert_eq!((inbox.receive(), inbox.expects_more()), (vec![note(NOW, "slow")], false));
 }
+
+#[test]
+fn a_last_event_has_the_node_name_and_an_id_of_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    let journal = Journal::at(folder.path());
+    let draft = Draft::new(EventData::Paused { for_s: 1.0 });
+    assert!(journal.append_synced(draft.clone()).is_err());
+    journal.store_node_name("n1").unwrap();
+    journal.append_synced(draft.clone()).unwrap();
+    let read = |kind| journal.read(&Filter { kinds: vec![kind], ..Filter::default() }).unwrap();
+    let [event] = &read(Kind::Paused)[..] else { panic!() };
+    assert!(event.node == "n1" && event.id > Clock::new("n1").issue(draft.at.0));
+    assert!(read(Kind::Node).is_empty());
+}

@@ -104,6 +104,33 @@ impl EventData {
                 };
                 format!("{node} has started after {how}. It last ran at {last_alive}.")
             }
+            EventData::DaemonEnded { daemon, signal, status, result } => {
+                let how = match (signal, status) {
+                    (Some(signal), _) => format!("was ended by signal {signal}"),
+                    (None, Some(status)) => format!("exited with status {status}"),
+                    (None, None) => "ended while Pacemaker was running".to_owned(),
+                };
+                let result = result.as_ref().map(|it| format!(" (systemd: {it})"));
+                format!("{daemon} on {node} {how}{}.", result.unwrap_or_default())
+            }
+            EventData::Paused { for_s } => {
+                format!("The engine of {node} was not scheduled for {for_s:.1} s.")
+            }
+            EventData::Unresponsive { .. } => format!("Pacemaker on {node} does not respond."),
+            EventData::Responsive {} => format!("Pacemaker on {node} responds again."),
+            EventData::RanTwice { resource, nodes } => {
+                format!("{resource} runs on {} nodes at once: {}.", nodes.len(), list(nodes, 0))
+            }
+            EventData::Cleanup { resources } if resources.is_empty() => {
+                "Cleanup of all resources.".to_owned()
+            }
+            EventData::Cleanup { resources } => format!("Cleanup of {}.", list(resources, 0)),
+            EventData::Settled { down, .. } if down.is_empty() => {
+                "No resource needs to change.".to_owned()
+            }
+            EventData::Settled { down, .. } => {
+                format!("No further step is possible. Still down: {}.", list(down, 0))
+            }
             EventData::ClockStep { by_s } => {
                 let direction = if *by_s < 0.0 { "back" } else { "forward" };
                 format!("The clock of {node} was set {direction} by {:.1} s.", by_s.abs())

@@ -183,3 +183,26 @@ fn events_name_their_causes() {
     let expected: Vec<_> = incident.iter().map(|(.., cause)| *cause).chain([None]).collect();
     assert_eq!(events.iter().map(cause).collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn a_node_records_its_own_failure_while_the_dc_hangs() {
+    let mut cluster = Cluster::new(&[0, 1, 2]);
+    let data = EventData::Action {
+        resource: "web".into(),
+        task: "monitor".into(),
+        interval_s: 5.0,
+        result: ActionResult::Failed,
+        code: 7,
+        says: None,
+        took_s: None,
+        transition: None,
+    };
+    let failure = Draft::new(data).on("n1").shared("web n1", "7");
+    cluster.observe(&[1, 2], &failure);
+    assert!(cluster.texts().is_empty() && cluster.recorders[2].next_deadline().is_none());
+    let due = cluster.recorders[1].next_deadline().unwrap();
+    cluster.recorders[1].handle_timeout(due);
+    cluster.settle();
+    cluster.observe(&[0], &failure);
+    assert!(matches!(&cluster.timeline()[..], [one] if one.id.is_from("n1")));
+}
