@@ -31,8 +31,7 @@ pub fn problem(level: Level, kind: Kind, subject: &str) -> Problem {
         now: None,
         help: "Fix it.".into(),
         command: Some(format!("crm resource cleanup {subject}")),
-        unavailable: Vec::new(),
-        consequences: Vec::new(),
+        ..Problem::note(kind, "")
     }
 }
 

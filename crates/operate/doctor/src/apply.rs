@@ -5,7 +5,7 @@ use corosync_conf::timeouts::Timeouts;
 
 use crate::checks::token::{CHECK, judge_timeout, measured, scheduling, virtualization};
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::Problem;
 use crate::token::{self, Advice, LAN_MS, Measurements, seconds};
 
 /// What is known about one node.
@@ -33,7 +33,7 @@ pub trait Nodes {
 
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
-    pub(crate) findings: Vec<Finding>,
+    pub(crate) findings: Vec<Problem>,
     /// The measurements of all nodes before the change.
     pub(crate) measurements: Option<Measurements>,
     /// The timeout that was set, if any.
@@ -44,18 +44,18 @@ pub(crate) struct Outcome {
 pub(crate) fn apply(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Outcome {
     let measurements = match collect(facts, chosen, nodes) {
         Ok(measurements) => measurements,
-        Err(problem) => return Outcome { findings: vec![problem], ..Outcome::default() },
+        Err(problem) => return Outcome { findings: vec![*problem], ..Outcome::default() },
     };
     let (findings, applied_ms) = match change(facts, chosen, &measurements, nodes) {
         Ok(Some(ms)) => (changed(facts, &measurements, ms), Some(ms)),
         Ok(None) => (vec![judge_timeout(facts, &measurements)], None),
-        Err(problem) => (vec![problem], None),
+        Err(problem) => (vec![*problem], None),
     };
     Outcome { findings, measurements: Some(measurements), applied_ms }
 }
 
-fn unchanged(why: &str, advice: impl Into<String>) -> Finding {
-    Finding::problem(CHECK, format!("the timeout was not changed: {why}"), advice)
+fn unchanged(why: &str, advice: impl Into<String>) -> Box<Problem> {
+    Problem::error(CHECK, format!("the timeout was not changed: {why}"), advice).into()
 }
 
 /// Combines the measurements of all nodes. Fails unless every node has some.
@@ -63,7 +63,7 @@ fn collect(
     facts: &Facts,
     chosen: Option<u32>,
     nodes: &mut dyn Nodes,
-) -> Result<Measurements, Finding> {
+) -> Result<Measurements, Box<Problem>> {
     let local = facts.engine.as_ref().and_then(|engine| engine.measurements);
     let by_hand = by_hand(facts, chosen, local);
     let reports = nodes.reports().map_err(|why| unchanged(&why, ""))?;
@@ -120,22 +120,23 @@ fn change(
     chosen: Option<u32>,
     measurements: &Measurements,
     nodes: &mut dyn Nodes,
-) -> Result<Option<u32>, Finding> {
+) -> Result<Option<u32>, Box<Problem>> {
     let timeout_ms = match (chosen, token::advise(measurements, facts.node_count())) {
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
         (None, Advice::Keep) => {
             return nodes.adapt_fencing().map(|()| None).map_err(|why| {
-                Finding::problem(CHECK, format!("adapting the timeouts of sbd failed: {why}"), "")
+                Problem::error(CHECK, format!("adapting the timeouts of sbd failed: {why}"), "")
+                    .into()
             });
         }
         (None, Advice::TooFewMeasurements) => {
             let advice = "repeat `quorate doctor --apply` when the ring has run that long, or \
                           choose a timeout with --token";
-            return Err(unchanged(&judge_timeout(facts, measurements).what, advice));
+            return Err(unchanged(&judge_timeout(facts, measurements).text, advice));
         }
         (None, Advice::FixDelay | Advice::FixLink) => {
             let finding = judge_timeout(facts, measurements);
-            return Err(unchanged(&finding.what, finding.advice));
+            return Err(unchanged(&finding.text, finding.help));
         }
     };
     // Only a longer timeout can newly exceed that of the quorum device.
@@ -149,15 +150,15 @@ fn change(
         return Err(unchanged(&why, limit));
     }
     nodes.set_timeout(timeout_ms).map_err(|why| {
-        Finding::problem(CHECK, format!("setting the timeout to {timeout_ms} ms failed: {why}"), "")
+        Problem::error(CHECK, format!("setting the timeout to {timeout_ms} ms failed: {why}"), "")
     })?;
     Ok(Some(timeout_ms))
 }
 
 /// The findings to print after the timeout was set to `timeout_ms`.
-fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding> {
+fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Problem> {
     let after = Measurements { timeout_ms: timeout_ms.into(), ..*before };
-    let mut found = vec![Finding::good(
+    let mut found = vec![Problem::good(
         CHECK,
         format!(
             "all nodes now use {timeout_ms} ms instead of {} ms; a failed node is detected \
@@ -172,11 +173,11 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding
             "removed from corosync.conf, so that these timers are derived from the token timeout: \
              {removed}"
         );
-        found.push(Finding::note(CHECK, what));
+        found.push(Problem::note(CHECK, what));
     }
     found.push(match token::advise(&after, facts.node_count()) {
         Advice::Keep | Advice::Shorten(_) => {
-            Finding::good(CHECK, measured(&after, facts.node_count()))
+            Problem::good(CHECK, measured(&after, facts.node_count()))
         }
         Advice::TooFewMeasurements | Advice::Raise(_) | Advice::FixDelay | Advice::FixLink => {
             judge_timeout(facts, &after)
@@ -191,7 +192,7 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding
 mod tests {
     use super::*;
     use crate::checks::tests::{conf, facts};
-    use crate::finding::{self, Level};
+    use crate::finding::{self, Severity};
     use crate::token::tests::measurements;
 
     struct FakeNodes {
@@ -216,12 +217,12 @@ mod tests {
 
     /// Runs `--apply` on two nodes, of which the first has only short delays. Returns the timeouts
     /// that were set, the worst level of the findings, and the output.
-    fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Level, String) {
+    fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Severity, String) {
         let reports = vec![NodeReport::Measured(measurements(3000, 10)), second];
         let mut nodes = FakeNodes { reports, set: Vec::new() };
         let outcome = apply(facts, chosen, &mut nodes);
         assert_eq!(outcome.applied_ms, nodes.set.first().copied());
-        let worst = outcome.findings.iter().map(|finding| finding.level).max().unwrap();
+        let worst = outcome.findings.iter().map(|finding| finding.severity).max().unwrap();
         (nodes.set, worst, finding::text(&outcome.findings, true))
     }
 
@@ -229,12 +230,12 @@ mod tests {
     fn the_slowest_node_decides() {
         let facts = facts(&conf(2, ""));
         for (silence, chosen, set, level) in [
-            (10, None, vec![1000], Level::Good),
-            (400, None, vec![2000], Level::Good),
-            (700, None, vec![], Level::Note),
-            (900, None, vec![4000], Level::Good),
-            (60_000, None, vec![], Level::Problem),
-            (900, Some(1000), vec![1000], Level::Warning),
+            (10, None, vec![1000], Severity::Good),
+            (400, None, vec![2000], Severity::Good),
+            (700, None, vec![], Severity::Note),
+            (900, None, vec![4000], Severity::Good),
+            (60_000, None, vec![], Severity::Error),
+            (900, Some(1000), vec![1000], Severity::Warning),
         ] {
             let (found, worst, text) =
                 run(&facts, chosen, NodeReport::Measured(measurements(3000, silence)));
@@ -253,7 +254,7 @@ mod tests {
             (NodeReport::NoReply, None, "systemctl enable --now quorate-member"),
         ] {
             let (set, worst, text) = run(&facts(&conf(2, "")), chosen, second);
-            assert_eq!((set, worst), (vec![], Level::Problem));
+            assert_eq!((set, worst), (vec![], Severity::Error));
             assert!(text.contains(expected), "{text}");
         }
     }

@@ -6,13 +6,13 @@ mod configuration;
 mod disk;
 pub(crate) mod dlm;
 mod failover;
-mod fencing;
 mod key;
 mod names;
 mod network;
 mod peers;
 mod problems;
 mod remote;
+mod rules;
 mod running;
 mod selinux;
 pub(crate) mod token;
@@ -20,14 +20,14 @@ pub(crate) mod version;
 mod votes;
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::Problem;
 
 pub(crate) use key::is_secure as needs_key;
 pub(crate) use network::{port as ring_port, used as ring_addresses};
 pub(crate) use peers::{HEADERS_V4, HEADERS_V6};
 
-pub fn all(facts: &Facts) -> Vec<Finding> {
-    [
+pub fn all(facts: &Facts) -> Vec<Problem> {
+    let mut found: Vec<Problem> = [
         configuration::check,
         names::check,
         network::check,
@@ -41,18 +41,19 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         token::check,
         version::check,
         peers::check,
-        fencing::check,
+        rules::check,
         failover::check,
         remote::check,
-        problems::check,
     ]
     .iter()
     .flat_map(|check| check(facts))
-    .collect()
+    .collect();
+    found.extend(problems::check(facts, &found));
+    found
 }
 
 /// The checks that apply to a host before it becomes a node.
-pub fn machine(facts: &Facts) -> Vec<Finding> {
+pub fn machine(facts: &Facts) -> Vec<Problem> {
     [names::check, network::check, clock::check, disk::check]
         .iter()
         .flat_map(|check| check(facts))
@@ -132,11 +133,11 @@ pub(crate) mod tests {
     }
 
     /// Formats all findings except passed checks as `level: text`.
-    pub(crate) fn messages(findings: &[Finding]) -> Vec<String> {
+    pub(crate) fn messages(findings: &[Problem]) -> Vec<String> {
         findings
             .iter()
-            .filter(|finding| finding.level > crate::finding::Level::Good)
-            .map(|finding| format!("{}: {}", finding.level.word(), finding.what))
+            .filter(|finding| finding.severity > crate::finding::Severity::Good)
+            .map(|finding| format!("{}: {}", crate::finding::label(finding.severity), finding.text))
             .collect()
     }
 

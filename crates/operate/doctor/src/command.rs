@@ -2,7 +2,7 @@
 
 use crate::apply::{self, Nodes};
 use crate::facts::Facts;
-use crate::finding::{self, Finding, Level};
+use crate::finding::{self, Kind, Problem, Severity};
 use crate::probe::Probe;
 use crate::report::{self, Report};
 use crate::token::{self, Advice, Measurements};
@@ -182,8 +182,10 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
 
 pub(crate) fn add_problems(facts: &mut Facts) {
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
-        let read = problems::read(&CibLocation::local(), "doctor");
-        facts.problems = read.map(|(_, found)| found).unwrap_or_default();
+        if let Ok((view, found)) = problems::read(&CibLocation::local(), "doctor") {
+            facts.problems = found;
+            facts.fence_history = view.live.and_then(|it| it.fencing.ok()).unwrap_or_default();
+        }
     } else if facts.engine.is_some() {
         facts.problems = problems::without_pacemaker();
         facts.problems.retain(|problem| problem.kind.is_sickness());
@@ -193,7 +195,11 @@ pub(crate) fn add_problems(facts: &mut Facts) {
 fn report_all(args: &Args, mut own: Report, others: OtherNodes) -> i32 {
     let mut reports = others().unwrap_or_else(|why| {
         let what = format!("the other nodes were not checked: {why}");
-        own.findings.push(Finding::problem("nodes", what, "run `quorate doctor` on each node"));
+        own.findings.push(Problem::error(
+            Kind::NodeUnchecked,
+            what,
+            "run `quorate doctor` on each node",
+        ));
         Vec::new()
     });
     reports.insert(0, own);
@@ -242,8 +248,8 @@ fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>
     })
 }
 
-fn exit_status(findings: &[Finding]) -> i32 {
-    let has_problems = findings.iter().any(|finding| finding.level == Level::Problem);
+fn exit_status(findings: &[Problem]) -> i32 {
+    let has_problems = findings.iter().any(|finding| finding.severity == Severity::Error);
     if has_problems { PROBLEMS } else { OK }
 }
 

@@ -3,7 +3,6 @@
 use crate::session::PeerResult;
 use base::NodeId;
 use cib::connections::Connection;
-use cib::invalid::InvalidValue;
 use cib::settings::{
     FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
 };
@@ -62,6 +61,7 @@ pub struct Facts {
     pub cluster: Option<Cluster>,
     /// Empty unless the cluster runs on this node.
     pub problems: Vec<status::problems::Problem>,
+    pub fence_history: Vec<status::FenceEvent>,
     /// Empty unless `peers_probed` is set.
     pub peers: Vec<PeerResult>,
     /// Whether `--peers` or `--answer` was used.
@@ -128,8 +128,9 @@ pub struct Cluster {
     pub options: Options,
     /// What would fence each node.
     pub coverage: Coverage,
-    /// The options and fence device parameters whose values do not parse.
-    pub invalid_values: Vec<InvalidValue>,
+    pub cib: xml::Element,
+    /// In seconds since 1970.
+    pub read_at: i64,
     pub nodes: Vec<String>,
     /// `stonith-watchdog-timeout`.
     pub watchdog_wait_ms: i64,

@@ -1,95 +1,38 @@
-//! The results of checks, and their text and JSON output.
+//! The text and JSON output of the results of checks.
 
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::borrow::Cow;
 use std::fmt::Write as _;
 
-/// The severity of a finding.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub enum Level {
-    /// The check passed.
-    Good,
-    /// The check was skipped, or the finding is informational.
-    Note,
-    /// The cluster works, but may not survive a failure.
-    Warning,
-    /// The cluster cannot work, or may lose data.
-    Problem,
-}
+pub use status::problems::{Kind, Problem, Severity};
 
-impl Level {
-    pub fn word(self) -> &'static str {
-        match self {
-            Level::Good => "ok",
-            Level::Note => "note",
-            Level::Warning => "warning",
-            Level::Problem => "PROBLEM",
-        }
+pub(crate) fn label(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Good => "ok",
+        Severity::Note => "note",
+        Severity::Warning => "warning",
+        Severity::Error => "PROBLEM",
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Finding {
-    pub level: Level,
-    /// The name of the check: `configuration`, `names`, `votes`, …
-    pub check: Cow<'static, str>,
-    /// A sentence that describes the finding.
-    pub what: String,
-    /// How to fix it; empty if no action is needed.
-    pub advice: String,
-}
-
-impl Finding {
-    pub fn good(check: &'static str, what: impl Into<String>) -> Finding {
-        Finding {
-            level: Level::Good,
-            check: check.into(),
-            what: what.into(),
-            advice: String::new(),
-        }
-    }
-
-    pub fn note(check: &'static str, what: impl Into<String>) -> Finding {
-        Finding { level: Level::Note, ..Finding::good(check, what) }
-    }
-
-    pub fn warning(
-        check: &'static str,
-        what: impl Into<String>,
-        advice: impl Into<String>,
-    ) -> Finding {
-        Finding { level: Level::Warning, advice: advice.into(), ..Finding::good(check, what) }
-    }
-
-    pub fn problem(
-        check: &'static str,
-        what: impl Into<String>,
-        advice: impl Into<String>,
-    ) -> Finding {
-        Finding { level: Level::Problem, ..Finding::warning(check, what, advice) }
-    }
-}
-
-fn count(findings: &[Finding], level: Level) -> usize {
-    findings.iter().filter(|finding| finding.level == level).count()
+fn count(findings: &[Problem], level: Severity) -> usize {
+    findings.iter().filter(|finding| finding.severity == level).count()
 }
 
 /// Formats one line per finding with its advice below. Passed checks need `verbose`.
-pub fn lines(findings: &[Finding], verbose: bool) -> String {
+pub fn lines(findings: &[Problem], verbose: bool) -> String {
     let mut out = String::new();
-    for finding in findings.iter().filter(|finding| verbose || finding.level > Level::Good) {
+    for finding in findings.iter().filter(|finding| verbose || finding.severity > Severity::Good) {
         // Writing to a string does not fail.
-        let _ = writeln!(out, "{:8} {}: {}", finding.level.word(), finding.check, finding.what);
-        if !finding.advice.is_empty() {
-            let _ = writeln!(out, "         -> {}", finding.advice);
+        let _ = writeln!(out, "{:8} {}: {}", label(finding.severity), finding.check, finding.text);
+        if !finding.help.is_empty() {
+            let _ = writeln!(out, "         -> {}", finding.help);
         }
     }
     out
 }
 
 /// Formats the [`lines`], followed by a summary.
-pub fn text(findings: &[Finding], verbose: bool) -> String {
+pub fn text(findings: &[Problem], verbose: bool) -> String {
     let mut out = lines(findings, verbose);
     let plural = |number: usize, word: &str| {
         format!("{number} {word}{}", if number == 1 { "" } else { "s" })
@@ -97,22 +40,23 @@ pub fn text(findings: &[Finding], verbose: bool) -> String {
     let _ = writeln!(
         out,
         "{}, {}, {} looked at and found right",
-        plural(count(findings, Level::Problem), "problem"),
-        plural(count(findings, Level::Warning), "warning"),
-        plural(count(findings, Level::Good), "thing"),
+        plural(count(findings, Severity::Error), "problem"),
+        plural(count(findings, Severity::Warning), "warning"),
+        plural(count(findings, Severity::Good), "thing"),
     );
     out
 }
 
 /// Builds the `--json` output: `{"format": "quorate-doctor", "version": 1, "node", "findings":
-/// [{"level", "check", "what", "advice"}], "token"}`.
-pub fn json(node: &str, findings: &[Finding], token: Option<Value>) -> Value {
-    let one = |finding: &Finding| {
+/// [{"level", "check", "what", "advice", "kind"}], "token"}`.
+pub fn json(node: &str, findings: &[Problem], token: Option<Value>) -> Value {
+    let one = |finding: &Problem| {
         json!({
-            "level": finding.level.word().to_lowercase(),
+            "level": label(finding.severity).to_lowercase(),
             "check": finding.check,
-            "what": finding.what,
-            "advice": finding.advice,
+            "what": finding.text,
+            "advice": finding.help,
+            "kind": finding.kind.word(),
         })
     };
     let mut document = json!({
@@ -134,9 +78,9 @@ mod tests {
     #[test]
     fn shown_as_text() {
         let findings = [
-            Finding::good("key", "right"),
-            Finding::warning("votes", "even", "add one"),
-            Finding::problem("names", "gone", "write it"),
+            Problem::good(Kind::Key, "right"),
+            Problem::warning(Kind::Votes, "even", "add one"),
+            Problem::error(Kind::Names, "gone", "write it"),
         ];
         let expected = "warning  votes: even\n         -> add one\nPROBLEM  names: gone\n         \
                         -> write it\n1 problem, 1 warning, 1 thing looked at and found right\n";

@@ -332,7 +332,8 @@ pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -
         feature_set: document.get("crm_feature_set").unwrap_or_default().to_owned(),
         options: Options::read(&Values::without_rules(document)),
         coverage: coverage(&View::new(document.clone(), status::clock::now(), None), known),
-        invalid_values: cib::invalid::stored(document),
+        cib: document.clone(),
+        read_at: status::clock::now(),
         nodes: nodes
             .into_iter()
             .flat_map(|section| section.children_named("node"))

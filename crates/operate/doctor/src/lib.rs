@@ -30,21 +30,21 @@ pub use gather::measurements_keys;
 
 use std::path::Path;
 
-/// All checks of a plain `quorate doctor`.
-pub fn findings() -> Vec<finding::Finding> {
+/// All checks of a plain `quorate doctor`, for another node.
+pub fn findings() -> Vec<report::Sent> {
     let mut facts = gather::facts(base::paths::COROSYNC_CONF.path());
     command::add_problems(&mut facts);
-    checks::all(&facts)
+    checks::all(&facts).into_iter().map(Into::into).collect()
 }
 
 /// Checks the token timeout of the engine that runs on this host.
-pub fn token_findings() -> Vec<finding::Finding> {
+pub fn token_findings() -> Vec<finding::Problem> {
     checks::token::check(&gather::facts(base::paths::COROSYNC_CONF.path()))
 }
 
 /// Checks names, network, clock and disk space for a host that is to run with this `corosync.conf`.
 /// The file need not be installed yet.
-pub fn machine(conf: &Path) -> Vec<finding::Finding> {
+pub fn machine(conf: &Path) -> Vec<finding::Problem> {
     checks::machine(&gather::facts(conf))
 }
 

@@ -1,8 +1,9 @@
 //! Compares packets and `--json` output with what released versions write. Other nodes and scripts
 //! depend on these formats, so they must not change when a type or a field is renamed.
 
-use crate::finding::{self, Finding};
+use crate::finding::{self, Kind, Problem};
 use crate::packet::{Packet, Signature, hash};
+use crate::report::Sent;
 
 const REQUEST: &str = "\
     51444f4301000500070000000000000008000000000000000000000000000000030000000000000000000000\
@@ -47,19 +48,28 @@ fn packets() {
 #[test]
 fn json_output() {
     let findings = [
-        Finding::good("key", "a"),
-        Finding::note("ring", "b"),
-        Finding::warning("votes", "c", "d"),
-        Finding::problem("names", "e", "f"),
+        Problem::good(Kind::Key, "a"),
+        Problem::note(Kind::Ring, "b"),
+        Problem::warning(Kind::Votes, "c", "d"),
+        Problem::error(Kind::Names, "e", "f"),
     ];
     assert_eq!(
         finding::json("n1", &findings, None).to_string().replace([' ', '\n'], ""),
         concat!(
             r#"{"format":"quorate-doctor","version":1,"node":"n1","findings":["#,
-            r#"{"level":"ok","check":"key","what":"a","advice":""},"#,
-            r#"{"level":"note","check":"ring","what":"b","advice":""},"#,
-            r#"{"level":"warning","check":"votes","what":"c","advice":"d"},"#,
-            r#"{"level":"problem","check":"names","what":"e","advice":"f"}]}"#
+            r#"{"level":"ok","check":"key","what":"a","advice":"","kind":"key"},"#,
+            r#"{"level":"note","check":"ring","what":"b","advice":"","kind":"ring"},"#,
+            r#"{"level":"warning","check":"votes","what":"c","advice":"d","kind":"votes"},"#,
+            r#"{"level":"problem","check":"names","what":"e","advice":"f","kind":"names"}]}"#
         )
     );
+}
+
+#[test]
+fn results_between_nodes() {
+    for level in ["Good", "Note", "Warning", "Problem"] {
+        let recorded = format!(r#"{{"level":"{level}","check":"new","what":"a","advice":"b"}}"#);
+        let received = Problem::from(serde_json::from_str::<Sent>(&recorded).unwrap());
+        assert_eq!(serde_json::to_string(&Sent::from(received)).unwrap(), recorded);
+    }
 }

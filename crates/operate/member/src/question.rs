@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use doctor::finding::Finding;
+use doctor::report::Sent;
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::Node;
@@ -27,6 +27,6 @@ pub enum Answer {
     Measurements(BTreeMap<String, u64>),
     Vote(bool),
     Sbd(Box<sbd::Report>),
-    Doctor(Result<Vec<Finding>, Error>),
+    Doctor(Result<Vec<Sent>, Error>),
     Stop(stop::State),
 }

@@ -3,7 +3,7 @@
 use std::io::{IsTerminal as _, Write as _};
 
 use cli::{Command, Parsed, flag, operand, operands, value};
-use doctor::finding::{self, Finding, Level};
+use doctor::finding::{self, Kind, Problem, Severity};
 use doctor::token;
 use member::Error;
 use member::nodes::names;
@@ -340,14 +340,14 @@ fn usage_error(reason: &str) -> i32 {
 }
 
 /// Prints the findings. Fails on a problem, or on a warning that the user does not confirm.
-fn review_findings(findings: &[Finding], yes: bool) -> Result<(), Error> {
-    let worst = findings.iter().map(|finding| finding.level).max();
-    if worst > Some(Level::Good) {
+fn review_findings(findings: &[Problem], yes: bool) -> Result<(), Error> {
+    let worst = findings.iter().map(|finding| finding.severity).max();
+    if worst > Some(Severity::Good) {
         print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::preflight_error(findings).into()),
-        Some(Level::Warning) if !yes => confirm("Continue despite the warnings"),
+        Some(Severity::Error) => Err(create::preflight_error(findings).into()),
+        Some(Severity::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
 }
@@ -414,7 +414,7 @@ fn token_timeout(args: &Args) -> Result<u32, Error> {
 /// Prints the findings about the token timeout that the administrator can act on.
 fn print_token_advice() {
     let mut findings = doctor::token_findings();
-    findings.retain(|finding| !finding.advice.is_empty());
+    findings.retain(|finding| !finding.help.is_empty());
     print!("{}", finding::lines(&findings, false));
 }
 
@@ -472,13 +472,17 @@ fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), Error> {
 }
 
 /// Warns about other HA software that would compete for the same addresses.
-fn conflicting_services() -> Vec<Finding> {
+fn conflicting_services() -> Vec<Problem> {
     let running = ["heartbeat", "rgmanager", "cman", "keepalived"]
         .into_iter()
         .filter(|unit| units::is_active(unit));
     let warn = |unit: &str| {
         let what = format!("{unit} is running on this host, so its services would run twice");
-        Finding::warning("services", what, format!("on all nodes: systemctl disable --now {unit}"))
+        Problem::warning(
+            Kind::Services,
+            what,
+            format!("on all nodes: systemctl disable --now {unit}"),
+        )
     };
     running.map(warn).collect()
 }
@@ -604,10 +608,10 @@ mod tests {
 
     #[test]
     fn problems_abort_and_warnings_need_confirmation() {
-        let warning = Finding::warning("clock", "late", "run chrony");
-        let problem = Finding::problem("cluster", "taken", "leave");
+        let warning = Problem::warning(Kind::Clock, "late", "run chrony");
+        let problem = Problem::error(Kind::HostInUse, "taken", "leave");
         assert!(review_findings(&[], false).is_ok());
-        assert!(review_findings(&[Finding::note("firewall", "closed")], false).is_ok());
+        assert!(review_findings(&[Problem::note(Kind::Firewall, "closed")], false).is_ok());
         assert!(review_findings(std::slice::from_ref(&warning), true).is_ok());
         assert!(
             review_findings(&[warning, problem], true)

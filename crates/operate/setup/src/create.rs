@@ -5,7 +5,7 @@ use std::net::{IpAddr, TcpListener};
 use base::paths::REMOTE_KEY;
 use corosync_conf::key;
 use corosync_conf::scratch::temp_file;
-use doctor::finding::{Finding, Level};
+use doctor::finding::{Kind, Problem, Severity};
 use install::remote_key;
 use member::Error;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -67,7 +67,7 @@ pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
 ///
 /// # Errors
 /// The temporary folder is not writable, or Proxmox VE manages the cluster.
-pub fn preflight(conf: &str) -> Result<Vec<Finding>, Error> {
+pub fn preflight(conf: &str) -> Result<Vec<Problem>, Error> {
     corosync_conf::proxmox::check_change(None)?;
     let mut found = host_findings();
     let file = temp_file(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
@@ -77,26 +77,26 @@ pub fn preflight(conf: &str) -> Result<Vec<Finding>, Error> {
 }
 
 /// Repeats the problems in one line, for users who only see the final error.
-pub fn preflight_error(findings: &[Finding]) -> String {
-    let problems = findings.iter().filter(|finding| finding.level == Level::Problem);
-    let problems: Vec<&str> = problems.map(|problem| problem.what.as_str()).collect();
+pub fn preflight_error(findings: &[Problem]) -> String {
+    let problems = findings.iter().filter(|finding| finding.severity == Severity::Error);
+    let problems: Vec<&str> = problems.map(|problem| problem.text.as_str()).collect();
     format!("nothing was changed: {}", problems.join("; "))
 }
 
 /// The checks that do not depend on the configuration.
-fn host_findings() -> Vec<Finding> {
+fn host_findings() -> Vec<Problem> {
     let mut found = Vec::new();
     if !base::paths::SYSTEMD.path().exists() {
-        found.push(Finding::problem(
-            "services",
+        found.push(Problem::error(
+            Kind::Services,
             "systemd is not running on this host",
             "write corosync.conf by hand (man corosync.conf) and start the daemons with your init \
              system",
         ));
     }
     if let Some(Conflict { what, advice }) = existing::conflict() {
-        found.push(Finding::problem(
-            "cluster",
+        found.push(Problem::error(
+            Kind::HostInUse,
             format!("this host is already in use: {what}"),
             advice,
         ));
@@ -106,7 +106,7 @@ fn host_findings() -> Vec<Finding> {
 }
 
 /// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
-fn firewall() -> Option<Finding> {
+fn firewall() -> Option<Problem> {
     let limit = std::time::Duration::from_secs(60);
     let run = |program: &str, words: &[&str]| {
         let output = programs::Program::new(program).args(words).output(limit).ok()?;
@@ -120,8 +120,8 @@ fn firewall() -> Option<Finding> {
             && succeeds("firewall-cmd", &[&tcp])
     };
     if succeeds("firewall-cmd", &["--state"]) && !is_open() {
-        return Some(Finding::warning(
-            "firewall",
+        return Some(Problem::warning(
+            Kind::Firewall,
             "firewalld blocks cluster traffic",
             format!(
                 "firewall-cmd --permanent --add-service=high-availability --add-port={PORT}/tcp && \
@@ -136,8 +136,8 @@ fn firewall() -> Option<Finding> {
     (is_active && !has_rule).then(|| {
         // Each of knet's eight links has its own UDP port.
         let last = PORT + 7;
-        Finding::warning(
-            "firewall",
+        Problem::warning(
+            Kind::Firewall,
             "ufw blocks cluster traffic",
             format!("ufw allow {PORT}/tcp && ufw allow {PORT}:{last}/udp"),
         )

@@ -26,7 +26,8 @@ pub fn of_other_nodes() -> Result<Vec<(String, Result<Report, Error>)>, Error> {
         let (answers, cluster) = asked.as_ref().map_err(Error::clone)?;
         let why = match answers.iter().find(|(it, _)| it == node) {
             Some((_, Answer::Doctor(findings))) => {
-                return Ok(Report { node: node.name.clone(), findings: findings.clone()? });
+                let findings = findings.clone()?.into_iter().map(Into::into).collect();
+                return Ok(Report { node: node.name.clone(), findings });
             }
             _ if !cluster.has_node(node) => "it is not in the ring",
             _ if !cluster.has_service(node) => "quorate-member is not running there",

@@ -1,8 +1,10 @@
 //! Lists the cluster's current problems, worst first.
 //!
 //! The web page, the HTTP API, the metrics, alerts, `crm status` and `quorate doctor` all read this
-//! list, so they cannot disagree.
+//! list, so they cannot disagree. The checks of hosts and of changes return the same type, and share
+//! the [`rules`].
 
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 
@@ -12,27 +14,32 @@ use scheduler::{Plan, PlanOptions};
 use crate::View;
 
 mod cluster;
-mod fencing;
 mod kind;
 mod nodes;
 mod observed;
 mod resources;
+pub mod rules;
 mod services;
 mod table;
 #[cfg(test)]
 mod tests;
 
 pub use health::{State as SickState, Symptom, Verdict};
-pub use kind::{Kind, Level, Subject};
+pub use kind::{Kind, Level, Severity, Subject};
 pub use observed::{Link, LostNode, NotSurvived, Observed, Votes, Witness};
 pub use services::{Service, is_serving, services};
 
-/// Something that is wrong. All texts are plain text; sentences end with a full stop.
+/// Something that is wrong, or another result of a check. All texts are plain text. In the problem
+/// list they are sentences; the other checkers also use clauses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// `KIND:SUBJECT`. It is unique in the list, and stays the same while the level or text changes.
     pub id: String,
+    /// For a change, `act` means that it needs force or consent.
     pub level: Level,
+    pub severity: Severity,
+    /// The name that the doctor or `crm_verify` prints before the text.
+    pub check: Cow<'static, str>,
     pub kind: Kind,
     pub subject: Subject,
     /// When the problem began, in seconds since 1970, if that is recorded. See [`FirstSeen`].
@@ -92,8 +99,8 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
         }
     };
     found.extend(resources::others(view, &services));
-    found.extend(cluster::others(view, observed, &services));
-    found.extend(fencing::problems(view, observed, &services));
+    found.extend(cluster::others(view, observed));
+    found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
     found.extend(nodes::others(view, observed));
     // Problems with an exit reason come first: they usually cause the others.
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));
@@ -106,7 +113,9 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
 
 /// The loss of a node that nothing can fence is never survived. That is one problem.
 fn fold_unfenceable(problems: &mut Vec<Problem>) {
-    let causes = problems.iter().filter(|it| it.kind == Kind::NodeNotFenceable);
+    let is_cause =
+        |it: &&Problem| matches!(it.kind, Kind::NodeNotFenceable | Kind::FenceDeviceDown);
+    let causes = problems.iter().filter(is_cause);
     let nodes: Vec<Subject> = causes.map(|it| it.subject.clone()).collect();
     problems.retain(|it| it.kind != Kind::NodeLossNotSurvived || !nodes.contains(&it.subject));
 }
@@ -140,7 +149,16 @@ pub fn headline(problems: &[Problem]) -> String {
     }
 }
 
+/// The headlines.
+pub fn texts<'a>(problems: impl IntoIterator<Item = &'a Problem>) -> Vec<String> {
+    problems.into_iter().map(|it| it.text.clone()).collect()
+}
+
 impl Problem {
+    pub fn needs_action(&self) -> bool {
+        self.level == Level::Act
+    }
+
     /// Whether it has this kind, or includes a problem of this kind.
     pub fn includes(&self, kind: Kind) -> bool {
         self.kind == kind || self.consequences.iter().any(|(it, _)| *it == kind)

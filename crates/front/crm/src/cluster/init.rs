@@ -4,7 +4,7 @@ use admin::source::CibLocation;
 use admin::ssh::{Ssh, Streams};
 use programs::Program;
 use setup::create::{self, Draft};
-use setup::finding::{self, Level};
+use setup::finding::{self, Severity};
 use setup::sbd;
 
 use super::file_system::Kind;
@@ -109,13 +109,13 @@ fn require_stopped(stage: &str) -> Result<(), String> {
 /// set.
 pub(super) fn check_host(conf: &str, yes: bool) -> Result<(), String> {
     let findings = create::preflight(conf)?;
-    let worst = findings.iter().map(|finding| finding.level).max();
-    if worst > Some(Level::Good) {
+    let worst = findings.iter().map(|finding| finding.severity).max();
+    if worst > Some(Severity::Good) {
         console::out(&finding::text(&findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::preflight_error(&findings)),
-        Some(Level::Warning)
+        Some(Severity::Error) => Err(create::preflight_error(&findings)),
+        Some(Severity::Warning)
             if !yes && !console::confirm("Do you want to continue anyway", false) =>
         {
             Err("Nothing was changed; use -y to continue despite the warnings".into())

@@ -1,14 +1,14 @@
 //! Checks that the local clock is synchronised. [`super::peers`] compares clocks between nodes.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "clock";
+const CHECK: Kind = Kind::Clock;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     match facts.clock_synchronised {
-        Some(true) => vec![Finding::good(CHECK, "the system clock is synchronised")],
-        Some(false) => vec![Finding::warning(
+        Some(true) => vec![Problem::good(CHECK, "the system clock is synchronised")],
+        Some(false) => vec![Problem::warning(
             CHECK,
             "the system clock is not synchronised",
             "run chrony or systemd-timesyncd: date rules, failure timeouts and log timestamps \

@@ -1,16 +1,16 @@
 //! Checks that `corosync.conf` exists, parses, and allows corosync to start.
 
 use crate::facts::{Facts, StartBlocker};
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "configuration";
+const CHECK: Kind = Kind::CorosyncConf;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let path = &facts.config_path;
     let mut found = Vec::new();
     match &facts.config {
         None => {
-            found.push(Finding::problem(
+            found.push(Problem::error(
                 CHECK,
                 format!("{path} does not exist"),
                 "copy it from another node of the cluster, create a new cluster with `quorate \
@@ -19,7 +19,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             return found;
         }
         Some(Err(reason)) => {
-            found.push(Finding::problem(
+            found.push(Problem::error(
                 CHECK,
                 reason.clone(),
                 format!("fix that line, then verify the file with `corosync -t -c {path}`"),
@@ -29,22 +29,22 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         Some(Ok(_)) => {}
     }
     for warning in &facts.config_warnings {
-        found.push(Finding::note(CHECK, warning.clone()));
+        found.push(Problem::note(CHECK, warning.clone()));
     }
     match &facts.validated_node_id {
-        Some(Err(reason)) => found.push(Finding::problem(
+        Some(Err(reason)) => found.push(Problem::error(
             CHECK,
             format!("corosync rejects {path}: {reason}"),
             "fix the file; corosync will not start until then",
         )),
         Some(Ok(id)) => {
-            found.push(Finding::good(CHECK, format!("{path} is accepted; this is node {id}")));
+            found.push(Problem::good(CHECK, format!("{path} is accepted; this is node {id}")));
         }
         None => {}
     }
     found.extend(facts.start_blockers.iter().map(start_blocker));
     if facts.text("totem.cluster_name").is_none() && facts.transport() != "udp" {
-        found.push(Finding::note(
+        found.push(Problem::note(
             CHECK,
             "totem.cluster_name is not set; it distinguishes clusters on the same network",
         ));
@@ -52,14 +52,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-fn start_blocker(found: &StartBlocker) -> Finding {
+fn start_blocker(found: &StartBlocker) -> Problem {
     match found {
-        StartBlocker::Folder { purpose, path } => Finding::problem(
+        StartBlocker::Folder { purpose, path } => Problem::error(
             CHECK,
             format!("corosync will not start: the folder for its {purpose}, {path}, is missing"),
             format!("mkdir -p {path}; `quorate install` creates the default folders"),
         ),
-        StartBlocker::Port { address, port } => Finding::problem(
+        StartBlocker::Port { address, port } => Problem::error(
             CHECK,
             format!("corosync will not start: another program uses UDP port {port} on {address}"),
             format!(

@@ -1,18 +1,18 @@
 //! Checks the free space in the folders that the cluster writes to.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "disk";
+const CHECK: Kind = Kind::Disk;
 /// Less free space is a problem. This many bytes hold two copies of a large CIB: the new one is
 /// written before the old one is removed.
 const FAIL_BELOW: u64 = 16 << 20;
 /// Less free space causes a warning. A busy log can grow by this many bytes in a day.
 const WARN_BELOW: u64 = 128 << 20;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let low = facts.disks.iter().filter(|disk| disk.free < WARN_BELOW);
-    let found: Vec<Finding> = low
+    let found: Vec<Problem> = low
         .map(|disk| {
             let what = format!(
                 "{} has only {} MB free; the cluster stores {} there",
@@ -25,13 +25,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 disk.path
             );
             match disk.free < FAIL_BELOW {
-                true => Finding::problem(CHECK, what, advice),
-                false => Finding::warning(CHECK, what, advice),
+                true => Problem::error(CHECK, what, advice),
+                false => Problem::warning(CHECK, what, advice),
             }
         })
         .collect();
     if found.is_empty() && !facts.disks.is_empty() {
-        return vec![Finding::good(CHECK, "enough free space for the configuration and the logs")];
+        return vec![Problem::good(CHECK, "enough free space for the configuration and the logs")];
     }
     found
 }
@@ -40,17 +40,17 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
 mod tests {
     use super::*;
     use crate::facts::Disk;
-    use crate::finding::Level;
+    use crate::finding::Severity;
 
     #[test]
     fn a_full_disk_is_a_problem() {
         let level = |free| {
             let disks = vec![Disk { path: "/var/lib/pacemaker", purpose: "x", free }];
-            check(&Facts { disks, ..Facts::default() }).first().map(|finding| finding.level)
+            check(&Facts { disks, ..Facts::default() }).first().map(|finding| finding.severity)
         };
-        assert_eq!(level(0), Some(Level::Problem));
-        assert_eq!(level(100 << 20), Some(Level::Warning));
-        assert_eq!(level(1 << 30), Some(Level::Good));
+        assert_eq!(level(0), Some(Severity::Error));
+        assert_eq!(level(100 << 20), Some(Severity::Warning));
+        assert_eq!(level(1 << 30), Some(Severity::Good));
         assert!(check(&Facts::default()).is_empty());
     }
 }

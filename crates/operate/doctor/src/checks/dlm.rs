@@ -1,18 +1,18 @@
 //! Checks that DLM, if it is installed, can request fencing.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "dlm";
+const CHECK: Kind = Kind::Dlm;
 
 pub(crate) const ADVICE: &str = "install Quorate's Debian packages, or the distribution's package \
                                  with that library, such as libstonithd26 or pacemaker-libs";
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     match &facts.dlm_library {
         None => Vec::new(),
-        Some(Ok(())) => vec![Finding::good(CHECK, "dlm_stonith finds its library")],
-        Some(Err(error)) => vec![Finding::problem(CHECK, describe(error), ADVICE)],
+        Some(Ok(())) => vec![Problem::good(CHECK, "dlm_stonith finds its library")],
+        Some(Err(error)) => vec![Problem::error(CHECK, describe(error), ADVICE)],
     }
 }
 

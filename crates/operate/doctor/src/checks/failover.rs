@@ -6,12 +6,12 @@ use corosync_conf::timeouts::Timeouts;
 use status::coverage::{Effect, Means};
 
 use crate::facts::{Cluster, Facts};
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 use crate::token::seconds;
 
-const CHECK: &str = "failover";
+const CHECK: Kind = Kind::Failover;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let (Some(cluster), Some(timeouts)) = (&facts.cluster, facts.timeouts()) else {
         return Vec::new();
     };
@@ -22,7 +22,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     sbd.chain(sum(facts, cluster, &timeouts)).collect()
 }
 
-fn short_limits(facts: &Facts, cluster: &Cluster) -> impl Iterator<Item = Finding> {
+fn short_limits(facts: &Facts, cluster: &Cluster) -> impl Iterator<Item = Problem> {
     cluster.sbd_limits.iter().filter_map(|(device, name, limit_s)| {
         let msgwait_s = facts.sbd_msgwait_s.filter(|it| it >= limit_s)?;
         let what = format!(
@@ -30,11 +30,11 @@ fn short_limits(facts: &Facts, cluster: &Cluster) -> impl Iterator<Item = Findin
         );
         let needed_s = corosync_conf::timeouts::fencing_s(msgwait_s);
         let advice = format!("run `crm resource param {device} set {name} {needed_s}`");
-        Some(Finding::problem(CHECK, what, advice))
+        Some(Problem::error(CHECK, what, advice))
     })
 }
 
-fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Finding> {
+fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Problem> {
     let watchdog_s = facts.sbd_watchdog_s?;
     let witness = if facts.has_witness() { timeouts.witness_sync } else { 0 };
     let blocked = timeouts.detection.saturating_add(witness);
@@ -44,7 +44,7 @@ fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Finding> {
             "sbd's msgwait of {msgwait_s} s is not longer than its watchdog timeout of {watchdog_s} \
              s: a node may count as reset while it still runs"
         );
-        return Some(Finding::problem(CHECK, what, advice));
+        return Some(Problem::error(CHECK, what, advice));
     }
     (watchdog_s.saturating_mul(1000) <= blocked).then(|| {
         let what = format!(
@@ -52,7 +52,7 @@ fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Finding> {
              reset a healthy node",
             seconds(blocked)
         );
-        Finding::warning(CHECK, what, advice)
+        Problem::warning(CHECK, what, advice)
     })
 }
 
@@ -73,7 +73,7 @@ fn fencing_ms(facts: &Facts, cluster: &Cluster, means: &Means) -> (u64, Option<u
 }
 
 /// For the node whose fencing takes longest. `None` if a node cannot be fenced.
-fn sum(facts: &Facts, cluster: &Cluster, timeouts: &Timeouts) -> Option<Finding> {
+fn sum(facts: &Facts, cluster: &Cluster, timeouts: &Timeouts) -> Option<Problem> {
     let mut parts = vec![("detection", u64::from(timeouts.detection))];
     if facts.has_witness() {
         // The witness drops a silent node after this time, which begins with the crash.
@@ -101,7 +101,7 @@ fn sum(facts: &Facts, cluster: &Cluster, timeouts: &Timeouts) -> Option<Finding>
         parts.join(" + "),
         seconds(total)
     );
-    Some(Finding::note(CHECK, what))
+    Some(Problem::note(CHECK, what))
 }
 
 #[cfg(test)]

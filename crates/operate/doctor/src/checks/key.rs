@@ -1,9 +1,9 @@
 //! Checks the size and permissions of corosync's authentication key.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "key";
+const CHECK: Kind = Kind::Key;
 /// In bytes. Corosync requires at least 1024 bits.
 const MIN_KEY_SIZE: u64 = 128;
 
@@ -15,35 +15,35 @@ pub(crate) fn is_secure(facts: &Facts) -> bool {
         || on("totem.crypto_hash")
 }
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let mut found = Vec::new();
     if facts.map().is_none() {
         return found;
     }
     let Some(key) = &facts.key else {
         if !is_secure(facts) {
-            found.push(Finding::good(CHECK, "packets are not authenticated, no key is needed"));
+            found.push(Problem::good(CHECK, "packets are not authenticated, no key is needed"));
         }
         return found;
     };
     let path = &key.path;
     match &key.size {
-        Err(reason) => found.push(Finding::problem(
+        Err(reason) => found.push(Problem::error(
             CHECK,
             format!("the key {path} cannot be read: {reason}"),
             "copy it from another node, or create one with corosync-keygen and copy it to all nodes",
         )),
-        Ok(size) if *size < MIN_KEY_SIZE => found.push(Finding::problem(
+        Ok(size) if *size < MIN_KEY_SIZE => found.push(Problem::error(
             CHECK,
             format!("the key {path} has {size} bytes, at least {MIN_KEY_SIZE} are needed"),
             "create a new one with corosync-keygen and copy it to all nodes",
         )),
-        Ok(_) if key.mode & 0o077 != 0 => found.push(Finding::problem(
+        Ok(_) if key.mode & 0o077 != 0 => found.push(Problem::error(
             CHECK,
             format!("the key {path} has mode {:04o}: other users can access it", key.mode),
             format!("chmod 0400 {path}; replace the key if untrusted users could have read it"),
         )),
-        Ok(size) => found.push(Finding::good(CHECK, format!("{path}: {size} bytes, private"))),
+        Ok(size) => found.push(Problem::good(CHECK, format!("{path}: {size} bytes, private"))),
     }
     found
 }

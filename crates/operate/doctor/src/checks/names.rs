@@ -1,13 +1,13 @@
 //! Checks the nodelist: names resolve, addresses and ids are unique, and the local host is listed.
 
 use crate::facts::{Facts, ListedNode};
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-const CHECK: &str = "names";
+const CHECK: Kind = Kind::Names;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let mut found = Vec::new();
     let listed = facts.listed();
     check_host_name(facts, &mut found);
@@ -20,12 +20,12 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         for (link, address) in &node.addresses {
             let resolved = resolve(facts, address);
             match resolved.first() {
-                None => found.push(Finding::problem(
+                None => found.push(Problem::error(
                     CHECK,
                     format!("`{address}` (link {link} of node {}) cannot be resolved", node.name),
                     "add it to /etc/hosts on every node, or use the IP address in corosync.conf",
                 )),
-                Some(ip) if facts.is_unreachable(*ip) => found.push(Finding::problem(
+                Some(ip) if facts.is_unreachable(*ip) => found.push(Problem::error(
                     CHECK,
                     format!(
                         "`{address}` of node {} resolves to the loopback address {ip}",
@@ -38,7 +38,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                     if let Some(other) = seen.insert(*ip, node.name.clone())
                         && other != node.name
                     {
-                        found.push(Finding::problem(
+                        found.push(Problem::error(
                             CHECK,
                             format!("nodes {other} and {} both have the address {ip}", node.name),
                             "give each node its own ringX_addr",
@@ -52,7 +52,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             let has_both_families =
                 resolved.iter().any(IpAddr::is_ipv4) && resolved.iter().any(IpAddr::is_ipv6);
             if has_both_families {
-                found.push(Finding::note(
+                found.push(Problem::note(
                     CHECK,
                     format!(
                         "`{address}` resolves to both IPv4 and IPv6 addresses; totem.ip_version \
@@ -65,14 +65,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     check_ids_and_names(&listed, &mut found);
     check_links(&listed, &mut found);
     match local {
-        None => found.push(Finding::problem(
+        None => found.push(Problem::error(
             CHECK,
             format!("no address in the nodelist belongs to this host, {}", facts.node),
             "check that this node is in the nodelist, and that its interface is up and has the \
              listed address",
         )),
         Some(name) if name != facts.node && listed.iter().any(|n| n.named && n.name == name) => {
-            found.push(Finding::note(
+            found.push(Problem::note(
                 CHECK,
                 format!(
                     "the host name is {}, but the cluster uses the name {name} from the nodelist",
@@ -80,7 +80,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                 ),
             ));
         }
-        Some(name) => found.push(Finding::good(CHECK, format!("this host is node {name}"))),
+        Some(name) => found.push(Problem::good(CHECK, format!("this host is node {name}"))),
     }
     found
 }
@@ -92,32 +92,32 @@ fn resolve(facts: &Facts, address: &str) -> Vec<IpAddr> {
     )
 }
 
-fn check_host_name(facts: &Facts, found: &mut Vec<Finding>) {
+fn check_host_name(facts: &Facts, found: &mut Vec<Problem>) {
     match facts.names.get(&facts.node).map(Vec::as_slice) {
-        None | Some([]) => found.push(Finding::warning(
+        None | Some([]) => found.push(Problem::warning(
             CHECK,
             format!("this host's own name, {}, cannot be resolved", facts.node),
             "add it to /etc/hosts on every node; agents and crm_node depend on it",
         )),
         Some(ips) if ips.iter().all(|ip| facts.is_unreachable(*ip)) => {
-            found.push(Finding::warning(
+            found.push(Problem::warning(
                 CHECK,
                 format!("this host's own name, {}, resolves only to loopback", facts.node),
                 "map the name to its real address in /etc/hosts (installers often use 127.0.1.1)",
             ))
         }
-        Some(_) => found.push(Finding::good(CHECK, format!("{} resolves", facts.node))),
+        Some(_) => found.push(Problem::good(CHECK, format!("{} resolves", facts.node))),
     }
 }
 
-fn check_ids_and_names(listed: &[ListedNode], found: &mut Vec<Finding>) {
+fn check_ids_and_names(listed: &[ListedNode], found: &mut Vec<Problem>) {
     let mut seen = BTreeMap::new();
     for node in listed {
         if node.id.0 == 0 {
             continue; // reported by the configuration check
         }
         if let Some(other) = seen.insert(node.id, &node.name) {
-            found.push(Finding::problem(
+            found.push(Problem::error(
                 CHECK,
                 format!("nodes {other} and {} both have nodeid {}", node.name, node.id),
                 "give each node its own nodeid",
@@ -126,7 +126,7 @@ fn check_ids_and_names(listed: &[ListedNode], found: &mut Vec<Finding>) {
     }
     let unnamed = listed.iter().filter(|node| !node.named).count();
     if unnamed > 0 {
-        found.push(Finding::note(
+        found.push(Problem::note(
             CHECK,
             format!(
                 "{unnamed} of {} listed nodes have no `name`; Pacemaker uses their host names \
@@ -137,18 +137,18 @@ fn check_ids_and_names(listed: &[ListedNode], found: &mut Vec<Finding>) {
     }
 }
 
-fn check_links(listed: &[ListedNode], found: &mut Vec<Finding>) {
+fn check_links(listed: &[ListedNode], found: &mut Vec<Problem>) {
     let numbers = |node: &ListedNode| node.addresses.iter().map(|(n, _)| *n).collect::<Vec<_>>();
     let Some(first) = listed.first() else { return };
     for node in listed.iter().filter(|node| numbers(node) != numbers(first)) {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             format!("nodes {} and {} do not have the same links", first.name, node.name),
             "every node needs a ringX_addr for each link X",
         ));
     }
     if first.addresses.len() == 1 && listed.len() > 1 {
-        found.push(Finding::good(CHECK, "every node has one link"));
+        found.push(Problem::good(CHECK, "every node has one link"));
     }
 }
 

@@ -1,11 +1,11 @@
 //! Checks the local interfaces and firewall.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 use corosync_conf::host::{LocalAddress, same_network};
 use std::net::IpAddr;
 
-const CHECK: &str = "network";
+const CHECK: Kind = Kind::Network;
 /// Ethernet's MTU, which totem assumes by default.
 const DEFAULT_MTU: u32 = 1500;
 
@@ -38,14 +38,14 @@ pub(crate) fn used(facts: &Facts) -> Vec<&LocalAddress> {
         .collect()
 }
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let mut found = Vec::new();
     if facts.map().is_none() {
         return found;
     }
     let used = used(facts);
     if used.is_empty() && facts.listed().is_empty() {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             "no interface has an address in a totem.interface.bindnetaddr network",
             "set bindnetaddr to the address of the network or interface; see `ip address`",
@@ -54,7 +54,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     for own in used {
         let (name, ip) = (&own.interface, own.ip);
         if !own.is_up {
-            found.push(Finding::problem(
+            found.push(Problem::error(
                 CHECK,
                 format!("the interface {name} ({ip}) is down"),
                 format!("ip link set {name} up"),
@@ -62,7 +62,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             continue;
         }
         if facts.is_unreachable(ip) && facts.listed().len() != 1 {
-            found.push(Finding::problem(
+            found.push(Problem::error(
                 CHECK,
                 format!("the ring would use the loopback address {ip}"),
                 "use an address that the other nodes can reach",
@@ -75,17 +75,17 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
                     && facts.transport() != "knet"
                     && facts.text("totem.netmtu").is_none() =>
             {
-                found.push(Finding::problem(
+                found.push(Problem::error(
                     CHECK,
                     format!("{name} has MTU {mtu}, but totem sends up to {DEFAULT_MTU} bytes"),
                     format!("set totem.netmtu: {mtu} on all nodes, or raise the interface's MTU"),
                 ));
             }
-            _ => found.push(Finding::good(CHECK, format!("{name} ({ip}) is up"))),
+            _ => found.push(Problem::good(CHECK, format!("{name} ({ip}) is up"))),
         }
     }
     if !facts.firewall.is_empty() {
-        found.push(Finding::note(
+        found.push(Problem::note(
             CHECK,
             format!(
                 "this host's firewall has rules that drop packets: {}; the ring needs {} port {} \

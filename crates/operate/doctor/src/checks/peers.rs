@@ -3,11 +3,11 @@
 use super::key::is_secure;
 use super::network::{is_sctp, port};
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 use crate::packet::Signature;
 use crate::session::PeerResult;
 
-const CHECK: &str = "peers";
+const CHECK: Kind = Kind::Peers;
 /// In microseconds. Clocks synchronised by NTP practically never differ this much.
 const MAX_CLOCK_SKEW: u64 = 1_000_000;
 /// The size of the IPv4 and UDP headers, in bytes.
@@ -15,9 +15,9 @@ pub(crate) const HEADERS_V4: usize = 28;
 /// The size of the IPv6 and UDP headers, in bytes.
 pub(crate) const HEADERS_V6: usize = 48;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     if !facts.peers_probed {
-        return vec![Finding::note(
+        return vec![Problem::note(
             CHECK,
             "the other nodes were not checked; run `quorate doctor --answer` on them first, then \
              `quorate doctor --peers` here",
@@ -26,14 +26,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     facts.peers.iter().flat_map(|peer| check_peer(facts, peer)).collect()
 }
 
-fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
+fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Problem> {
     let (name, address, port) = (&peer.name, peer.address, port(facts));
     let headers = if address.is_ipv6() { HEADERS_V6 } else { HEADERS_V4 };
     let mut found = Vec::new();
     let in_ring = facts.engine.as_ref().is_some_and(|engine| engine.members.contains(&peer.node));
     if peer.replies == 0 {
         found.push(if in_ring && peer.requests == 0 {
-            Finding::note(
+            Problem::note(
                 CHECK,
                 format!(
                     "{name} is in the ring, but did not reply: its configuration, clock and MTU \
@@ -42,7 +42,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
             )
         } else if is_sctp(facts) {
             // The firewall may allow SCTP and block UDP.
-            Finding::note(
+            Problem::note(
                 CHECK,
                 format!(
                     "no reply from {name} ({address}) on UDP port {port}; link 0 uses SCTP and \
@@ -50,7 +50,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
                 ),
             )
         } else if peer.requests > 0 {
-            Finding::problem(
+            Problem::error(
                 CHECK,
                 format!(
                     "{name}'s packets arrive here, but packets from this node do not reach {name}"
@@ -61,7 +61,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
                 ),
             )
         } else {
-            Finding::problem(
+            Problem::error(
                 CHECK,
                 format!("no reply from {name} ({address}, UDP port {port})"),
                 format!(
@@ -75,7 +75,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     }
     // The peer's first requests may have been sent before any reply reached it.
     if peer.requests > 2 && peer.acknowledged == 0 {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             format!("{name} does not receive this node's replies"),
             format!("open UDP port {port} in {name}'s firewall for this host"),
@@ -89,9 +89,9 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
             too_long + headers
         );
         found.push(if facts.transport() == "knet" {
-            Finding::note(CHECK, format!("{what}; knet detects this and sends smaller packets"))
+            Problem::note(CHECK, format!("{what}; knet detects this and sends smaller packets"))
         } else {
-            Finding::problem(
+            Problem::error(
                 CHECK,
                 what,
                 format!(
@@ -102,18 +102,18 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
         });
     }
     match peer.signature {
-        Signature::SameKey => found.push(Finding::good(CHECK, format!("{name} has the same key"))),
-        Signature::DifferentKey if is_secure(facts) => found.push(Finding::problem(
+        Signature::SameKey => found.push(Problem::good(CHECK, format!("{name} has the same key"))),
+        Signature::DifferentKey if is_secure(facts) => found.push(Problem::error(
             CHECK,
             format!("{name} has a different key"),
             "copy the key file from one node to all others (mode 0400)",
         )),
-        Signature::DifferentKey => found.push(Finding::problem(
+        Signature::DifferentKey => found.push(Problem::error(
             CHECK,
             format!("{name} authenticates its packets, this node does not"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes",
         )),
-        Signature::None if is_secure(facts) => found.push(Finding::problem(
+        Signature::None if is_secure(facts) => found.push(Problem::error(
             CHECK,
             format!("this node authenticates its packets, {name} does not, or has no key"),
             "make secauth/crypto_cipher/crypto_hash the same on all nodes, and copy the key",
@@ -135,7 +135,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     }
     if !differences.is_empty() {
         let what = format!("{name} has a different configuration: {}", differences.join("; "));
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             what,
             "copy the correct corosync.conf to all nodes, then run corosync-cfgtool -R",
@@ -144,7 +144,7 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     let skew = peer.clock_offset.unsigned_abs();
     if skew > MAX_CLOCK_SKEW + peer.round_trip {
         let direction = if peer.clock_offset > 0 { "ahead of" } else { "behind" };
-        found.push(Finding::warning(
+        found.push(Problem::warning(
             CHECK,
             format!("{name}'s clock is {} s {direction} ours", skew / 1_000_000),
             "run chrony or systemd-timesyncd on all nodes",
@@ -152,15 +152,15 @@ fn check_peer(facts: &Facts, peer: &PeerResult) -> Vec<Finding> {
     }
     let wants_multicast = facts.group.is_some() && facts.engine.is_none();
     if wants_multicast && !peer.engine && !peer.multicast {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             format!("multicasts do not reach {name}, but unicast packets do"),
             "enable the IGMP querier of the switch or turn its snooping off, or use transport \
              knet or udpu",
         ));
     }
-    if found.iter().all(|finding| finding.level <= crate::finding::Level::Note) {
-        found.push(Finding::good(
+    if found.iter().all(|finding| finding.severity <= crate::finding::Severity::Note) {
+        found.push(Problem::good(
             CHECK,
             format!(
                 "{name} answers in {}.{:03} ms, packets up to {} bytes pass",

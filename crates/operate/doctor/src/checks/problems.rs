@@ -2,71 +2,59 @@
 //! entry is more than a warning, except that this host cannot save the CIB.
 
 use base::text::escape_line;
-use status::problems::{Kind, Level, Problem, Subject};
+use status::problems::{Kind, Problem, Severity, Subject};
 
 use crate::facts::Facts;
-use crate::finding::Finding;
 
-const CHECK: &str = "cluster";
-
-/// The checks `ring` and `fencing` already report these, even while Pacemaker is down.
-const REPORTED_ELSEWHERE: [Kind; 7] = [
-    Kind::NoQuorum,
-    Kind::LinkDown,
-    Kind::NoFenceDevice,
-    Kind::NodeNotFenceable,
-    Kind::FencingUnsafe,
-    Kind::FencingDisabled,
-    Kind::Maintenance,
-];
-
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    let problems = facts.problems.iter();
-    problems
-        .filter(|problem| !REPORTED_ELSEWHERE.contains(&problem.kind))
-        .map(|problem| finding(problem, &facts.node))
-        .collect()
+/// The entries that add something to the `earlier` results. One of those without a subject stands
+/// for its whole kind.
+pub(super) fn check(facts: &Facts, earlier: &[Problem]) -> Vec<Problem> {
+    let is_new = |new: &&Problem| {
+        let mut alike = earlier.iter().filter(|it| it.kind == new.kind);
+        !alike.any(|it| it.subject == new.subject || it.subject == Subject::Cluster)
+    };
+    let own = Subject::Node(facts.node.clone());
+    let grade = |problem: &Problem| match problem.kind {
+        Kind::CibNotSaved if problem.subject == own => {
+            Problem { severity: Severity::Error, ..problem.clone() }
+        }
+        _ => problem.clone(),
+    };
+    facts.problems.iter().filter(is_new).map(grade).map(in_two_lines).collect()
 }
 
-fn finding(problem: &Problem, host: &str) -> Finding {
-    let reason = problem.reason.as_ref().map(|text| format!(" Reason: \"{text}\""));
-    let what = escape_line(&format!("{}{}", problem.text, reason.unwrap_or_default())).into_owned();
-    let command = problem.command.as_ref().map(|command| format!(" ({command})"));
-    let advice = format!("{}{}", problem.help, command.unwrap_or_default());
-    let is_local = matches!(&problem.subject, Subject::Node(node) if node == host);
-    match problem.level {
-        _ if problem.kind == Kind::CibNotSaved && is_local => {
-            Finding::problem(CHECK, what, escape_line(&advice))
-        }
-        _ if problem.kind.is_sickness() => Finding::warning(CHECK, what, escape_line(&advice)),
-        Level::Act => Finding::warning(CHECK, what, escape_line(&advice)),
-        Level::Wait | Level::Watch => Finding::note(CHECK, what),
-    }
+/// Moves the reason into the text, and the command into the advice. A note gets no advice.
+pub(super) fn in_two_lines(mut problem: Problem) -> Problem {
+    problem.text.extend(problem.reason.take().map(|text| format!(" Reason: \"{text}\"")));
+    problem.help.extend(problem.command.take().map(|command| format!(" ({command})")));
+    let help = if problem.severity > Severity::Note { problem.help.as_str() } else { "" };
+    Problem { text: escape_line(&problem.text).into(), help: escape_line(help).into(), ..problem }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::checks::tests::messages;
-    use status::problems::{Observed, problems};
+    use status::problems::{Observed, Votes, problems};
 
     #[test]
     fn problems_are_at_most_warnings_and_are_reported_once() {
-        let problem = |level, kind| Problem {
-            level,
-            kind,
-            text: "Text.".into(),
-            reason: Some("a\nb".into()),
-            ..problems(None, &Observed::default()).remove(0)
+        let observed = Observed {
+            node: Some("n1".into()),
+            votes: Some(Votes { total: 1, expected: 2, needed: 2, ..Votes::default() }),
+            absent: vec!["n2".into()],
+            is_engine_only: true,
+            ..Observed::default()
         };
-        let problems = vec![
-            problem(Level::Act, Kind::NoQuorum),
-            problem(Level::Act, Kind::ResourceStopped),
-            problem(Level::Watch, Kind::ResourceFailed),
+        let mut facts = Facts { problems: problems(None, &observed), ..Facts::default() };
+        facts.problems[1].reason = Some("a\nb".into());
+        let expected = [
+            "warning: n1 has no quorum: 1 of 2 votes, 2 needed.",
+            r#"note: n2 is not in the ring. Reason: "a\nb""#,
         ];
-        assert_eq!(
-            messages(&check(&Facts { problems, ..Facts::default() })),
-            [r#"warning: Text. Reason: "a\nb""#, r#"note: Text. Reason: "a\nb""#]
-        );
+        assert_eq!(messages(&check(&facts, &[])), expected);
+        let other_node = Problem::note(Kind::NodeAbsent, "").about(Subject::Node("n3".into()));
+        let earlier = [Problem::error(Kind::NoQuorum, "", ""), other_node];
+        assert_eq!(messages(&check(&facts, &earlier)), expected[1..]);
     }
 }

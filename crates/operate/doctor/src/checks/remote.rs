@@ -1,11 +1,11 @@
 //! Checks that this node has the key for connecting to Pacemaker Remote nodes.
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "remote";
+const CHECK: Kind = Kind::Remote;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let Some(cluster) = &facts.cluster else { return Vec::new() };
     let Some(reason) = &cluster.remote_key_error else { return Vec::new() };
     let wanted: Vec<String> = cluster.connections.iter().map(ToString::to_string).collect();
@@ -13,7 +13,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let advice = "copy /etc/pacemaker/authkey from another node: all cluster nodes and remote \
                   nodes need the same key. If none has one, create a file of random bytes. The \
                   group haclient must be able to read it";
-    vec![Finding::problem(CHECK, text, advice)]
+    vec![Problem::error(CHECK, text, advice)]
 }
 
 #[cfg(test)]

@@ -1,19 +1,19 @@
 //! Checks the membership, links and quorum that the running corosync reports.
 
 use crate::facts::{Engine, Facts};
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "ring";
+const CHECK: Kind = Kind::Ring;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     if facts.engine_access_denied {
-        return vec![Finding::note(
+        return vec![Problem::note(
             CHECK,
             "the ring was not checked: permission denied by corosync; run this as root",
         )];
     }
     let Some(engine) = &facts.engine else {
-        return vec![Finding::note(CHECK, "the ring was not checked: corosync is not running")];
+        return vec![Problem::note(CHECK, "the ring was not checked: corosync is not running")];
     };
     let mut found = Vec::new();
     let listed = facts.listed();
@@ -24,9 +24,9 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         .collect();
     if missing.is_empty() {
         let count = engine.members.len();
-        found.push(Finding::good(CHECK, format!("{count} members, all listed nodes are present")));
+        found.push(Problem::good(CHECK, format!("{count} members, all listed nodes are present")));
     } else {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             format!("listed, but not in the ring: {}", missing.join(", ")),
             "check that the host is up and runs corosync (systemctl status corosync). If so, run \
@@ -41,7 +41,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         .map(ToString::to_string)
         .collect();
     if !unlisted.is_empty() {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             format!("in the ring, but not in this node's nodelist: {}", unlisted.join(", ")),
             "corosync.conf differs between the nodes: copy the correct one to all, then run \
@@ -50,15 +50,15 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     }
     for (name, status) in &engine.links {
         let Some(what) = link_fault(facts, engine, status) else { continue };
-        found.push(Finding::problem(
-            CHECK,
+        found.push(Problem::error(
+            Kind::LinkDown,
             format!("link {name}: {what}"),
             "see corosync-cfgtool -s; check cable, switch and firewall of that link",
         ));
     }
     if engine.quorate == Some(false) {
-        found.push(Finding::problem(
-            CHECK,
+        found.push(Problem::error(
+            Kind::NoQuorum,
             "this partition has no quorum",
             "check on another node whether the services run there; then start the missing nodes or \
              repair the network. To go on without them, see troubleshooting.md",

@@ -3,20 +3,20 @@
 use corosync_conf::timeouts::Timeouts;
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 use crate::token::{self, Advice, Measurements, OBSERVED_MIN_MS, SAFETY_FACTOR, seconds};
 
-pub(crate) const CHECK: &str = "token";
+pub(crate) const CHECK: Kind = Kind::Token;
 /// Corosync's default token timeout, which tolerates loaded hosts and virtual machines.
 const TOLERANT_MS: u64 = 3000;
 const HOUR_MS: u64 = 3_600_000;
 
-pub(crate) fn check(facts: &Facts) -> Vec<Finding> {
+pub(crate) fn check(facts: &Facts) -> Vec<Problem> {
     let Some(engine) = &facts.engine else { return Vec::new() };
     let Some(measurements) = &engine.measurements else {
         let what = "the token timeout was not checked: the running engine measures no delays (it \
                     is Corosync or an earlier release of Quorate)";
-        return vec![Finding::note(CHECK, what)];
+        return vec![Problem::note(CHECK, what)];
     };
     let recommended = token::advise(measurements, facts.node_count()).timeout();
     let timeout_ms = recommended.map_or(measurements.timeout_ms, u64::from);
@@ -28,10 +28,10 @@ pub(crate) fn check(facts: &Facts) -> Vec<Finding> {
 
 /// Reports the margin between the timeout in use and the longest delay, and recommends another
 /// timeout if necessary.
-pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Finding {
+pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Problem {
     let measured = measured(measurements, facts.node_count());
     match token::advise(measurements, facts.node_count()) {
-        Advice::TooFewMeasurements => Finding::note(
+        Advice::TooFewMeasurements => Problem::note(
             CHECK,
             format!(
                 "too few measurements to judge the timeout of {} ms: the ring has been measured \
@@ -41,7 +41,7 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
                 span(OBSERVED_MIN_MS)
             ),
         ),
-        Advice::Keep => Finding::note(CHECK, format!("{measured}; no change is needed")),
+        Advice::Keep => Problem::note(CHECK, format!("{measured}; no change is needed")),
         Advice::Shorten(ms) => {
             let what = format!(
                 "{measured}; with {ms} ms, a failed node is detected after {} instead of {}",
@@ -53,19 +53,19 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
                 false => "",
             };
             let advice = format!("{first}{}", how_to_apply(facts, ms));
-            Finding { advice, ..Finding::note(CHECK, what) }
+            Problem { help: advice, ..Problem::note(CHECK, what) }
         }
         Advice::Raise(ms) => {
             let first = token::blocking_limit(facts, ms).map(|limit| format!("{limit}; then "));
             let advice = format!("{}{}", first.unwrap_or_default(), how_to_apply(facts, ms));
-            Finding::warning(CHECK, too_short(&measured), advice)
+            Problem::warning(CHECK, too_short(&measured), advice)
         }
-        Advice::FixLink => Finding::warning(
+        Advice::FixLink => Problem::warning(
             CHECK,
             "the token timeout was not judged, because a link loses or delays packets",
             "repair the link that `quorate status` names; a longer timeout does not help",
         ),
-        Advice::FixDelay => Finding::warning(
+        Advice::FixDelay => Problem::warning(
             CHECK,
             too_short(&measured),
             "a delay this long is a fault: check for suspended hosts, snapshots and swapping. Then \
@@ -125,7 +125,7 @@ fn span(ms: u64) -> String {
 }
 
 /// Without real-time priority and locked memory, load on the host delays the engine.
-pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
+pub(crate) fn scheduling(measurements: &Measurements) -> Option<Problem> {
     let (what, advice) = if !measurements.is_real_time {
         (
             "corosync runs without real-time priority, so processor load can delay the token",
@@ -141,20 +141,20 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
         return None;
     };
     Some(if measurements.timeout_ms < TOLERANT_MS {
-        Finding::warning(CHECK, what, advice)
+        Problem::warning(CHECK, what, advice)
     } else {
-        Finding { advice: advice.into(), ..Finding::note(CHECK, what) }
+        Problem { help: advice.into(), ..Problem::note(CHECK, what) }
     })
 }
 
 /// Notes that a hypervisor can pause a virtual machine for longer than a short timeout.
-pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Finding> {
-    (is_virtual && timeout_ms < TOLERANT_MS).then(|| Finding {
-        advice: format!(
+pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Problem> {
+    (is_virtual && timeout_ms < TOLERANT_MS).then(|| Problem {
+        help: format!(
             "if you use either, set at least {TOLERANT_MS} ms with `quorate doctor --apply --token \
              {TOLERANT_MS}`, or turn on maintenance-mode before each snapshot or migration"
         ),
-        ..Finding::note(
+        ..Problem::note(
             CHECK,
             format!(
                 "this host is a virtual machine: snapshots and live migrations can pause it for \
@@ -184,11 +184,11 @@ mod tests {
               while waiting for the token 12 ms, pause of the corosync process 0 ms, round \
               trip 0.4 ms); with 1000 ms, a failed node is detected after 2.2 s instead of 8.0 s"]
         );
-        assert!(found[0].advice.starts_with("wait until"), "{found:?}");
+        assert!(found[0].help.starts_with("wait until"), "{found:?}");
         let slow = running(Some(measurements(1000, 600)));
         let found = check(&slow);
         assert!(messages(&found)[0].starts_with("warning: the timeout of 1000 ms is 1.6 times"));
-        assert!(found[0].advice.ends_with("sets 2500 ms on all nodes"), "{found:?}");
+        assert!(found[0].help.ends_with("sets 2500 ms on all nodes"), "{found:?}");
     }
 
     #[test]

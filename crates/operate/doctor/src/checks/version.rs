@@ -6,15 +6,15 @@
 use cib::FeatureSet;
 
 use crate::facts::{Cluster, Facts};
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "version";
+const CHECK: Kind = Kind::Version;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let Some(cluster) = &facts.cluster else { return Vec::new() };
     match compatibility(cluster) {
-        Compatibility::Compatible(what) => vec![Finding::good(CHECK, what)],
-        Compatibility::Incompatible { what, advice } => vec![Finding::problem(CHECK, what, advice)],
+        Compatibility::Compatible(what) => vec![Problem::good(CHECK, what)],
+        Compatibility::Incompatible { what, advice } => vec![Problem::error(CHECK, what, advice)],
         Compatibility::Unknown => Vec::new(),
     }
 }

@@ -4,18 +4,18 @@
 use corosync_client::quorum::is_provider_missing;
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Kind, Problem};
 
-const CHECK: &str = "votes";
+const CHECK: Kind = Kind::Votes;
 
-pub(super) fn check(facts: &Facts) -> Vec<Finding> {
+pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let mut found = Vec::new();
     let Some(map) = facts.map() else { return found };
     let listed = facts.listed().len() as u32;
     if facts.text("quorum.provider").as_deref() != Some("corosync_votequorum") {
         let stops_pacemaker =
             facts.cluster.is_some() && is_provider_missing(map.iter("").map(|(key, _)| key));
-        let level = if stops_pacemaker { Finding::problem } else { Finding::warning };
+        let level = if stops_pacemaker { Problem::error } else { Problem::warning };
         let harm = match stops_pacemaker {
             true => "Pacemaker does not start without a provider",
             false => "otherwise both halves of a split cluster run the same services",
@@ -39,7 +39,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         (0..listed).map(|n| number(&format!("nodelist.node.{n}.quorum_votes")).unwrap_or(1)).sum();
     let total = expected.unwrap_or(votes);
     if total == 0 {
-        found.push(Finding::problem(
+        found.push(Problem::error(
             CHECK,
             "the number of votes is unknown: neither a nodelist nor quorum.expected_votes is set",
             "set quorum.expected_votes to the number of nodes",
@@ -51,28 +51,28 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         && !device
         && expected != votes
     {
-        found.push(Finding::warning(
+        found.push(Problem::warning(
             CHECK,
             format!("expected_votes is {expected}, but the listed nodes have {votes}"),
             "remove expected_votes; it is derived from the nodelist",
         ));
     }
     match total {
-        _ if two_node && total != 2 => found.push(Finding::problem(
+        _ if two_node && total != 2 => found.push(Problem::error(
             CHECK,
             format!("two_node is set, but there are {total} votes"),
             "remove two_node",
         )),
-        _ if device => found.push(Finding::good(CHECK, "a quorum device is configured")),
-        1 => found.push(Finding::note(CHECK, "a single node is not highly available")),
-        2 if !two_node => found.push(Finding::problem(
+        _ if device => found.push(Problem::good(CHECK, "a quorum device is configured")),
+        1 => found.push(Problem::note(CHECK, "a single node is not highly available")),
+        2 if !two_node => found.push(Problem::error(
             CHECK,
             "two nodes without two_node: if one fails, the other loses quorum and stops all \
              resources",
             "set quorum.two_node: 1 (requires fencing), or add a quorum device or a third node",
         )),
         2 if facts.text("quorum.wait_for_all").as_deref() == Some("0") => {
-            found.push(Finding::warning(
+            found.push(Problem::warning(
                 CHECK,
                 "two_node with wait_for_all: 0: nodes that boot without contact fence each other \
                  in a loop",
@@ -80,18 +80,18 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             ));
         }
         _ if total.is_multiple_of(2) && !two_node && !on("quorum.auto_tie_breaker") => {
-            found.push(Finding::warning(
+            found.push(Problem::warning(
                 CHECK,
                 format!("{total} votes: in a split into equal halves neither has quorum"),
                 "add a quorum device or one more node, or set quorum.auto_tie_breaker: 1",
             ));
         }
         _ => {
-            found.push(Finding::good(CHECK, format!("{total} votes, quorum is {}", total / 2 + 1)))
+            found.push(Problem::good(CHECK, format!("{total} votes, quorum is {}", total / 2 + 1)))
         }
     }
     if on("quorum.last_man_standing") && !on("quorum.wait_for_all") && !two_node {
-        found.push(Finding::warning(
+        found.push(Problem::warning(
             CHECK,
             "last_man_standing without wait_for_all",
             "also set quorum.wait_for_all: 1; otherwise a shrunken partition and a newly started \

@@ -1,9 +1,9 @@
 //! Finds the problems of the cluster as a whole, and those of the local daemons.
 
-use scheduler::model::{MessageKind, Severity};
 use scheduler::options::NoQuorum;
 use scheduler::text::{base_id, parse_op_key};
 
+use super::rules::{self, Checker, Setup};
 use super::services::Service;
 use super::table::Finding;
 use super::{Kind, Observed, Problem, Votes};
@@ -31,26 +31,25 @@ fn dc_without_vote<'a>(view: &'a View, observed: &Observed) -> Option<&'a str> {
 pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) -> Option<Problem> {
     let sched = &view.sched;
     let lacks_quorum = !is_quorate(view, observed) && sched.options.no_quorum != NoQuorum::Ignore;
-    let finding = if lacks_quorum && (sched.dc.is_some() || observed.votes.is_some()) {
+    let problem = if lacks_quorum && (sched.dc.is_some() || observed.votes.is_some()) {
         Finding::NoQuorum {
             node: local_node(view, observed),
             votes: observed.votes,
             witness: observed.witness.as_ref(),
         }
+        .problem()
     } else if let Some(dc) = dc_without_vote(view, observed) {
-        Finding::DcWithoutVote { dc }
+        Finding::DcWithoutVote { dc }.problem()
     } else if sched.dc.is_none() {
-        Finding::NoDc
-    } else if sched.options.fencing && !sched.have_fencing {
-        Finding::NoFenceDevice { has_resources: !services.is_empty() }
+        Finding::NoDc.problem()
     } else {
-        return None;
+        rules::no_fence_device(&Setup::observed(view, observed), Checker::Status).pop()?
     };
     let unavailable = services
         .iter()
         .filter(|service| service.is_unavailable(sched) && !service.is_fence_device(sched))
         .map(|service| service.id.clone());
-    Some(Problem { unavailable: unavailable.collect(), ..finding.problem() })
+    Some(Problem { unavailable: unavailable.collect(), ..problem })
 }
 
 fn quorum_at_risk(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {
@@ -104,7 +103,7 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
 }
 
 /// The problems that are listed whether or not there is a [`blocker`].
-pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
+pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
     for daemon in &observed.daemons_down {
@@ -122,21 +121,6 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
         let resource = parse_op_key(&notice.key).map_or(&*notice.key, |(id, ..)| base_id(id));
         let reason = view.exit_reason(&notice.key, &notice.node).filter(|_| notice.fails);
         found.push(Problem { reason, ..Finding::ActionRepeats { resource, notice }.problem() });
-    }
-    let mut errors = sched.messages.iter().filter(|message| {
-        message.severity == Severity::ConfigError && message.kind != MessageKind::NoFencing
-    });
-    let invalid = || cib::invalid::stored(&view.cib).first().map(ToString::to_string);
-    if let reason @ Some(_) = errors.next().map(|error| error.text.clone()).or_else(invalid) {
-        found.push(Problem { reason, ..Finding::ConfigurationError.problem() });
-    }
-    if sched.options.maintenance {
-        found.push(Finding::Maintenance.problem());
-    } else if sched.options.stop_all {
-        found.push(Finding::AllStopped.problem());
-    }
-    if !sched.options.fencing && sched.nodes.len() > 1 && !services.is_empty() {
-        found.push(Finding::FencingDisabled.problem());
     }
     found
 }

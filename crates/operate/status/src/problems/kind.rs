@@ -3,6 +3,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// Whether an administrator must act. The worst level sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
@@ -30,8 +32,23 @@ impl Level {
     }
 }
 
+/// How a checker labels a result, where the problem list shows the [`Level`]. The worst sorts last.
+/// Nodes exchange the names of the variants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Severity {
+    /// The check passed.
+    Good,
+    /// The check was skipped, or the result is informational.
+    Note,
+    /// The cluster works, but may not survive a failure.
+    Warning,
+    /// The cluster cannot work, or may lose data.
+    #[serde(rename = "Problem")]
+    Error,
+}
+
 macro_rules! kinds {
-    ($($(#[$doc:meta])* $kind:ident = $word:literal,)*) => {
+    ($($(#[$doc:meta])* $kind:ident = $word:literal $(in $check:literal)?,)*) => {
         /// What is wrong. Within a level, problems sort in this order: causes before consequences.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Kind {
@@ -46,6 +63,14 @@ macro_rules! kinds {
                     $(Kind::$kind => $word,)*
                 }
             }
+
+            /// The check under which `quorate doctor` lists it.
+            pub fn check(self) -> &'static str {
+                match self {
+                    $($(Kind::$kind => $check,)?)*
+                    _ => "cluster",
+                }
+            }
         }
     };
 }
@@ -54,7 +79,7 @@ kinds! {
     /// The cluster does not run on the local node.
     ClusterDown = "cluster_down",
     /// The local partition has no quorum.
-    NoQuorum = "no_quorum",
+    NoQuorum = "no_quorum" in "ring",
     /// A node is unclean and not fenced yet.
     NodeLost = "node_lost",
     DaemonDown = "daemon_down",
@@ -62,7 +87,7 @@ kinds! {
     /// The DC is a member, but does not respond.
     NodeUnresponsive = "node_unresponsive",
     /// Fencing is enabled without a fence device, so no resource starts.
-    NoFenceDevice = "no_fence_device",
+    NoFenceDevice = "no_fence_device" in "fencing",
     /// The cluster does not recover a resource, for example after a failed stop.
     ResourceBlocked = "resource_blocked",
     /// A resource is active on more than one node.
@@ -74,9 +99,9 @@ kinds! {
     /// The DC is delaying an action that keeps repeating.
     ActionRepeats = "action_repeats",
     /// Fencing is enabled, but nothing would fence a node now.
-    NodeNotFenceable = "node_not_fenceable",
+    NodeNotFenceable = "node_not_fenceable" in "fencing",
     /// The configured fencing fails in a split, or makes Pacemaker exit.
-    FencingUnsafe = "fencing_unsafe",
+    FencingUnsafe = "fencing_unsafe" in "fencing",
     /// A node cannot write the CIB to its disk.
     CibNotSaved = "cib_not_saved",
     DiskHangs = "disk_hangs",
@@ -98,7 +123,7 @@ kinds! {
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
     FenceDeviceDown = "fence_device_down",
-    LinkDown = "link_down",
+    LinkDown = "link_down" in "ring",
     /// A resource runs, but has failures that were not cleaned up.
     ResourceFailed = "resource_failed",
     /// A resource stays down if a certain node fails.
@@ -109,11 +134,66 @@ kinds! {
     /// An update has replaced the executable of local daemons that still run.
     RestartPending = "restart_pending",
     /// The whole cluster is in maintenance mode, or all resources are stopped by an option.
-    Maintenance = "maintenance",
+    Maintenance = "maintenance" in "fencing",
     NodeMaintenance = "node_maintenance",
     NodeStandby = "node_standby",
     ResourceUnmanaged = "resource_unmanaged",
-    FencingDisabled = "fencing_disabled",
+    FencingDisabled = "fencing_disabled" in "fencing",
+
+    // Hints: see `is_hint`.
+    /// Every partition would run the resources after a split.
+    QuorumIgnored = "quorum_ignored" in "fencing",
+    /// A device reports success without having seen that the power is off.
+    FencingUnconfirmed = "fencing_unconfirmed" in "fencing",
+    NoMonitor = "no_monitor",
+    UnknownNode = "unknown_node",
+
+    // The checks of a change.
+    SchemaViolation = "schema_violation",
+    ConfigurationWarning = "configuration_warning",
+    /// The scheduler complains about the cluster's state, not its configuration.
+    SchedulerComplaint = "scheduler_complaint",
+    SchedulerLog = "scheduler_log",
+    UnknownAgent = "unknown_agent",
+    /// The reason is the agent's name.
+    NoMetadata = "no_metadata",
+    MissingParameter = "missing_parameter",
+    /// The reason is the parameter's name.
+    UnknownParameter = "unknown_parameter",
+    ParameterType = "parameter_type",
+    NotUnique = "not_unique",
+    ShortTimeout = "short_timeout",
+    UnknownReference = "unknown_reference",
+    Misspelt = "misspelt",
+    UnintendedStop = "unintended_stop",
+    /// The cluster will not act on the change now.
+    Untested = "untested",
+    /// The cluster will not do what an operation asks for.
+    Unmet = "unmet",
+
+    // The checks of a host. Each has one kind for all its results, good or bad.
+    CorosyncConf = "corosync_conf" in "configuration",
+    Names = "names" in "names",
+    Network = "network" in "network",
+    Key = "key" in "key",
+    Votes = "votes" in "votes",
+    Clock = "clock" in "clock",
+    Disk = "disk" in "disk",
+    Selinux = "selinux" in "selinux",
+    Dlm = "dlm" in "dlm",
+    Ring = "ring" in "ring",
+    Token = "token" in "token",
+    Version = "version" in "version",
+    Peers = "peers" in "peers",
+    Fencing = "fencing" in "fencing",
+    Failover = "failover" in "failover",
+    Remote = "remote" in "remote",
+    Services = "services" in "services",
+    Firewall = "firewall" in "firewall",
+    HostInUse = "host_in_use",
+    NodeUnchecked = "node_unchecked" in "nodes",
+    /// Another node's doctor has found it, and sends no kind.
+    Unknown = "unknown",
 }
 
 impl Kind {
@@ -124,6 +204,12 @@ impl Kind {
     /// Whether the engine has found a node or link to be sick but not dead.
     pub fn is_sickness(self) -> bool {
         (Kind::DiskHangs..=Kind::PathMtu).contains(&self)
+    }
+
+    /// Whether it is a likely mistake in a configuration that works. A hint affects neither the
+    /// headline nor the level of the status, and causes no alert.
+    pub fn is_hint(self) -> bool {
+        (Kind::QuorumIgnored..=Kind::UnknownNode).contains(&self)
     }
 
     /// Whether an administrator set this state on purpose.

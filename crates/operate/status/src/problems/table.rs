@@ -1,12 +1,11 @@
-//! Converts each finding to a [`Problem`], with its level, headline and advice. All those texts are
-//! here.
+//! Converts each finding to a [`Problem`], with its level, headline and advice. The texts about the
+//! configuration are in [`super::rules`].
 
 use health::{Symptom, Verdict};
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
-use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Subject, Votes};
-use crate::coverage::Risk;
+use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Severity, Subject, Votes};
 use crate::facts::Failure;
 use crate::incident::time_of_day;
 use crate::job_summary::JobSummary;
@@ -41,14 +40,7 @@ pub(super) enum Finding<'a> {
     WitnessLost(&'a super::Witness),
     NoDc,
     DaemonDown { daemon: &'a str, node: Option<&'a str> },
-    NoFenceDevice { has_resources: bool },
-    FencingDisabled,
-    NotFenceable { node: &'a str, has_resources: bool },
-    FencingUnsafe(&'a Risk),
     CibNotSaved { node: &'a str },
-    ConfigurationError,
-    Maintenance,
-    AllStopped,
     NodeLost { node: &'a str, online: bool, unavailable: &'a [String], fencing: Fencing },
     NodeOffline { node: &'a str },
     NodeGone(&'a LostNode),
@@ -170,59 +162,11 @@ impl Finding<'_> {
                     _ => down(Wait).now("pacemakerd restarts it.").help(NOTHING_YET),
                 }
             }
-            Finding::NoFenceDevice { has_resources } => {
-                row(if has_resources { Act } else { Watch }, Kind::NoFenceDevice, cluster(),
-                    "No fence device is configured, so no resource can start.")
-                    .help("Configure a fence device for each node.")
-                    .command("crm ra list stonith", None)
-            }
-            Finding::FencingDisabled => {
-                row(Watch, Kind::FencingDisabled, cluster(),
-                    "Fencing is disabled, so two nodes may run the same resource.")
-                    .help("Configure a fence device for each node, then set stonith-enabled=true.")
-            }
-            Finding::NotFenceable { node, has_resources } => {
-                row(if has_resources { Act } else { Watch }, Kind::NodeNotFenceable, on(node),
-                    format!("Nothing can fence {node}."))
-                    .now("If the node is lost, the cluster cannot recover its resources safely.")
-                    .help("Repair its fence device, or add one.")
-                    .command("quorate cluster add-fence", None)
-            }
-            Finding::FencingUnsafe(risk @ Risk::FlawedSbd { node, flaw }) if !flaw.is_certain() => {
-                row(Watch, Kind::FencingUnsafe, on(node), format!("Fencing may be unsafe: {risk}."))
-                    .help(format!("{}.", risk.advice()))
-            }
-            Finding::FencingUnsafe(risk) => {
-                let (level, subject) = match risk {
-                    Risk::DaemonsStop { node, .. } | Risk::FlawedSbd { node, .. } => (Act, on(node)),
-                    Risk::WatchdogWithTwoVotes { votes_known: true } | Risk::WatchdogIgnoresQuorum => (Act, cluster()),
-                    Risk::WrongHost { device } | Risk::NoUnfencing { device } => (Act, Subject::Resource(device.clone())),
-                    Risk::WatchdogWithTwoVotes { .. } | Risk::Race { .. } => (Watch, cluster()),
-                };
-                row(level, Kind::FencingUnsafe, subject, format!("Fencing is unsafe: {risk}."))
-                    .help(format!("{}.", risk.advice()))
-            }
             Finding::CibNotSaved { node } => {
                 row(Act, Kind::CibNotSaved, on(node), format!("{node} cannot save the configuration."))
                     .now("It has the latest changes in memory only.")
                     .help("Keep a copy from cibadmin --query. Then read the log of pacemaker-based \
                            on that node, and check the free space and the owner of the CIB's folder.")
-            }
-            Finding::ConfigurationError => {
-                row(Watch, Kind::ConfigurationError, cluster(), "The configuration has errors.")
-                    .help("List the errors and fix them.")
-                    .command("crm_verify --live-check --verbose", None)
-            }
-            Finding::Maintenance => {
-                row(Watch, Kind::Maintenance, cluster(),
-                    "The cluster is in maintenance mode and recovers nothing.")
-                    .help("End maintenance mode when the work is done.")
-                    .command("crm maintenance off", None)
-            }
-            Finding::AllStopped => {
-                row(Watch, Kind::Maintenance, cluster(), "stop-all-resources keeps all resources stopped.")
-                    .help("Set the option to false to start them.")
-                    .command("crm configure property stop-all-resources=false", None)
             }
             Finding::NodeLost { node, online, unavailable, fencing } => {
                 let state = if online { "must be fenced" } else { "is lost" };
@@ -475,9 +419,13 @@ impl Finding<'_> {
 pub(super) struct Row(Problem);
 
 pub(super) fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> Row {
+    // Scripts judge a host by the doctor's exit status, so the cluster's state is never an error.
+    let is_warning = level == Level::Act || kind.is_sickness() || kind.is_hint();
     Row(Problem {
         id: format!("{}:{subject}", kind.word()),
         level,
+        severity: if is_warning { Severity::Warning } else { Severity::Note },
+        check: kind.check().into(),
         kind,
         subject,
         since: None,
@@ -502,6 +450,32 @@ impl Row {
 }
 
 impl Problem {
+    /// A checker's result without advice. Only an error has the level `act`.
+    pub fn new(severity: Severity, kind: Kind, text: impl Into<String>) -> Problem {
+        let level = if severity == Severity::Error { Level::Act } else { Level::Watch };
+        Problem { severity, ..row(level, kind, Subject::Cluster, text).0 }
+    }
+
+    pub fn good(kind: Kind, text: impl Into<String>) -> Problem {
+        Problem::new(Severity::Good, kind, text)
+    }
+
+    pub fn note(kind: Kind, text: impl Into<String>) -> Problem {
+        Problem::new(Severity::Note, kind, text)
+    }
+
+    pub fn warning(kind: Kind, text: impl Into<String>, help: impl Into<String>) -> Problem {
+        Row(Problem::new(Severity::Warning, kind, text)).help(help)
+    }
+
+    pub fn error(kind: Kind, text: impl Into<String>, help: impl Into<String>) -> Problem {
+        Row(Problem::new(Severity::Error, kind, text)).help(help)
+    }
+
+    pub fn about(self, subject: Subject) -> Problem {
+        Problem { id: format!("{}:{subject}", self.kind.word()), subject, ..self }
+    }
+
     /// Sets the suggested command to `words`, followed by `name`. Administrators paste it into a
     /// root shell, so a name with special characters is quoted.
     pub(super) fn command(self, words: &str, name: Option<&str>) -> Problem {
