@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod circles;
+mod history;
 mod impls;
 mod layers;
 mod limits;

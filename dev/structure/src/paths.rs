@@ -17,7 +17,7 @@ const CRATES: [&str; 3] = ["import", "install", "lab"];
 /// System folders. A path below one of them must come from `base::paths`.
 const FOLDERS: [&str; 5] = ["/etc/", "/var/", "/run/", "/tmp/", "/dev/shm/"];
 
-fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
+pub(crate) fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();

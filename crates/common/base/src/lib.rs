@@ -5,6 +5,7 @@
 
 pub mod applet;
 pub mod dates;
+mod exec_status;
 pub mod exit;
 pub mod interval;
 pub mod json;
@@ -25,6 +26,7 @@ pub mod time;
 pub mod value;
 
 pub use applet::Applet;
+pub use exec_status::ExecStatus;
 pub use exit::{CrmExit, agent_status_text};
 pub use node_id::NodeId;
 pub use score::Score;

@@ -14,6 +14,7 @@ pub mod digest;
 pub mod document;
 pub mod feature_set;
 pub mod fencing;
+pub mod history;
 pub mod invalid;
 pub mod jobs;
 pub mod journal;

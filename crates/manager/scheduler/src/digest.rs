@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use cib::FeatureSet;
 use cib::digest::{Escaping, ParameterDigest};
+use cib::history::Entry;
 use ecow::EcoString;
 use xml::Element;
 
@@ -301,7 +302,7 @@ impl Scheduler {
         node: NodeIx,
         history: &Element,
     ) -> Digests {
-        let interval = crate::text::parse_interval_ms_attr(history);
+        let interval = Entry(history).interval_ms();
         let task = history.get("operation").unwrap_or("");
         let secure = self.sanitized;
         // Pacemaker also evaluates the rules without a node here. That can reach a date expression

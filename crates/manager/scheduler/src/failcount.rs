@@ -1,6 +1,7 @@
 //! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
+use cib::history::Entry;
 use xml::Element;
 
 use crate::Cluster;
@@ -107,12 +108,12 @@ impl Cluster {
             return false;
         }
         let blocks = |op: &Element| {
-            let interval = crate::text::parse_interval_ms_attr(op);
+            let interval = Entry(op).interval_ms();
             let failed = op.id().is_some_and(|id| id.contains("_last_failure_0"))
-                || op.get("rc-code").and_then(scan_int).is_some_and(|rc| {
-                    let expected = target_rc(op);
-                    expected >= 0 && rc != expected
-                });
+                || Entry(op)
+                    .code()
+                    .zip(Entry(op).expected())
+                    .is_some_and(|(code, expected)| expected.number() >= 0 && code != expected);
             failed
                 && blocking
                     .iter()
@@ -162,10 +163,4 @@ impl Cluster {
             self.rscs[rsc].failure_timeout_ms = 0;
         }
     }
-}
-
-/// The exit status that the transition expected of an operation; −1 if not recorded. It is the
-/// third field of `transition-key`.
-pub(crate) fn target_rc(op: &Element) -> i64 {
-    op.get("transition-key").and_then(|key| key.split(':').nth(2)).and_then(scan_int).unwrap_or(-1)
 }

@@ -3,12 +3,12 @@
 //! Source: `spec/scheduler-history.md` §4 and §7.
 //!
 //! A *history* is the `lrm_resource` element of one resource on one node, and an *entry* is one of
-//! its `lrm_rsc_op` children. In an entry, `rc-code` 0 is success, 7 is "not running" and 8 is
-//! "promoted"; `op-status` 0 is done and -1 is pending.
+//! its `lrm_rsc_op` children.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use cib::history::{Entry, last_start_and_stop};
 use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
@@ -19,7 +19,7 @@ use crate::ids::{NodeIx, RscIx};
 use crate::model::{MultipleActive, NodeKind, Role, Variant};
 use crate::placement::stable_sort;
 use crate::score::INFINITY;
-use crate::text::{base_id, is_true, parse_interval_ms_attr, scan_int};
+use crate::text::{base_id, is_true, scan_int};
 use crate::trace::Source;
 
 /// A node's `lrm_resource` elements by resource id.
@@ -36,8 +36,8 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     if same_node && a.id() == b.id() {
         return Ordering::Equal;
     }
-    let change = |op: &Element| op.get("last-rc-change").and_then(scan_int).unwrap_or(-1);
-    let call = |op: &Element| op.get("call-id").and_then(scan_int).unwrap_or(-1);
+    let change = |op: &Element| Entry(op).changed().unwrap_or(-1);
+    let call = |op: &Element| Entry(op).call().unwrap_or(-1);
     let (call_a, call_b) = (call(a), call(b));
     if call_a == -1 && call_b == -1 {
         return Ordering::Equal;
@@ -96,12 +96,12 @@ pub(crate) fn sorted_ops(history: &Element) -> Vec<Arc<Element>> {
 /// earlier call, such as the start, happened after the clock stepped back. (Pacemaker takes the
 /// resource for healthy.)
 fn correct_clock_step(ops: &mut [Arc<Element>]) {
-    let is_failure = |op: &Arc<Element>| op.id().is_some_and(|id| id.ends_with("_last_failure_0"));
+    let is_failure = |op: &Arc<Element>| Entry(op).is_last_failure();
     let Some(at) = ops.iter().position(is_failure) else { return };
     let (failure, Some(success)) = (&ops[at], ops.get(at + 1)) else { return };
-    let call = |op: &Element| op.get("call-id").and_then(scan_int).filter(|call| *call >= 0);
-    let time = |op: &Element| op.get("last-rc-change").and_then(scan_int).filter(|at| *at > 0);
-    if parse_interval_ms_attr(failure) == 0
+    let call = |op: &Element| Entry(op).call().filter(|call| *call >= 0);
+    let time = |op: &Element| Entry(op).changed().filter(|at| *at > 0);
+    if Entry(failure).interval_ms() == 0
         || call(failure).is_none()
         || call(failure) != call(success)
     {
@@ -119,34 +119,12 @@ fn correct_clock_step(ops: &mut [Arc<Element>]) {
 fn is_stopped_probe(history: &Element) -> bool {
     let mut ops = history.children();
     let (Some(op), None) = (ops.next(), ops.next()) else { return false };
-    op.name() == "lrm_rsc_op"
-        && op.get("rc-code") == Some("7")
-        && op.get("op-status") == Some("0")
-        && op.get("operation") == Some("monitor")
-        && op.get("interval") == Some("0")
-        && !op.id().is_some_and(|id| id.ends_with("_last_failure_0"))
+    op.name() == "lrm_rsc_op" && Entry(op).is_usual_stopped_probe()
 }
 
-/// The indexes of the last start (or equivalent) and the last stop that completed (`op-status` 0),
-/// whatever its `rc-code`; -1 if absent.
-pub(crate) fn active_window(ops: &[Arc<Element>]) -> (i64, i64) {
-    let (mut start, mut stop, mut monitor, mut promotion) = (-1, -1, -1, -1);
-    for (i, op) in ops.iter().enumerate() {
-        let i = i as i64;
-        match op.get("operation").unwrap_or("") {
-            "stop" if op.get("op-status") == Some("0") => stop = i,
-            "start" | "migrate_from" => start = i,
-            "monitor" if monitor <= stop && matches!(op.get("rc-code"), Some("0" | "8")) => {
-                monitor = i;
-            }
-            "promote" | "demote" => promotion = i,
-            _ => {}
-        }
-    }
-    if start == -1 {
-        start = if promotion != -1 { promotion } else { monitor };
-    }
-    (start, stop)
+/// The indexes of the last start (or equivalent) and the last completed stop.
+pub(crate) fn active_window(ops: &[Arc<Element>]) -> (Option<usize>, Option<usize>) {
+    last_start_and_stop(ops.iter().map(|op| Entry(op)))
 }
 
 impl Scheduler {
@@ -273,15 +251,15 @@ impl Scheduler {
     fn add_active_recurring(&mut self, rsc: RscIx, node: NodeIx, ops: &[Arc<Element>]) {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
-            let i = i as i64;
+            let i = Some(i);
             if !self.cluster.nodes[node].online {
                 break;
             }
             if (start < stop && i <= stop) || i < start {
                 continue;
             }
-            let interval = parse_interval_ms_attr(op);
-            if interval == 0 || op.get("op-status") == Some("-1") {
+            let interval = Entry(op).interval_ms();
+            if interval == 0 || Entry(op).is_pending() {
                 continue;
             }
             let task = op.get("operation").unwrap_or("");

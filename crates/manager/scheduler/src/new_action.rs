@@ -7,13 +7,13 @@
 use std::sync::Arc;
 
 use cib::digest::{Escaping, ParameterDigest};
+use cib::history::{Code, Entry, Task};
 use ecow::{EcoString, eco_format};
 use xml::Element;
 
 use crate::Scheduler;
 use crate::action::{Action, ActionTemplate, Needs, OnFail, flag};
 use crate::action_meta::action_meta;
-use crate::failcount::target_rc;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, FailedOp, NodeKind, Role};
 use crate::options::NoQuorum;
@@ -311,7 +311,7 @@ impl Scheduler {
         entry: &Element,
     ) -> ActIx {
         let ix = self.clear_failcount_action(rsc, node);
-        if entry.get("operation") == Some("monitor") && target_rc(entry) == 0 {
+        if Entry(entry).task() == Task::Monitor && Entry(entry).expected() == Some(Code::Ok) {
             self.actions[ix].flags |= flag::CLEARS_MONITOR_FAILURE;
         }
         ix

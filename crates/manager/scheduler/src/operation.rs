@@ -1,15 +1,11 @@
 //! Interprets one history entry and applies it to the state of the resource.
 //! Source: `spec/scheduler-history.md` §6 and §8.
-//!
-//! The exit statuses (`rc`) used here are those of OCF: 0 success, 2 invalid parameter, 3
-//! unimplemented, 4 insufficient privileges, 5 not installed, 6 not configured, 7 not running, 8
-//! promoted, 9 failed while promoted, 190 degraded, 191 degraded while promoted. 193 marks an
-//! operation without a result.
 
 mod messages;
 
 use std::sync::Arc;
 
+use cib::history::{Code, Entry, ExecStatus, Task};
 use ecow::EcoString;
 use xml::Element;
 
@@ -18,42 +14,25 @@ use crate::action::OnFail;
 use crate::action_meta::action_meta;
 use crate::deferred::ParamCheck;
 use crate::digest::Change;
-use crate::failcount::target_rc;
 use crate::history::cmp_ops_on;
 use crate::ids::{Allowed, NodeIx, RscIx};
 use crate::model::{FailedOp, Role, Severity};
 use crate::score::INFINITY;
-use crate::text::{ms_to_s, parse_interval_ms_attr, scan_int};
+use crate::text::ms_to_s;
 use crate::trace::Source;
 
-/// Values of `op-status`.
-pub(crate) mod status {
-    pub(crate) const PENDING: i64 = -1;
-    pub(crate) const DONE: i64 = 0;
-    pub(crate) const CANCELLED: i64 = 1;
-    pub(crate) const NOT_SUPPORTED: i64 = 3;
-    pub(crate) const ERROR: i64 = 4;
-    pub(crate) const HARD: i64 = 5;
-    pub(crate) const FATAL: i64 = 6;
-    pub(crate) const NOT_INSTALLED: i64 = 7;
-    pub(crate) const NOT_CONNECTED: i64 = 8;
-    pub(crate) const INVALID: i64 = 9;
-    pub(crate) const NO_FENCE_DEVICE: i64 = 10;
-    pub(crate) const NO_SECRETS: i64 = 11;
-}
-
-/// A parsed history entry.
-struct Entry {
+/// A history entry, with its result as the scheduler interprets it.
+struct Unpacked {
     rsc: RscIx,
     node: NodeIx,
     xml: Arc<Element>,
-    task: EcoString,
+    task: Task,
     /// In milliseconds.
     interval: u32,
-    rc: i64,
-    status: i64,
-    /// The exit status that the transition expected; -1 if not recorded.
-    expected: i64,
+    rc: Code,
+    status: ExecStatus,
+    /// The exit status that the transition expected. If none is recorded, it equals no valid `rc`.
+    expected: Code,
     /// The entry is older than `failure-timeout`.
     expired: bool,
     /// A probe failed with "not installed" or "invalid parameter". It counts as "not running", and
@@ -61,22 +40,28 @@ struct Entry {
     masked: bool,
 }
 
-impl Entry {
+impl Unpacked {
     fn id(&self) -> &str {
         self.xml.id().unwrap_or("")
     }
+    fn recorded(&self) -> Entry<'_> {
+        Entry(&self.xml)
+    }
+    fn task_name(&self) -> &str {
+        self.recorded().task_name().unwrap_or("")
+    }
     fn is_probe(&self) -> bool {
-        self.task == "monitor" && self.interval == 0
+        self.task == Task::Monitor && self.interval == 0
     }
     fn source(&self) -> Source {
         // Report the recorded status, because a masked "not installed" has been remapped to "not
         // running".
-        let rc = self.xml.get("rc-code").and_then(|rc| rc.parse().ok()).unwrap_or(self.rc);
-        let reason = self.xml.get("exit-reason").unwrap_or("").into();
+        let rc = self.recorded().code().unwrap_or(self.rc).number().into();
+        let reason = self.recorded().reason().unwrap_or("").into();
         Source::Failure { op: self.id().into(), rc, reason }
     }
     fn key(&self) -> EcoString {
-        self.xml.get("operation_key").or_else(|| self.xml.id()).unwrap_or("").into()
+        self.recorded().key().unwrap_or("").into()
     }
 }
 
@@ -92,42 +77,29 @@ impl Scheduler {
         last_failure: &mut Option<Arc<Element>>,
         on_fail: &mut OnFail,
     ) {
-        let task: EcoString = xml.get("operation").unwrap_or("").into();
-        if !matches!(
-            task.as_str(),
-            "monitor"
-                | "start"
-                | "stop"
-                | "promote"
-                | "demote"
-                | "migrate_to"
-                | "migrate_from"
-                | "asyncmon"
-        ) {
-            return;
-        }
-        let Some(status) = xml.get("op-status").and_then(scan_int) else { return };
-        let Some(rc) = xml.get("rc-code").and_then(scan_int) else { return };
-        if !(-1..=status::NO_SECRETS).contains(&status)
-            || status == status::CANCELLED
-            || !(0..=255).contains(&rc)
+        let recorded = Entry(xml);
+        let task = recorded.task();
+        let (Some(status), Some(rc)) = (recorded.status(), recorded.code()) else { return };
+        if matches!(task, Task::Notify | Task::Other)
+            || matches!(status, ExecStatus::Unknown | ExecStatus::Cancelled)
+            || matches!(rc, Code::Other(..0 | 256..))
         {
             return;
         }
-        let mut entry = Entry {
+        let mut entry = Unpacked {
             rsc,
             node,
             task,
-            interval: parse_interval_ms_attr(xml),
+            interval: recorded.interval_ms(),
             rc,
             status,
-            expected: target_rc(xml),
+            expected: recorded.expected().unwrap_or(Code::from_number(-1)),
             expired: false,
             masked: false,
             xml: xml.clone(),
         };
         let original_rc = rc;
-        if entry.status != status::NOT_INSTALLED {
+        if entry.status != ExecStatus::NotInstalled {
             entry.expired = self.check_expiry(&entry);
         }
         self.remap(&mut entry, on_fail);
@@ -142,9 +114,9 @@ impl Scheduler {
             return;
         }
         match entry.status {
-            status::PENDING => self.unpack_pending(&entry, last_failure),
-            status::DONE => self.update_state(&entry, entry.rc, last_failure, on_fail),
-            status::NOT_INSTALLED => {
+            ExecStatus::Pending => self.unpack_pending(&entry, last_failure),
+            ExecStatus::Done => self.update_state(&entry, entry.rc, last_failure, on_fail),
+            ExecStatus::NotInstalled => {
                 let (mut wanted, role) = self.failure_response_of(&entry);
                 if wanted == OnFail::Ignore {
                     wanted = OnFail::Ban;
@@ -153,17 +125,16 @@ impl Scheduler {
                 self.add_score(banned, node, -INFINITY, &entry.source());
                 self.unpack_failure(&entry, wanted, role, last_failure, on_fail);
             }
-            // Status 2 is a timeout.
-            status::NOT_CONNECTED
-            | status::ERROR
-            | status::HARD
-            | status::FATAL
-            | 2
-            | status::NOT_SUPPORTED
-            | status::INVALID
-            | status::NO_FENCE_DEVICE
-            | status::NO_SECRETS => {
-                if entry.status == status::NOT_CONNECTED
+            ExecStatus::NotConnected
+            | ExecStatus::Error
+            | ExecStatus::ErrorHard
+            | ExecStatus::ErrorFatal
+            | ExecStatus::Timeout
+            | ExecStatus::NotSupported
+            | ExecStatus::Invalid
+            | ExecStatus::NoFenceDevice
+            | ExecStatus::NoSecrets => {
+                if entry.status == ExecStatus::NotConnected
                     && self.cluster.is_remote_kind(node)
                     && let Some(connection) = self.cluster.nodes[node].connection
                     && self.cluster.rscs[connection].managed
@@ -179,12 +150,13 @@ impl Scheduler {
 
     fn unpack_error(
         &mut self,
-        entry: &Entry,
+        entry: &Unpacked,
         last_failure: &mut Option<Arc<Element>>,
         on_fail: &mut OnFail,
     ) {
         let (wanted, role) = self.failure_response_of(entry);
-        if wanted == OnFail::Ignore || (wanted == OnFail::RestartContainer && entry.task == "stop")
+        if wanted == OnFail::Ignore
+            || (wanted == OnFail::RestartContainer && entry.task == Task::Stop)
         {
             messages::log_ignored_failure(&mut self.cluster, entry);
             self.update_state(entry, entry.expected, last_failure, on_fail);
@@ -198,20 +170,20 @@ impl Scheduler {
         self.unpack_failure(entry, wanted, role, last_failure, on_fail);
         let banned = self.ban_target(entry.rsc);
         match entry.status {
-            status::HARD => {
+            ExecStatus::ErrorHard => {
                 let text = self.hard_failure_message(entry, banned);
                 self.cluster.add_message(Severity::Error, "unpack_rsc_op", text);
                 self.add_score(banned, entry.node, -INFINITY, &entry.source());
             }
-            status::FATAL => self.ban_everywhere(banned, &entry.source()),
+            ExecStatus::ErrorFatal => self.ban_everywhere(banned, &entry.source()),
             _ => {}
         }
     }
 
     /// The message for a failure that bans a resource from a node.
-    fn hard_failure_message(&self, entry: &Entry, banned: RscIx) -> String {
-        let reason = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty());
-        let code = i32::try_from(entry.rc).ok().and_then(base::CrmExit::from_code);
+    fn hard_failure_message(&self, entry: &Unpacked, banned: RscIx) -> String {
+        let reason = entry.recorded().reason();
+        let code = base::CrmExit::from_code(entry.rc.number());
         let reason = reason.or(code.map(base::CrmExit::description)).unwrap_or("unknown");
         format!(
             "Preventing {} from restarting on {} because of hard failure ({reason}) | {}",
@@ -230,9 +202,9 @@ impl Scheduler {
 
     /// Returns whether the entry has expired. Also schedules clearing of the fail count if the
     /// failure has expired or the parameters have changed since.
-    fn check_expiry(&mut self, entry: &Entry) -> bool {
+    fn check_expiry(&mut self, entry: &Unpacked) -> bool {
         let rsc = entry.rsc;
-        let last_change = entry.xml.get("last-rc-change").and_then(scan_int);
+        let last_change = entry.recorded().changed();
         let mut expired = false;
         let mut clear = false;
         let mut unexpired_count = 0;
@@ -261,7 +233,7 @@ impl Scheduler {
                 self.cluster.recheck_at(changed.saturating_add(timeout));
             }
         }
-        let is_last_failure = entry.id().ends_with("_last_failure_0");
+        let is_last_failure = entry.recorded().is_last_failure();
         if expired {
             let (raw, _) = self.cluster.raw_failcount(rsc, entry.node);
             if raw != 0 {
@@ -274,7 +246,7 @@ impl Scheduler {
                 clear = true;
             }
         }
-        if !expired && is_last_failure && matches!(entry.task.as_str(), "start" | "monitor") {
+        if !expired && is_last_failure && matches!(entry.task, Task::Start | Task::Monitor) {
             if self.cluster.is_uname_connection(rsc) {
                 let (node, op) = (entry.node, entry.xml.clone());
                 self.deferred.check_params(ParamCheck { rsc, node, op, is_failure: true });
@@ -286,7 +258,17 @@ impl Scheduler {
         if clear {
             self.clear_failcount_after_fencing(entry);
         }
-        if expired && entry.is_probe() && matches!(entry.rc, 0 | 7 | 8 | 190 | 191) {
+        if expired
+            && entry.is_probe()
+            && matches!(
+                entry.rc,
+                Code::Ok
+                    | Code::NotRunning
+                    | Code::Promoted
+                    | Code::Degraded
+                    | Code::DegradedPromoted
+            )
+        {
             return false;
         }
         expired
@@ -294,7 +276,7 @@ impl Scheduler {
 
     /// Schedules clearing of the fail count. For a connection with `reconnect_interval`, this waits
     /// for any fencing of the remote node.
-    fn clear_failcount_after_fencing(&mut self, entry: &Entry) {
+    fn clear_failcount_after_fencing(&mut self, entry: &Unpacked) {
         let rsc = entry.rsc;
         let clear = self.clear_old_failure_action(rsc, entry.node, &entry.xml);
         if self.cluster.options.fencing && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
@@ -308,12 +290,12 @@ impl Scheduler {
 
     /// Whether the entry is a recurring monitor of a connection with `reconnect_interval` whose
     /// node has not been fenced yet. Such an entry does not expire.
-    fn remote_monitor_pending_fence(&self, entry: &Entry) -> bool {
+    fn remote_monitor_pending_fence(&self, entry: &Unpacked) -> bool {
         let r = &self.cluster.rscs[entry.rsc];
         if r.remote_reconnect_ms == 0
             || !self.cluster.options.fencing
             || entry.interval == 0
-            || entry.task != "monitor"
+            || entry.task != Task::Monitor
         {
             return false;
         }
@@ -322,7 +304,7 @@ impl Scheduler {
     }
 
     /// Returns true if the expired entry is to be ignored.
-    fn handle_expired(&mut self, entry: &Entry, original_rc: i64) -> bool {
+    fn handle_expired(&mut self, entry: &Unpacked, original_rc: Code) -> bool {
         if entry.masked && original_rc != entry.expected {
             let r = &mut self.cluster.rscs[entry.rsc];
             if r.orig_role <= Role::Stopped {
@@ -348,13 +330,9 @@ impl Scheduler {
 
     /// Adjusts `rc` and `status` to what the result means for this operation. For example, a probe
     /// that finds the resource running has not failed. Some results also set the role.
-    fn remap(&mut self, entry: &mut Entry, on_fail: &mut OnFail) {
-        let degraded = match entry.rc {
-            190 => Some(0),
-            191 => Some(8),
-            _ => None,
-        };
-        if let Some(rc) = degraded {
+    fn remap(&mut self, entry: &mut Unpacked, on_fail: &mut OnFail) {
+        let rc = entry.rc.without_degradation();
+        if rc != entry.rc {
             let n = &self.cluster.nodes[entry.node];
             if !entry.expired && (!n.shutdown || n.online) {
                 self.record_failure(entry, entry.rc);
@@ -363,78 +341,79 @@ impl Scheduler {
         }
         if !self.cluster.is_bundled(entry.rsc)
             && entry.is_probe()
-            && (matches!(entry.rc, 5 | 2) || entry.status == status::NOT_INSTALLED)
+            && (matches!(entry.rc, Code::NotInstalled | Code::InvalidParameter)
+                || entry.status == ExecStatus::NotInstalled)
         {
             entry.masked = true;
-            entry.status = status::DONE;
-            entry.rc = 7;
+            entry.status = ExecStatus::Done;
+            entry.rc = Code::NotRunning;
         }
-        if entry.status != status::DONE && entry.status != status::ERROR {
-            if matches!(entry.status, status::NO_FENCE_DEVICE | status::NO_SECRETS) {
-                entry.status = status::HARD;
+        if entry.status != ExecStatus::Done && entry.status != ExecStatus::Error {
+            if matches!(entry.status, ExecStatus::NoFenceDevice | ExecStatus::NoSecrets) {
+                entry.status = ExecStatus::ErrorHard;
             }
             return;
         }
-        entry.status = if entry.expected < 0 || entry.rc != entry.expected {
-            status::ERROR
-        } else {
-            status::DONE
-        };
+        entry.status =
+            if entry.rc != entry.expected { ExecStatus::Error } else { ExecStatus::Done };
         let probe = entry.is_probe();
         match entry.rc {
-            0 => {
-                if probe && entry.expected == 7 {
-                    entry.status = status::DONE;
+            Code::Ok => {
+                if probe && entry.expected == Code::NotRunning {
+                    entry.status = ExecStatus::Done;
                 }
             }
-            7 => {
-                if probe || entry.expected == 7 || !self.cluster.rscs[entry.rsc].managed {
-                    entry.status = status::DONE;
+            Code::NotRunning => {
+                if probe
+                    || entry.expected == Code::NotRunning
+                    || !self.cluster.rscs[entry.rsc].managed
+                {
+                    entry.status = ExecStatus::Done;
                     self.cluster.rscs[entry.rsc].orig_role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
                     self.cluster.rscs[entry.rsc].next_role = Role::Unknown;
                 }
             }
-            8 => {
+            Code::Promoted => {
                 if probe && entry.rc != entry.expected {
-                    entry.status = status::DONE;
+                    entry.status = ExecStatus::Done;
                 }
                 if !entry.expired || entry.rc == entry.expected {
                     self.cluster.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
             }
-            9 => {
+            Code::FailedPromoted => {
                 if !entry.expired || entry.rc == entry.expected {
                     self.cluster.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
-                entry.status = status::ERROR;
+                entry.status = ExecStatus::Error;
             }
-            6 => entry.status = status::FATAL,
-            3 => {
+            Code::NotConfigured => entry.status = ExecStatus::ErrorFatal,
+            Code::Unimplemented => {
                 if entry.interval == 0 {
                     self.block_if_unrecoverable(entry);
-                    entry.status = status::HARD;
+                    entry.status = ExecStatus::ErrorHard;
                 } else {
-                    entry.status = status::NOT_SUPPORTED;
+                    entry.status = ExecStatus::NotSupported;
                 }
             }
-            5 | 2 | 4 => {
+            Code::NotInstalled | Code::InvalidParameter | Code::InsufficientPrivileges => {
                 if !entry.expired {
                     self.block_if_unrecoverable(entry);
                 }
-                entry.status = status::HARD;
+                entry.status = ExecStatus::ErrorHard;
             }
             _ => {
-                if entry.status == status::DONE {
-                    entry.status = status::ERROR;
+                if entry.status == ExecStatus::Done {
+                    entry.status = ExecStatus::Error;
                 }
             }
         }
     }
 
     /// Blocks the resource if a stop has failed and the node cannot be fenced.
-    fn block_if_unrecoverable(&mut self, entry: &Entry) {
-        if entry.task == "stop" && !self.cluster.can_fence(Some(entry.node)) {
+    fn block_if_unrecoverable(&mut self, entry: &Unpacked) {
+        if entry.task == Task::Stop && !self.cluster.can_fence(Some(entry.node)) {
             self.cluster.rscs[entry.rsc].managed = false;
             self.cluster.rscs[entry.rsc].blocked = true;
         }
@@ -455,29 +434,25 @@ impl Scheduler {
         self.cluster.rscs[rsc].orig_role = role;
     }
 
-    fn unpack_pending(&mut self, entry: &Entry, last_failure: &Option<Arc<Element>>) {
+    fn unpack_pending(&mut self, entry: &Unpacked, last_failure: &Option<Arc<Element>>) {
         let rsc = entry.rsc;
         let superseded = last_failure.as_ref().is_some_and(|failure| {
-            failure.get("operation") == Some(entry.task.as_str())
-                && parse_interval_ms_attr(failure) == entry.interval
-                && {
-                    let change = |op: &Element| op.get("last-rc-change").and_then(scan_int);
-                    match (change(failure), change(&entry.xml)) {
-                        (Some(failed), Some(started)) => failed >= started,
-                        _ => false,
-                    }
-                }
+            let failure = Entry(failure);
+            let times = failure.changed().zip(entry.recorded().changed());
+            failure.task() == entry.task
+                && failure.interval_ms() == entry.interval
+                && times.is_some_and(|(failed, started)| failed >= started)
         });
         if superseded {
             return;
         }
-        match entry.task.as_str() {
-            "start" => {
+        match entry.task {
+            Task::Start => {
                 self.cluster.rscs[rsc].start_pending = true;
                 self.set_active(rsc);
             }
-            "promote" => self.cluster.rscs[rsc].orig_role = Role::Promoted,
-            "migrate_to" if self.cluster.nodes[entry.node].unclean => {
+            Task::Promote => self.cluster.rscs[rsc].orig_role = Role::Promoted,
+            Task::MigrateTo if self.cluster.nodes[entry.node].unclean => {
                 if let Some(target) = entry.xml.get("migrate_target")
                     && let Some(target) = self.cluster.node_by_name(target)
                 {
@@ -491,7 +466,7 @@ impl Scheduler {
                 // Pending probes are not displayed.
                 return;
             }
-            self.cluster.rscs[rsc].pending_action = Some(entry.task.clone());
+            self.cluster.rscs[rsc].pending_action = Some(entry.task_name().into());
             self.cluster.rscs[rsc].pending_node = Some(entry.node);
         }
     }
@@ -500,49 +475,49 @@ impl Scheduler {
     /// earlier failure if the result supersedes it.
     fn update_state(
         &mut self,
-        entry: &Entry,
-        rc: i64,
+        entry: &Unpacked,
+        rc: Code,
         last_failure: &Option<Arc<Element>>,
         on_fail: &mut OnFail,
     ) {
         let rsc = entry.rsc;
         let mut clears = false;
-        if rc == 5 || entry.masked {
+        if rc == Code::NotInstalled || entry.masked {
             self.cluster.rscs[rsc].orig_role = Role::Stopped;
-        } else if rc == 7 {
+        } else if rc == Code::NotRunning {
             clears = true;
         } else {
-            match entry.task.as_str() {
-                "monitor" => {
+            match entry.task {
+                Task::Monitor => {
                     clears = last_failure.as_ref().is_some_and(|failure| {
-                        let key = failure.get("operation_key").or_else(|| failure.id());
+                        let key = Entry(failure).key();
                         key == Some(entry.key().as_str())
                     });
                     if self.cluster.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
-                "start" => {
+                Task::Start => {
                     self.cluster.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
-                "stop" => {
+                Task::Stop => {
                     self.cluster.rscs[rsc].orig_role = Role::Stopped;
                     clears = true;
                 }
-                "promote" => {
+                Task::Promote => {
                     self.cluster.rscs[rsc].orig_role = Role::Promoted;
                     clears = true;
                 }
-                "demote" => {
+                Task::Demote => {
                     clears = *on_fail == OnFail::Demote;
                     self.cluster.rscs[rsc].orig_role = Role::Unpromoted;
                 }
-                "migrate_from" => {
+                Task::MigrateFrom => {
                     self.cluster.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
-                "migrate_to" => self.migrate_to_succeeded(entry),
+                Task::MigrateTo => self.migrate_to_succeeded(entry),
                 _ => {
                     if self.cluster.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
@@ -568,29 +543,29 @@ impl Scheduler {
 
     /// The operation's `on-fail` response, and the role that the resource must take after a
     /// failure.
-    fn failure_response_of(&mut self, entry: &Entry) -> (OnFail, Role) {
-        let op = self.cluster.find_op(entry.rsc, &entry.task, entry.interval, true);
+    fn failure_response_of(&mut self, entry: &Unpacked) -> (OnFail, Role) {
+        let op = self.cluster.find_op(entry.rsc, entry.task_name(), entry.interval, true);
         let meta = action_meta(
             &self.cluster,
             entry.rsc,
             Some(entry.node),
-            &entry.task,
+            entry.task_name(),
             entry.interval,
             op.as_deref(),
         );
         let on_fail = self.failure_response(
             entry.rsc,
-            &entry.task,
+            entry.task_name(),
             entry.interval,
             meta.get("on-fail").map(EcoString::as_str),
         );
-        let role = self.role_after_failure(entry.rsc, &entry.task, on_fail);
+        let role = self.role_after_failure(entry.rsc, entry.task_name(), on_fail);
         (on_fail, role)
     }
 
     fn unpack_failure(
         &mut self,
-        entry: &Entry,
+        entry: &Unpacked,
         wanted: OnFail,
         fail_role: Role,
         last_failure: &mut Option<Arc<Element>>,
@@ -598,21 +573,21 @@ impl Scheduler {
     ) {
         let rsc = entry.rsc;
         *last_failure = Some(entry.xml.clone());
-        if self.cluster.options.symmetric || entry.rc != 5 {
+        if self.cluster.options.symmetric || entry.rc != Code::NotInstalled {
             messages::log_unexpected_result(&mut self.cluster, entry);
             self.record_failure(entry, entry.rc);
         }
         *on_fail = (*on_fail).max(wanted);
-        match entry.task.as_str() {
-            "stop" => self.add_score(rsc, entry.node, -INFINITY, &entry.source()),
-            "migrate_to" => self.migrate_to_failed(entry),
-            "migrate_from" => self.migrate_from_failed(entry),
-            "promote" => self.cluster.rscs[rsc].orig_role = Role::Promoted,
-            "demote" => {
+        match entry.task {
+            Task::Stop => self.add_score(rsc, entry.node, -INFINITY, &entry.source()),
+            Task::MigrateTo => self.migrate_to_failed(entry),
+            Task::MigrateFrom => self.migrate_from_failed(entry),
+            Task::Promote => self.cluster.rscs[rsc].orig_role = Role::Promoted,
+            Task::Demote => {
                 if wanted == OnFail::Block {
                     self.cluster.rscs[rsc].orig_role = Role::Promoted;
                     self.cluster.rscs[rsc].next_role = Role::Stopped;
-                } else if entry.rc == 7 {
+                } else if entry.rc == Code::NotRunning {
                     self.cluster.rscs[rsc].orig_role = Role::Stopped;
                 } else {
                     self.cluster.rscs[rsc].orig_role = Role::Unpromoted;
@@ -620,7 +595,7 @@ impl Scheduler {
             }
             _ => {}
         }
-        if entry.is_probe() && entry.rc == 5 {
+        if entry.is_probe() && entry.rc == Code::NotInstalled {
             self.cluster.rscs[rsc].orig_role = Role::Stopped;
         } else if self.cluster.rscs[rsc].orig_role < Role::Started {
             self.set_active(rsc);
@@ -640,14 +615,14 @@ impl Scheduler {
         }
     }
 
-    fn record_failure(&mut self, entry: &Entry, rc: i64) {
+    fn record_failure(&mut self, entry: &Unpacked, rc: Code) {
         if !self.cluster.nodes[entry.node].online {
             return;
         }
         let name = self.cluster.nodes[entry.node].name.clone();
         let key = entry.key();
         let known = self.cluster.failed_ops.iter().any(|failed| {
-            let failed_key = failed.xml.get("operation_key").or_else(|| failed.xml.id());
+            let failed_key = Entry(&failed.xml).key();
             failed.node.eq_ignore_ascii_case(&name) && failed_key == Some(key.as_str())
         });
         if !known {
@@ -655,7 +630,7 @@ impl Scheduler {
                 xml: entry.xml.clone(),
                 node: name,
                 rsc: self.cluster.rscs[entry.rsc].id.clone(),
-                rc: rc.clamp(0, 255) as i32,
+                rc: rc.number(),
             });
         }
     }
@@ -664,14 +639,16 @@ impl Scheduler {
 
     /// Whether the node has no completed operation of the resource.
     fn state_unknown_on(&self, rsc: &str, node: &str) -> bool {
-        !self.history_ops(rsc, node).iter().any(|op| op.get("rc-code") != Some("193"))
+        !self.history_ops(rsc, node).iter().any(|op| Entry(op).code() != Some(Code::Pending))
     }
 
     /// Whether the node's history has a start, stop or migration that is newer than `than`.
     fn non_monitor_after(&self, rsc: &str, node: &str, than: &Element) -> bool {
         self.history_ops(rsc, node).iter().any(|op| {
-            matches!(op.get("operation"), Some("start" | "stop" | "migrate_to" | "migrate_from"))
-                && cmp_ops_on(op, than, happened_on(than, node)).is_gt()
+            matches!(
+                Entry(op).task(),
+                Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom
+            ) && cmp_ops_on(op, than, happened_on(than, node)).is_gt()
         })
     }
 
@@ -692,25 +669,24 @@ impl Scheduler {
             return true;
         }
         self.history_ops(rsc, node).iter().any(|op| {
-            op.get("operation") == Some("monitor")
-                && op.get("rc-code") == Some("7")
-                && op.get("op-status") == Some("0")
+            Entry(op).task() == Task::Monitor
+                && Entry(op).ended_with(Code::NotRunning)
                 && cmp_ops_on(op, than, happened_on(than, node)).is_gt()
         })
     }
 
     /// The names of the source and target nodes. Returns `None` if one is missing, or if the entry
     /// was recorded on the wrong node.
-    fn migration_ends(&self, entry: &Entry) -> Option<(EcoString, EcoString)> {
+    fn migration_ends(&self, entry: &Unpacked) -> Option<(EcoString, EcoString)> {
         let source = entry.xml.get("migrate_source").map(EcoString::from);
         let target = entry.xml.get("migrate_target").map(EcoString::from);
         let here = &self.cluster.nodes[entry.node].name;
         let (source, target) = (source?, target?);
-        let mine = if entry.task == "migrate_to" { &source } else { &target };
+        let mine = if entry.task == Task::MigrateTo { &source } else { &target };
         (mine.eq_ignore_ascii_case(here)).then_some((source, target))
     }
 
-    fn migrate_to_succeeded(&mut self, entry: &Entry) {
+    fn migrate_to_succeeded(&mut self, entry: &Unpacked) {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id: EcoString = entry.history_id(self);
@@ -726,10 +702,10 @@ impl Scheduler {
         if source_newer && target_newer {
             return;
         }
-        let field = |name: &str| from.as_ref().and_then(|op| op.get(name)).and_then(scan_int);
-        let from_rc = field("rc-code").unwrap_or(0);
-        let from_status = field("op-status").unwrap_or(status::PENDING);
-        if from.is_some() && from_rc == 0 && from_status == status::DONE {
+        let arrival = from.as_deref().map(Entry);
+        let from_rc = arrival.and_then(Entry::code).unwrap_or(Code::Ok);
+        let from_status = arrival.and_then(Entry::status).unwrap_or(ExecStatus::Pending);
+        if from.is_some() && from_rc == Code::Ok && from_status == ExecStatus::Done {
             self.cluster.rscs[rsc].orig_role = Role::Stopped;
             self.cluster.rscs[rsc].dangling_sources.insert(0, source_node);
             return;
@@ -737,7 +713,7 @@ impl Scheduler {
         self.cluster.rscs[rsc].orig_role = Role::Started;
         let target_online = target_node.is_some_and(|t| self.cluster.nodes[t].online);
         let active_on_target = !target_newer && target_online;
-        if from.is_some() && from_status != status::PENDING {
+        if from.is_some() && from_status != ExecStatus::Pending {
             if active_on_target && let Some(target) = target_node {
                 self.add_active(rsc, target, true);
             } else {
@@ -767,7 +743,7 @@ impl Scheduler {
         r.migratable = false;
     }
 
-    fn migrate_to_failed(&mut self, entry: &Entry) {
+    fn migrate_to_failed(&mut self, entry: &Unpacked) {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
@@ -786,7 +762,7 @@ impl Scheduler {
         }
     }
 
-    fn migrate_from_failed(&mut self, entry: &Entry) {
+    fn migrate_from_failed(&mut self, entry: &Unpacked) {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
@@ -804,15 +780,15 @@ impl Scheduler {
 
 /// Whether a migration operation ran on this node. True for all other operations.
 fn happened_on(op: &Element, node: &str) -> bool {
-    let place = match op.get("operation") {
-        Some("migrate_to") => op.get("migrate_source"),
-        Some("migrate_from") => op.get("migrate_target"),
+    let place = match Entry(op).task() {
+        Task::MigrateTo => op.get("migrate_source"),
+        Task::MigrateFrom => op.get("migrate_target"),
         _ => None,
     };
     place.is_none_or(|place| place.eq_ignore_ascii_case(node))
 }
 
-impl Entry {
+impl Unpacked {
     /// The resource id used in the status section.
     fn history_id(&self, sched: &Scheduler) -> EcoString {
         sched.cluster.history_name(self.rsc).into()

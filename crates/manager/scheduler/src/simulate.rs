@@ -8,6 +8,7 @@ mod step;
 use std::sync::Arc;
 
 use cib::CibVersion;
+use cib::history::Entry;
 use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
@@ -236,7 +237,7 @@ pub(crate) fn record_op(
     let Some(xml::Node::Element(history)) = history else { return };
     let history = Arc::make_mut(history);
     let id: EcoString = record.op_name.or(history.id()).unwrap_or(record.config_id).into();
-    let calls = history.children().filter_map(|op| op.get("call-id").and_then(scan_int));
+    let calls = history.children().filter_map(|op| Entry(op).call());
     let call = calls.max().unwrap_or(0).max(0).saturating_add(1);
     let key = crate::text::op_key(&id, record.task, record.interval);
     let transition = format!("{call}:-1:{}:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", record.target_rc);

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use base::text::escape_line;
+use cib::history::Entry;
 
 use crate::Cluster;
 use crate::ids::{NodeIx, RscIx};
@@ -447,7 +448,7 @@ impl Cluster {
                         }));
                 same && matches!(failed.rc, 2 | 5)
                     && failed.xml.get("operation") == Some("monitor")
-                    && crate::text::parse_interval_ms_attr(&failed.xml) == 0
+                    && Entry(&failed.xml).interval_ms() == 0
                     && node.is_none_or(|n| failed.node == self.nodes[n].name)
             })
             .map(|failed| failed.rc)

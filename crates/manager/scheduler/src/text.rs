@@ -121,11 +121,6 @@ pub fn base_id(id: &str) -> &str {
     }
 }
 
-/// The interval of a history entry, which is in milliseconds already.
-pub(crate) fn parse_interval_ms_attr(op: &xml::Element) -> u32 {
-    op.get("interval").and_then(scan_int).unwrap_or(0).clamp(0, i64::from(u32::MAX)) as u32
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

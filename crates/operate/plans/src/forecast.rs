@@ -1,12 +1,13 @@
 //! Describes the result of a simulation.
 
 use crate::{NotRunning, Outcome};
+use cib::history::{Code, Entry};
 use status::model::build::{history, role_of};
 use status::model::{Location, ResourceRole};
 use std::collections::{BTreeMap, HashMap};
 
 use admin::insight::Report;
-use scheduler::text::{base_id, scan_int};
+use scheduler::text::base_id;
 use scheduler::whatif::{ExecutedAction, Locations};
 use xml::Element;
 
@@ -89,10 +90,12 @@ pub(crate) fn downtimes(
     measured: &Element,
 ) -> BTreeMap<String, f64> {
     let mut took_ms: HashMap<(&str, &str), i64> = HashMap::new();
-    for (_, id, entry) in history(measured).filter(|(.., entry)| entry.get("rc-code") == Some("0"))
-    {
-        if let (Some(task), Some(ms)) = (entry.get("operation"), entry.get("exec-time")) {
-            took_ms.insert((id, task), scan_int(ms).unwrap_or(0));
+    for (_, id, entry) in history(measured) {
+        let entry = Entry(entry);
+        if let (Some(Code::Ok), Some(task), Some(ms)) =
+            (entry.code(), entry.task_name(), entry.exec_ms())
+        {
+            took_ms.insert((id, task), ms);
         }
     }
     let downtime = |outcome: &Outcome| {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use admin::idle::{DcState, Idle};
 use agents::systemd::WATCH_TIME;
+use cib::history::{Entry, Task};
 use scheduler::model::Role;
 use scheduler::whatif::Placement;
 use serde::{Deserialize, Serialize};
@@ -98,9 +99,10 @@ impl Seen {
         // Times in the history are whole seconds, and a failure needs time to arrive.
         let limit = WATCH_TIME + Duration::from_secs(1);
         let is_recent_start = |op: &Element| {
-            let number = |name| op.get(name).and_then(scheduler::text::scan_int).unwrap_or(0);
-            let ended = number("last-rc-change").saturating_add(number("exec-time") / 1000);
-            op.get("operation") == Some("start")
+            let entry = Entry(op);
+            let ended =
+                entry.changed().unwrap_or(0).saturating_add(entry.exec_ms().unwrap_or(0) / 1000);
+            entry.task() == Task::Start
                 && self.now.s() <= ended.saturating_add_unsigned(limit.as_secs())
         };
         let histories = self.cib.child("status").into_iter().flat_map(Element::descendants);

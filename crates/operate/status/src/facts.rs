@@ -1,6 +1,7 @@
 //! Extracts the data shared by text and XML output: operation history, failures, attributes and
 //! bans.
 
+use cib::history::{Code, Entry, Task};
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::Resource;
 use scheduler::model::Variant;
@@ -63,10 +64,6 @@ pub struct Ban {
     pub node_id: String,
     pub score: i32,
     pub promoted_only: bool,
-}
-
-fn number(element: &Element, name: &str) -> Option<i64> {
-    element.get(name).and_then(scan_int)
 }
 
 impl View {
@@ -194,10 +191,13 @@ impl View {
                 continue;
             }
             let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
-            let (task, interval_ms) = (attr("operation"), number(op, "interval").unwrap_or(0));
-            if task == "monitor"
-                && interval_ms == 0
-                && matches!(failed.rc, 2 | 5)
+            let entry = Entry(op);
+            let (task, interval_ms) = (attr("operation"), entry.interval_ms().into());
+            if entry.is_probe()
+                && matches!(
+                    Code::from_number(failed.rc),
+                    Code::InvalidParameter | Code::NotInstalled
+                )
                 && !self
                     .sched
                     .find_resource(&failed.rsc)
@@ -205,7 +205,7 @@ impl View {
             {
                 continue;
             }
-            let key = op.get("operation_key").or(op.id()).unwrap_or("").to_owned();
+            let key = entry.key().unwrap_or("").to_owned();
             failures.push(Failure {
                 op_key: key,
                 no_key: !op.has("operation_key"),
@@ -214,12 +214,12 @@ impl View {
                 interval_ms,
                 node,
                 rc: failed.rc,
-                status: number(op, "op-status").and_then(|n| i32::try_from(n).ok()).unwrap_or(0),
+                status: entry.status_number().unwrap_or(0),
                 reason: attr("exit-reason"),
                 call: attr("call-id"),
-                last_rc_change: number(op, "last-rc-change").filter(|at| *at > 0),
-                queue_ms: number(op, "queue-time").unwrap_or(0),
-                exec_ms: number(op, "exec-time").unwrap_or(0),
+                last_rc_change: entry.changed().filter(|at| *at > 0),
+                queue_ms: entry.queue_ms().unwrap_or(0),
+                exec_ms: entry.exec_ms().unwrap_or(0),
             });
         }
         failures
@@ -373,22 +373,20 @@ impl View {
     }
 }
 
-fn operation(entry: &Element) -> Option<Operation> {
-    let recorded = entry.get("operation")?;
-    let interval_ms = number(entry, "interval").unwrap_or(0);
-    let rc = i32::try_from(number(entry, "rc-code").unwrap_or(0)).unwrap_or(1);
-    let probe = recorded == "monitor" && interval_ms == 0;
-    // Omit notifications, and probes that found the resource stopped (7, `OCF_NOT_RUNNING`).
-    if recorded == "notify" || probe && rc == 7 {
+fn operation(op: &Element) -> Option<Operation> {
+    let entry = Entry(op);
+    let recorded = entry.task_name()?;
+    let (code, probe) = (entry.code().unwrap_or(Code::Ok), entry.is_probe());
+    if entry.task() == Task::Notify || probe && code == Code::NotRunning {
         return None;
     }
-    let time = |name: &str| entry.get(name).map(str::to_owned);
+    let time = |name: &str| op.get(name).map(str::to_owned);
     Some(Operation {
-        call: number(entry, "call-id").unwrap_or(0),
+        call: entry.call().unwrap_or(0),
         task: if probe { "probe".to_owned() } else { recorded.to_owned() },
-        interval_ms,
-        rc,
-        last_rc_change: number(entry, "last-rc-change").filter(|at| *at > 0),
+        interval_ms: entry.interval_ms().into(),
+        rc: code.number(),
+        last_rc_change: entry.changed().filter(|at| *at > 0),
         exec_ms: time("exec-time"),
         queue_ms: time("queue-time"),
     })

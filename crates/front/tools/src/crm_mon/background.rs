@@ -15,6 +15,7 @@ use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::ResultCode;
+use cib::history::{Code, Entry, ExecStatus};
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use rustix::process::{Pid, Signal};
@@ -135,30 +136,24 @@ fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<AgentEve
 }
 
 fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
-    let number = |name: &str| op.get(name).and_then(|text| text.parse::<i64>().ok());
-    let status = number("op-status").unwrap_or(0);
-    let key = op.get("operation_key").or(op.id())?;
-    let (rsc, task, _) = scheduler::text::parse_op_key(key)?;
-    let rc = number("rc-code").unwrap_or(0);
-    // A transition key has the form ACTION:TRANSITION:EXPECTED_RC:UUID.
-    let expected = op.get("transition-key").and_then(|key| key.split(':').nth(2)?.parse().ok());
-    // Execution status -1 is "pending"; 0 is "done", so the agent's exit code applies.
-    let desc = match status {
-        -1 => "pending".to_owned(),
-        0 => i32::try_from(rc)
-            .ok()
-            .and_then(CrmExit::from_code)
+    let entry = Entry(op);
+    let (rsc, task, _) = scheduler::text::parse_op_key(entry.key()?)?;
+    let status = entry.status_number().unwrap_or(0);
+    let rc = entry.code().map_or(0, Code::number);
+    let desc = match entry.status() {
+        Some(ExecStatus::Pending) => "pending".to_owned(),
+        Some(ExecStatus::Done) | None => CrmExit::from_code(rc)
             .map_or_else(|| rc.to_string(), |exit| exit.description().to_owned()),
-        other => status::Wording::Newest.status(i32::try_from(other).unwrap_or(1)).to_owned(),
+        Some(_) => status::Wording::Newest.status(status).to_owned(),
     };
     Some(AgentEvent {
         node: op.get("on_node").or(node).unwrap_or("").to_owned(),
         rsc: rsc.to_owned(),
         task: task.to_owned(),
         desc,
-        rc,
-        target_rc: expected.unwrap_or(0),
-        status,
+        rc: rc.into(),
+        target_rc: entry.expected().map_or(0, Code::number).into(),
+        status: status.into(),
     })
 }
 

@@ -4,6 +4,7 @@
 //! Source: `spec/cli-pacemaker.md` §8.1, `spec/scheduler-history.md` §10.
 
 use base::CrmExit;
+use cib::history::Entry;
 use scheduler::digest::digest_of;
 use scheduler::model::{Attrs, Variant};
 use xml::Element;
@@ -79,7 +80,7 @@ fn last_operation(cib: &Element, rsc: &str, host: &str) -> Option<Element> {
     let state = cib.child("status")?.children().find(|state| state.get("uname") == Some(host))?;
     let history =
         state.descendants().find(|e| e.name() == "lrm_resource" && e.id() == Some(rsc))?;
-    let call = |op: &Element| op.get("call-id").and_then(|id| id.parse::<i64>().ok()).unwrap_or(-1);
+    let call = |op: &Element| Entry(op).call().unwrap_or(-1);
     history
         .children_named("lrm_rsc_op")
         .filter(|op| op.get("interval").is_none_or(|interval| interval == "0"))

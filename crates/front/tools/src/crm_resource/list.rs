@@ -1,9 +1,9 @@
 //! Queries: resource lists, operation history, locations and XML configuration.
 
 use base::CrmExit;
+use cib::history::{Entry, last_start_and_stop};
 use scheduler::model::Variant;
 use scheduler::status_text::{self, Line};
-use scheduler::text::scan_int;
 use xml::Element;
 
 use super::Job;
@@ -116,7 +116,7 @@ pub(super) fn operations(job: &mut Job<'_>, active: bool) -> Result<CrmExit, Fai
             }
             let mut ops: Vec<&Element> =
                 history.children().filter(|op| op.name() == "lrm_rsc_op").collect();
-            ops.sort_by_key(|op| op.get("call-id").and_then(scan_int).unwrap_or(0));
+            ops.sort_by_key(|op| Entry(op).call().unwrap_or(0));
             if active {
                 ops = still_active(ops);
             }
@@ -129,24 +129,9 @@ pub(super) fn operations(job: &mut Job<'_>, active: bool) -> Result<CrmExit, Fai
     Ok(CrmExit::Ok)
 }
 
-/// The operations since the last start, unless a stop followed. Without a start, the list begins at
-/// the promote or demote, or else at the monitor that found the resource active
-/// (`spec/scheduler-history.md` §3).
+/// The operations since the last start, unless a stop followed.
 fn still_active(ops: Vec<&Element>) -> Vec<&Element> {
-    let (mut start, mut stop, mut found, mut changed) = (None, None, None, None);
-    for (index, op) in ops.iter().enumerate() {
-        let rc = op.get("rc-code").unwrap_or("");
-        match op.get("operation") {
-            Some("start" | "migrate_from") => start = Some(index),
-            // Execution status 0 is "done".
-            Some("stop") if op.get("op-status") == Some("0") => stop = Some(index),
-            // Exit code 0 is "running", and 8 is "running promoted".
-            Some("monitor") if matches!(rc, "0" | "8") && found <= stop => found = Some(index),
-            Some("promote" | "demote") => changed = Some(index),
-            _ => {}
-        }
-    }
-    let start = start.or(changed).or(found);
+    let (start, stop) = last_start_and_stop(ops.iter().copied().map(Entry));
     if stop.is_some() && stop > start {
         return Vec::new();
     }
@@ -162,9 +147,9 @@ fn show_operation(
     xml: &mut Element,
 ) {
     let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
-    let key = op.get("operation_key").or(op.id()).unwrap_or("").to_owned();
-    let status =
-        op.get("op-status").and_then(scan_int).and_then(|n| i32::try_from(n).ok()).unwrap_or(0);
+    let entry = Entry(op);
+    let key = entry.key().unwrap_or("").to_owned();
+    let (code, status) = (entry.code_text().unwrap_or(""), entry.status_number().unwrap_or(0));
     let agent_part = |name: &str| history.get(name).unwrap_or("").to_owned();
     let (class, provider, kind) = (agent_part("class"), agent_part("provider"), agent_part("type"));
     let head = match job.cluster.find(id) {
@@ -174,13 +159,13 @@ fn show_operation(
         }
         None => format!("{id}\t(unknown):\t Unknown"),
     };
-    let changed = op.get("last-rc-change").and_then(scan_int).filter(|at| *at > 0);
+    let changed = entry.changed().filter(|at| *at > 0);
     let when = changed.map(|at| format!(", last-rc-change='{}'", ctime(at))).unwrap_or_default();
     job.out.line(&format!(
         "{}: {key} (node={node}, call={}, rc={}{when}, exec={}ms): {}",
         head.trim_end(),
         attr("call-id"),
-        attr("rc-code"),
+        code,
         attr("exec-time"),
         job.cluster.view.wording().status(status)
     ));
@@ -188,7 +173,7 @@ fn show_operation(
         .with("op", key)
         .with("node", node)
         .with("call", attr("call-id"))
-        .with("rc", attr("rc-code"))
+        .with("rc", code)
         .with("status", job.cluster.view.wording().status(status))
         .with("rsc", id)
         .with("agent", format!("{class}:{provider}:{kind}"));

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use base::Now;
 use base::log::Priority;
+use cib::history::Entry;
 use cib::presence::MembershipAttr;
 use xml::Element;
 
@@ -69,7 +70,7 @@ fn future_times(state: &Element, limit: i64) -> Vec<(FutureTime, i64)> {
         let lock = future(resource.get("shutdown-lock"));
         found.extend(lock.map(|time| (FutureTime::Lock(id.to_owned()), time)));
         // The scheduler dates such a failure by its attribute, so there has to be one.
-        for entry in resource.children().filter(|entry| is_failure(entry)) {
+        for entry in resource.children().filter(|entry| is_failure(Entry(entry))) {
             let [task, interval] = ["operation", "interval"].map(|it| entry.get(it).unwrap_or(""));
             let name = format!("{LAST_FAILURE}{id}#{task}_{interval}");
             failures.insert(name, future(entry.get("last-rc-change")));
@@ -89,9 +90,8 @@ fn future_times(state: &Element, limit: i64) -> Vec<(FutureTime, i64)> {
 }
 
 /// Whether a history entry is a failure, other than a probe that found the resource active.
-fn is_failure(entry: &Element) -> bool {
-    entry.id().is_some_and(|id| id.ends_with("_last_failure_0"))
-        && !(entry.get("interval") == Some("0") && matches!(entry.get("rc-code"), Some("0" | "8")))
+fn is_failure(entry: Entry<'_>) -> bool {
+    entry.is_last_failure() && !(entry.interval_ms() == 0 && entry.found_active())
 }
 
 fn correct(cx: &mut Context<'_>, state: &Element, node: &str, (what, time): &(FutureTime, i64)) {

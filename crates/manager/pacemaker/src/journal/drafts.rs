@@ -1,8 +1,9 @@
 //! Converts the daemons' messages and results to drafts: journal events that have no id yet.
 
+use ::cib::history::{Code, Entry};
 use ::cib::patch;
 use agents::Ended;
-use agents::exit_status::{ExecStatus, ocf};
+use agents::exit_status::ExecStatus;
 use agents::fence::FenceCall;
 use events::{ActionResult, Draft, EventData, FencingResult, ResourceState};
 use pacemaker_client::fenced::Outcome;
@@ -25,24 +26,24 @@ pub(super) fn ids_in(path: &str) -> impl Iterator<Item = &str> {
 /// The event for an operation result (`lrm_rsc_op`). `None` for a pending or cancelled operation,
 /// and for probes and monitors that found nothing wrong.
 pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
-    let number = |name: &str| entry.get(name)?.parse::<i32>().ok();
+    let recorded = Entry(entry);
     let op_key = entry.get("operation_key")?;
     let (resource, task, interval_ms) = scheduler::text::parse_op_key(op_key)?;
-    // `ACTION:TRANSITION:EXPECTED:UUID`
-    let transition_key = entry.get("transition-key")?;
-    let field = |at: usize| transition_key.split(':').nth(at)?.parse::<i32>().ok();
-    let (code, status) = (number("rc-code")?, ExecStatus::from_code(number("op-status")?)?);
+    recorded.transition_key()?;
+    let (code, status) = (recorded.code()?, ExecStatus::from_code(recorded.status_number()?)?);
     let is_expected = match (task, interval_ms) {
         ("monitor", 0) => {
-            [ocf::OK, ocf::NOT_INSTALLED, ocf::NOT_RUNNING, ocf::RUNNING_PROMOTED].contains(&code)
+            matches!(code, Code::Ok | Code::NotInstalled | Code::NotRunning | Code::Promoted)
         }
-        _ => Some(code) == field(2),
+        _ => Some(code) == recorded.expected(),
     };
+    let is_degraded = matches!(code, Code::Degraded | Code::DegradedPromoted);
+    let code = code.number();
     let result = match status {
         ExecStatus::Pending | ExecStatus::Cancelled => return None,
         ExecStatus::Timeout => ActionResult::Timeout,
-        // The scheduler treats the degraded results 190 and 191 as a success.
-        ExecStatus::Done | ExecStatus::NotInstalled if is_expected || matches!(code, 190 | 191) => {
+        // The scheduler treats a degraded result as a success.
+        ExecStatus::Done | ExecStatus::NotInstalled if is_expected || is_degraded => {
             ActionResult::Ok
         }
         _ => ActionResult::Failed,
@@ -57,11 +58,11 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
         result,
         code,
         says: truncated(entry.get("exit-reason")),
-        took_s: number("exec-time").map(|ms| f64::from(ms) / 1000.0),
-        transition: field(1).and_then(|number| number.try_into().ok()),
+        took_s: recorded.exec_ms().map(|ms| ms as f64 / 1000.0),
+        transition: recorded.transition().and_then(|number| number.try_into().ok()),
     };
     let [call, changed] = ["call-id", "last-rc-change"].map(|name| entry.get(name).unwrap_or(""));
-    let state = format!("{call} {changed} {code} {}", field(1).unwrap_or(-1));
+    let state = format!("{call} {changed} {code} {}", recorded.transition().unwrap_or(-1));
     Some(Draft::new(data).on(node).shared(format!("{op_key} {node}"), state))
 }
 

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use cib::history::Entry;
 use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
@@ -16,7 +17,7 @@ use crate::history::{active_window, sorted_ops};
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{AGENT, Variant};
 use crate::scores::ScoreLine;
-use crate::text::{op_key, parse_interval_ms_attr};
+use crate::text::op_key;
 
 /// The reason recorded for a restart or reload after a configuration change.
 const DEFINITION_CHANGE: &str = "resource definition change";
@@ -84,7 +85,7 @@ impl Scheduler {
             return;
         }
         for (i, op) in ops.iter().enumerate() {
-            if (i as i64) < start {
+            if Some(i) < start {
                 continue;
             }
             let is_unhandled = i + 1 == ops.len() && self.deferred.must_reschedule(node, op);
@@ -98,7 +99,7 @@ impl Scheduler {
     /// Reschedules a recurring operation whose failure expired before it was handled. Executors
     /// report only changed results, so a continuing failure would otherwise go unnoticed.
     fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) {
-        let (task, interval) = (op.get("operation").unwrap_or(""), parse_interval_ms_attr(op));
+        let (task, interval) = (op.get("operation").unwrap_or(""), Entry(op).interval_ms());
         let is_wanted = !self.cluster.rscs[rsc].maintenance
             && !self.cluster.nodes[node].maintenance
             && self.cluster.find_op(rsc, task, interval, false).is_some();
@@ -110,7 +111,7 @@ impl Scheduler {
     }
 
     fn check_op(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) {
-        let interval = parse_interval_ms_attr(op);
+        let interval = Entry(op).interval_ms();
         let task: EcoString = op.get("operation").unwrap_or("").into();
         if interval > 0
             && (self.cluster.rscs[rsc].maintenance || self.cluster.nodes[node].maintenance)
@@ -172,7 +173,7 @@ impl Scheduler {
     /// Whether the configuration of a recorded operation has changed. If so, this also schedules
     /// the restart, reload, rescheduling or cancellation.
     fn config_changed(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) -> bool {
-        let interval = parse_interval_ms_attr(op);
+        let interval = Entry(op).interval_ms();
         let task: EcoString = op.get("operation").unwrap_or("").into();
         if interval > 0 && self.cluster.find_op(rsc, &task, interval, false).is_none() {
             if self.cluster.options.cancel_removed {

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use agents::ExecStatus;
+use cib::history::Entry;
 use cib::merge;
-use scheduler::text::scan_int;
 use scheduler::whatif::{Placement, Settled};
 use status::jobs::Job;
 use status::model::{Failure, Resource, ResourceState};
@@ -61,8 +61,7 @@ impl<'a> Judge<'a> {
                 Some(scope) => !scope.earlier.contains(&run),
                 None => old.is_none() || count > 0,
             };
-            let status = entry.get("op-status").and_then(scan_int);
-            let has_timed_out = status == Some(ExecStatus::Timeout as i64);
+            let has_timed_out = Entry(entry).status() == Some(ExecStatus::Timeout);
             is_new.then_some(Failed { failure, run, count, has_timed_out })
         };
         let failed = scope::failed(&seen.cib).filter_map(since_change).collect();

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib::history::Entry;
 use serde::{Deserialize, Serialize};
 use status::model::build::history;
 use xml::Element;
@@ -16,24 +17,16 @@ pub(super) struct Run {
 }
 
 fn runs(cib: &Element) -> impl Iterator<Item = (Run, &Element)> {
-    let is_kept = |entry: &Element| is_failure(entry) || is_pending(entry);
-    history(cib).filter(move |it| is_kept(it.2)).map(|(node, resource, entry)| {
-        let key = entry.get("transition-key").unwrap_or_default().to_owned();
+    let is_kept = |it: Entry<'_>| it.is_last_failure() || it.is_pending() && it.interval_ms() == 0;
+    history(cib).filter(move |it| is_kept(Entry(it.2))).map(|(node, resource, entry)| {
+        let key = Entry(entry).transition_key().unwrap_or_default().to_owned();
         (Run { resource: resource.to_owned(), node: node.to_owned(), key }, entry)
     })
 }
 
-fn is_failure(entry: &Element) -> bool {
-    entry.id().is_some_and(|id| id.ends_with("_last_failure_0"))
-}
-
-fn is_pending(entry: &Element) -> bool {
-    entry.get("op-status") == Some("-1") && entry.get("interval") == Some("0")
-}
-
 /// The last failure of each resource on each node, with its history entry.
 pub(super) fn failed(cib: &Element) -> impl Iterator<Item = (Run, &Element)> {
-    runs(cib).filter(|it| is_failure(it.1))
+    runs(cib).filter(|it| Entry(it.1).is_last_failure())
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

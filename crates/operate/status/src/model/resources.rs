@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::View;
+use cib::history::{Code, Entry, Task};
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
-use scheduler::text::{base_id, scan_int};
+use scheduler::text::base_id;
 use scheduler::{ClusterState, Plan};
 use xml::Element;
 
@@ -353,8 +354,10 @@ pub fn history(cib: &Element) -> impl Iterator<Item = (&str, &str, &Element)> {
 fn role_changes(view: &View) -> HashMap<(&str, &str), i64> {
     let mut since = HashMap::new();
     for (node, id, entry) in history(&view.cib) {
-        if matches!(entry.get("operation"), Some("start" | "promote" | "demote" | "migrate_from"))
-            && let Some(at) = entry.get("last-rc-change").and_then(scan_int).filter(|at| *at > 0)
+        if matches!(
+            Entry(entry).task(),
+            Task::Start | Task::Promote | Task::Demote | Task::MigrateFrom
+        ) && let Some(at) = Entry(entry).changed().filter(|at| *at > 0)
         {
             since.entry((node, id)).and_modify(|it| *it = at.max(*it)).or_insert(at);
         }
@@ -365,7 +368,6 @@ fn role_changes(view: &View) -> HashMap<(&str, &str), i64> {
 /// The recorded operations of these primitives, newest first. Probes that found the resource
 /// stopped are omitted.
 pub fn operations(view: &View, ids: &[&str], secrets: &Secrets) -> Vec<Operation> {
-    const NOT_RUNNING: i32 = 7;
     let is_failure = |node: &str, entry: &Element| {
         let is_same = |other: &Element| other.get("call-id") == entry.get("call-id");
         view.sched.failed_ops.iter().any(|failed| failed.node == node && is_same(&failed.xml))
@@ -374,23 +376,23 @@ pub fn operations(view: &View, ids: &[&str], secrets: &Secrets) -> Vec<Operation
     // highest.
     let mut all: Vec<(i64, Operation)> = Vec::new();
     for (node, id, entry) in history(&view.cib).filter(|(_, id, _)| ids.contains(id)) {
-        let number = |name: &str| entry.get(name).and_then(scan_int);
-        let small = |name: &str| number(name).and_then(|it| i32::try_from(it).ok()).unwrap_or(0);
-        let (interval_ms, status) = (number("interval").unwrap_or(0), small("op-status"));
+        let entry = Entry(entry);
+        let interval_ms = i64::from(entry.interval_ms());
+        let (code, status) = (entry.code().unwrap_or(Code::Ok), entry.status_number().unwrap_or(0));
         let operation = Operation {
             resource: id.to_owned(),
             node: node.to_owned(),
-            task: task_name(entry.get("operation").unwrap_or_default(), interval_ms),
+            task: task_name(entry.task_name().unwrap_or_default(), interval_ms),
             interval_s: interval_ms as f64 / 1000.0,
-            at: number("last-rc-change").filter(|at| *at > 0).map(Time::from_s),
-            took_s: number("exec-time").filter(|_| status >= 0).map(|ms| ms as f64 / 1000.0),
-            code: small("rc-code"),
-            name: result_name(view, status, small("rc-code")),
-            failed: is_failure(node, entry),
-            says: entry.get("exit-reason").filter(|it| !it.is_empty()).map(|it| secrets.redact(it)),
+            at: entry.changed().filter(|at| *at > 0).map(Time::from_s),
+            took_s: entry.exec_ms().filter(|_| status >= 0).map(|ms| ms as f64 / 1000.0),
+            code: code.number(),
+            name: result_name(view, status, code.number()),
+            failed: is_failure(node, entry.0),
+            says: entry.reason().map(|it| secrets.redact(it)),
         };
-        if operation.task != "probe" || operation.code != NOT_RUNNING {
-            all.push((number("call-id").filter(|it| *it >= 0).unwrap_or(i64::MAX), operation));
+        if !entry.is_probe() || code != Code::NotRunning {
+            all.push((entry.call().filter(|it| *it >= 0).unwrap_or(i64::MAX), operation));
         }
     }
     all.sort_by(|(a_call, a), (b_call, b)| (b.at, &b.node, b_call).cmp(&(a.at, &a.node, a_call)));

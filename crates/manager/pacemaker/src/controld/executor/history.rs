@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use cib::digest::{Escaping, ParameterDigest};
+use cib::history::{Code, Entry};
 use xml::Element;
 
 use super::super::transition::key::Key;
@@ -29,22 +30,7 @@ pub mod status {
 
     /// The name used in logs.
     pub fn word(status: i32) -> &'static str {
-        match status {
-            PENDING => "pending",
-            DONE => "complete",
-            CANCELLED => "Cancelled",
-            TIMEOUT => "Timed Out",
-            NOT_SUPPORTED => "NOT SUPPORTED",
-            ERROR => "Error",
-            5 => "Hard error",
-            6 => "Fatal error",
-            NOT_INSTALLED => "Not installed",
-            NOT_CONNECTED => "Internal communication failure",
-            INVALID => "Cannot execute now",
-            NO_FENCE_DEVICE => "No fence device",
-            11 => "CIB secrets unavailable",
-            _ => "UNKNOWN!",
-        }
+        base::ExecStatus::from_code(status).unwrap_or(base::ExecStatus::Unknown).description()
     }
 }
 
@@ -108,18 +94,17 @@ pub struct OpRecord {
 impl OpRecord {
     /// Parses an `<lrm_rsc_op>`. History entries do not contain parameters.
     pub fn from_history(rsc: &str, entry: &Element) -> OpRecord {
-        let number = |name: &str| entry.get(name).and_then(|text| text.parse::<i64>().ok());
-        let small = |name: &str| number(name).and_then(|n| i32::try_from(n).ok());
+        let entry = Entry(entry);
         OpRecord {
             rsc: rsc.to_owned(),
-            task: entry.get("operation").unwrap_or("").to_owned(),
-            interval_ms: number("interval").and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
-            call_id: small("call-id").unwrap_or(-1),
-            rc: small("rc-code").unwrap_or(1),
-            status: small("op-status").unwrap_or(status::ERROR),
-            key: entry.get("transition-key").map(str::to_owned),
-            run_time: number("last-rc-change").unwrap_or(0).max(0),
-            exit_reason: entry.get("exit-reason").unwrap_or("").to_owned(),
+            task: entry.task_name().unwrap_or("").to_owned(),
+            interval_ms: entry.interval_ms(),
+            call_id: entry.call().and_then(|call| call.try_into().ok()).unwrap_or(-1),
+            rc: entry.code().unwrap_or(Code::Error).number(),
+            status: entry.status_number().unwrap_or(status::ERROR),
+            key: entry.transition_key().map(str::to_owned),
+            run_time: entry.changed().unwrap_or(0).max(0),
+            exit_reason: entry.reason().unwrap_or("").to_owned(),
             ..OpRecord::default()
         }
     }

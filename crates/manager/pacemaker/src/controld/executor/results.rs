@@ -4,6 +4,7 @@
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
 
 use cib::ResultCode;
+use cib::history::Entry;
 
 use super::history::is_recordable;
 use super::*;
@@ -478,7 +479,7 @@ impl Executor {
                 self.metadata_of(&op.rsc),
                 self.escaping,
             ) {
-                let is_failure = entry.id().is_some_and(|id| id.ends_with("_last_failure_0"));
+                let is_failure = Entry(&entry).is_last_failure();
                 match entries.iter_mut().find(|known| known.id() == entry.id()) {
                     Some(known) if is_latest && is_failure => *known = entry,
                     Some(_) => {}

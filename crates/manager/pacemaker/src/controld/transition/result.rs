@@ -2,6 +2,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
+use cib::history::{Code, Entry};
 use xml::Element;
 
 use super::action::GraphAction;
@@ -33,25 +34,18 @@ pub enum RecordError {
 impl Record {
     /// Parses an `<lrm_rsc_op>`.
     pub fn read(op: &Element) -> Result<Record, RecordError> {
+        let entry = Entry(op);
         let key =
-            op.get("transition-key").filter(|key| !key.is_empty()).ok_or(RecordError::NoResult)?;
-        let number =
-            |name: &str| op.get(name).and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
-        let status = number("op-status");
-        if status == status::PENDING {
+            entry.transition_key().filter(|key| !key.is_empty()).ok_or(RecordError::NoResult)?;
+        if entry.is_pending() {
             return Err(RecordError::NoResult);
         }
         Ok(Record {
             key: Key::parse(key).ok_or_else(|| RecordError::BadKey(key.to_owned()))?,
             op_key: op.get("operation_key").unwrap_or("").to_owned(),
-            rc: match number("rc-code") {
-                // "Degraded" counts as success, and "degraded promoted" as promoted.
-                190 => 0,
-                191 => 8,
-                rc => rc,
-            },
-            status,
-            interval_ms: op.get("interval").and_then(|text| text.parse().ok()).unwrap_or(0),
+            rc: entry.code().unwrap_or(Code::Ok).without_degradation().number(),
+            status: entry.status_number().unwrap_or(status::DONE),
+            interval_ms: entry.interval_ms(),
         })
     }
 

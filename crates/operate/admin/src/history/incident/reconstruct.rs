@@ -6,10 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib::history::Code;
 use events::{ActionResult, At, Clock, Draft, Event, EventData, FencingResult, NodeState};
 use scheduler::decision::{Decision, with_lost_nodes};
 use scheduler::model::Role;
-use scheduler::text::{base_id, scan_int};
+use scheduler::text::base_id;
 use status::{Show, View};
 use xml::Element;
 
@@ -290,10 +291,10 @@ fn logged(evidence: &dyn Evidence, begun: i64, ended: i64) -> (Vec<Draft>, Vec<D
 /// The successful operations since `begun` that are in the CIB's history but not in `known`.
 fn unlogged(cib: &Element, begun: i64, known: &[Draft]) -> Vec<Draft> {
     let of_entry = |(node, id, entry): (&str, &str, &Element)| {
-        let number = |name: &str| entry.get(name).and_then(scan_int);
-        let at = ended_ms(number("last-rc-change"), number("exec-time"));
-        let task = entry.get("operation").filter(|task| *task != "monitor")?;
-        (number("rc-code") == Some(0) && at >= begun).then(|| succeeded(at, id, task, node))
+        let entry = cib::history::Entry(entry);
+        let at = ended_ms(entry.changed(), entry.exec_ms());
+        let task = entry.task_name().filter(|task| *task != "monitor")?;
+        (entry.code() == Some(Code::Ok) && at >= begun).then(|| succeeded(at, id, task, node))
     };
     let found = status::model::build::history(cib).filter_map(of_entry);
     found.filter(|draft| !known.iter().any(|it| is_same(it, draft))).collect()
