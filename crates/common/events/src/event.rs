@@ -131,6 +131,10 @@ pub enum EventData {
     Dc {},
     /// A link from the event's node to `peer` went up or down.
     Link { peer: String, link: u8, up: bool },
+    /// The engine of the event's node has evidence of why `peer` stays out of the ring.
+    Obstacle { peer: String, cause: String },
+    /// The engine of the event's node has exited or failed to start, for the reason in `says`.
+    EngineExit { status: i32, says: Option<String> },
     /// The scheduler planned a transition that changes something.
     Decision {
         transition: u32,
@@ -373,6 +377,8 @@ kinds! {
     Quorum = "quorum",
     Dc = "dc",
     Link = "link",
+    Obstacle = "obstacle",
+    EngineExit = "engine_exit",
     Decision = "decision",
     Action = "action",
     Fencing = "fencing",
@@ -412,6 +418,7 @@ impl Event {
         let mut nodes = vec![self.node.as_str()];
         match &self.data {
             EventData::Link { peer: other, .. }
+            | EventData::Obstacle { peer: other, .. }
             | EventData::Discarded { kept: other, .. }
             | EventData::Fencing { target: other, .. }
             | EventData::Problem { subject: other, .. }

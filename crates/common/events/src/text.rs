@@ -46,6 +46,10 @@ impl EventData {
             EventData::Link { peer, link, up } => {
                 format!("Link {link} from {node} to {peer} is {}.", if *up { "up" } else { "down" })
             }
+            EventData::Obstacle { peer, cause } => {
+                format!("{peer} cannot join {node}: {}.", cause.replace('_', " "))
+            }
+            EventData::EngineExit { .. } => format!("The engine of {node} has exited."),
             EventData::Decision { transition, steps, omitted, .. } => {
                 format!("Transition {transition}: {}.", list(steps, *omitted as usize))
             }
@@ -145,6 +149,7 @@ impl EventData {
     pub fn says(&self) -> Option<&str> {
         match self {
             EventData::Action { says, .. }
+            | EventData::EngineExit { says, .. }
             | EventData::Fencing { says, .. }
             | EventData::Resource { says, .. }
             | EventData::Problem { says, .. }

@@ -9,6 +9,7 @@ mod action;
 mod drain;
 mod judge;
 mod monitor;
+pub mod obstacle;
 mod report;
 mod stalls;
 mod verdict;

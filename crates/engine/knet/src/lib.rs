@@ -23,6 +23,7 @@ pub mod machine;
 pub mod mtu;
 mod pmtud;
 pub mod quality;
+pub mod signs;
 pub mod stats;
 pub mod wire;
 
@@ -32,4 +33,5 @@ pub use event::Event;
 pub use link::{Carrier, Heartbeat, LinkConfig, LinkStatus};
 pub use machine::{Config, Knet, LINKS, Message, Output, Packet, Policy, Slot, To};
 pub use quality::Evidence;
+pub use signs::Sign;
 pub use stats::{HandleStats, LinkStats};

@@ -63,6 +63,8 @@ pub(super) struct Daemon {
     pub(super) transport: Transport,
     pub(super) engine: Engine,
     pub(super) monitor: health::Monitor,
+    pub(super) obstacles: health::obstacle::Obstacles,
+    pub(super) obstacles_checked_at: Time,
     pub(super) disk: Disk,
     pub(super) resolver: Resolver,
     /// The quorum that was last recorded.
@@ -88,6 +90,8 @@ pub(super) struct Daemon {
     pub(super) barrier: u32,
     /// The exit status. Setting it ends the event loop.
     pub(super) exit: Option<i32>,
+    /// `None` if an administrator has stopped the engine.
+    pub(super) exit_reason: Option<String>,
     pub(super) is_leaving: bool,
     /// When a network fault was last logged.
     pub(super) network_warned_at: Option<Time>,
@@ -167,6 +171,8 @@ impl Daemon {
             transport,
             engine,
             monitor: health::Monitor::default(),
+            obstacles: Default::default(),
+            obstacles_checked_at: now,
             disk: Disk::new(&state_dir, config.node_id, stored_ring_seq),
             resolver,
             was_quorate: None,
@@ -184,6 +190,7 @@ impl Daemon {
             is_alone: true,
             bad_packet_logged_at: None,
             exit: None,
+            exit_reason: None,
             is_leaving: false,
             network_warned_at: None,
             log_changed: false,
@@ -204,6 +211,7 @@ impl Daemon {
         if let Err(error) = self.engine.load(now(), self.barrier) {
             self.pump(now());
             base::error!(sub: "SERV", "{error}");
+            self.exit_reason = Some(error.to_string());
             return status::SERVICE;
         }
         self.srp.interface_changed(now());
@@ -218,6 +226,7 @@ impl Daemon {
                     "The event loop failed: {}; exiting. Please report this bug",
                     strerror(&error)
                 );
+                self.exit_reason = Some(format!("The event loop failed: {}", strerror(&error)));
                 return status::FATAL;
             }
             let woken = now();

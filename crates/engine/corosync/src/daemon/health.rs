@@ -16,7 +16,12 @@ impl Daemon {
         }
         if self.disk.has_failed() {
             self.exit = Some(status::RING_ID);
+            self.exit_reason = Some(format!(
+                "Cannot store the ring id in {}. Check that it is writable and has free space",
+                self.state_dir.display()
+            ));
         }
+        self.check_obstacles(now);
         let host =
             Host { acts: self.config.timing.exclude_sick_nodes, disk_hangs: self.disk.hangs(now) };
         let links = self.transport.knet().map(|knet| knet.core());
@@ -60,7 +65,7 @@ impl Daemon {
     }
 
     /// The name in the node list, or else the id.
-    fn name_of(&self, node: NodeId) -> String {
+    pub(super) fn name_of(&self, node: NodeId) -> String {
         let map = self.engine.map();
         let mut entries =
             map.iter("nodelist.node.").filter_map(|(key, _)| key.strip_suffix("nodeid"));

@@ -130,6 +130,7 @@ impl Daemon {
     }
 
     fn membership(&mut self, now: Time, change: totem::ConfigChange) {
+        self.note_joins_and_leaves(now, &change);
         let change = Membership {
             ring: change.ring_id,
             members: change.members,
@@ -202,6 +203,7 @@ impl Daemon {
                     self.perform(now, output);
                 }
             }
+            Output::ExitReason(reason) => self.exit_reason = Some(reason),
             Output::Exit { status } => self.exit = Some(status),
         }
     }
@@ -239,6 +241,8 @@ impl Daemon {
                 strerror(&error)
             );
             self.exit = Some(status::FATAL);
+            self.exit_reason =
+                Some(format!("Can't open the IPC socket of {name}: {}", strerror(&error)));
         }
     }
 

@@ -12,7 +12,7 @@ use base::{paths, systemd};
 use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
 use super::names::{Names, Resolved, is_host_name};
-use super::{command_line, crash, logs, process, status};
+use super::{command_line, crash, exit_reason, logs, process, status};
 use crate::cmap::Map;
 use crate::config::host::Host;
 use crate::config::logging;
@@ -45,15 +45,28 @@ pub(super) fn run(args: &[String]) -> i32 {
         println!("Available compression models: zlib lz4 lz4hc lzo2 lzma bzip2 zstd");
         return status::OK;
     }
-    match start(&options) {
-        Ok(code) | Err(code) => code,
+    let Err(Failure { code, reason }) = start(&options) else { return status::OK };
+    if !options.test && code != status::ALREADY_RUNNING {
+        exit_reason::record(code, &reason);
     }
+    code
 }
 
-/// Logs the exit status and the source line that caused it. Returns the status.
-fn log_exit(code: i32, line: u32) -> i32 {
+/// An exit that was not requested.
+struct Failure {
+    code: i32,
+    reason: String,
+}
+
+fn fail(reason: String, code: i32, line: u32) -> Failure {
+    base::error!(sub: "MAIN", "{reason}");
+    log_exit(reason, code, line)
+}
+
+/// Logs the exit status and the source line that caused it.
+fn log_exit(reason: String, code: i32, line: u32) -> Failure {
     base::error!(sub: "MAIN", "Corosync Cluster Engine exiting with status {code} at start.rs:{line}.");
-    code
+    Failure { code, reason }
 }
 
 /// Reads the file and resolves its names. Under systemd, this repeats until all names resolve: at
@@ -88,14 +101,14 @@ fn read_and_resolve(options: &command_line::Options) -> Result<(Parsed, Names), 
     }
 }
 
-/// Sets up and runs the daemon. Both `Ok` and `Err` hold an exit status.
-fn start(options: &command_line::Options) -> Result<i32, i32> {
+/// Sets up and runs the daemon.
+fn start(options: &command_line::Options) -> Result<(), Failure> {
     let (parsed, names) = match read_and_resolve(options) {
         Ok(read) => read,
         Err(text) => {
             eprintln!("{text}");
             to_syslog_only(&text);
-            return Err(status::MAIN_CONFIG);
+            return Err(Failure { code: status::MAIN_CONFIG, reason: text });
         }
     };
     let Parsed { keys, warnings } = parsed;
@@ -127,38 +140,32 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     // path of the configuration file.
     let config_path = absolute(&options.config);
     if let Err(error) = std::env::set_current_dir(&state_dir) {
-        base::error!(
-            sub: "MAIN",
+        let text = format!(
             "Cannot chdir to state directory {}. {}",
-            state_dir.display(), strerror(&error)
+            state_dir.display(),
+            strerror(&error)
         );
-        return Err(log_exit(status::NO_STATE_DIR, line!()));
+        return Err(fail(text, status::NO_STATE_DIR, line!()));
     }
     let mut warnings = Vec::new();
     let config = totem::read(&mut map, &Resolved { names: &names, own: None }, &mut warnings);
     for warning in &warnings {
         base::warning!(sub: "MAIN", "{warning}");
     }
-    let config = config.map_err(|text| {
-        base::error!(sub: "MAIN", "{text}");
-        log_exit(status::MAIN_CONFIG, line!())
-    })?;
+    let config = config.map_err(|text| fail(text, status::MAIN_CONFIG, line!()))?;
     if options.test {
         base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
-        return Ok(status::OK);
+        return Ok(());
     }
-    process::set_scheduling(options.scheduling.as_ref(), &map).map_err(|text| {
-        base::error!(sub: "MAIN", "{text}");
-        log_exit(status::MAIN_CONFIG, line!())
-    })?;
+    process::set_scheduling(options.scheduling.as_ref(), &map)
+        .map_err(|text| fail(text, status::MAIN_CONFIG, line!()))?;
     if !options.foreground {
         process::go_to_background().map_err(|error| {
-            base::error!(
-                sub: "MAIN",
+            let text = format!(
                 "Cannot go to the background: {}. Use -f to run in the foreground",
                 strerror(&error)
             );
-            log_exit(status::FORK, line!())
+            fail(text, status::FORK, line!())
         })?;
     }
     crash::prepare(&logger, &state_dir);
@@ -166,18 +173,21 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     process::keep_memory();
     process::raise_file_limit();
     log_timing(&config);
-    let _pid_file = PidFile::create().map_err(|(text, code)| {
-        base::error!(sub: "MAIN", "{text}");
-        log_exit(code, line!())
-    })?;
+    let _pid_file = PidFile::create().map_err(|(text, code)| fail(text, code, line!()))?;
     logger.write_in_background();
     let stored = files::load_ring_seq(&state_dir, config.node_id).and_then(|seq| {
         let ahead = seq.saturating_add(super::disk::RING_SEQ_AHEAD);
         files::store_ring_seq(&state_dir, config.node_id, ahead).map(|()| seq)
     });
     let stored = stored.map_err(|error| {
-        base::error!(sub: "TOTEM", "Couldn't create {}/ringid_{}: {}", state_dir.display(), config.node_id, strerror(&error));
-        log_exit(status::RING_ID, line!())
+        let text = format!(
+            "Couldn't create {}/ringid_{}: {}",
+            state_dir.display(),
+            config.node_id,
+            strerror(&error)
+        );
+        base::error!(sub: "TOTEM", "{text}");
+        log_exit(text, status::RING_ID, line!())
     })?;
     let parts = Parts {
         map,
@@ -189,16 +199,20 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
         logger,
         is_memory_locked,
     };
-    let mut daemon = Daemon::new(parts).map_err(|(text, code)| {
-        base::error!(sub: "MAIN", "{text}");
-        log_exit(code, line!())
-    })?;
-    match daemon.run() {
+    let mut daemon = Daemon::new(parts).map_err(|(text, code)| fail(text, code, line!()))?;
+    exit_reason::clear();
+    let code = daemon.run();
+    // A second engine may have failed meanwhile.
+    exit_reason::clear();
+    let reason = daemon.exit_reason.take();
+    match code {
         status::OK => {
             base::notice!(sub: "MAIN", "Corosync Cluster Engine exiting normally");
-            Ok(status::OK)
+            reason.map_or(Ok(()), |reason| Err(Failure { code, reason }))
         }
-        code => Err(log_exit(code, line!())),
+        code => {
+            Err(log_exit(reason.unwrap_or_else(|| format!("Exit status {code}")), code, line!()))
+        }
     }
 }
 
@@ -245,12 +259,12 @@ fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
-fn set_up_log(map: &Map) -> Result<qb::log::Logger, i32> {
+fn set_up_log(map: &Map) -> Result<qb::log::Logger, Failure> {
     let failed = |text: &str| {
         let text = format!("parse error in config: {text}.");
         eprintln!("{text}");
         to_syslog_only(&text);
-        status::LOG_CONFIG
+        Failure { code: status::LOG_CONFIG, reason: text }
     };
     let settings = logging::read(map).map_err(|text| failed(&text))?;
     let (logger, errors) = qb::log::install(logs::config(&settings, false));

@@ -79,6 +79,8 @@ pub enum Output {
     /// Write the services' state to the log.
     DumpState,
     Watchdog(Watchdog),
+    /// Precedes an exit that no administrator of this node has requested.
+    ExitReason(String),
     /// Leave the ring cleanly and exit.
     Shutdown,
     /// Exit immediately, without leaving the ring.

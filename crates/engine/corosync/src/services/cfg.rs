@@ -380,7 +380,9 @@ impl Cfg {
                 if node == me.0 {
                     let text = reason.split(|byte| *byte == 0).next().unwrap_or(reason);
                     let reason = String::from_utf8_lossy(text).into_owned();
-                    ctx.notice(SUBSYS, format!("Killed by node {from} : {reason}"));
+                    let text = format!("Killed by node {from} : {reason}");
+                    ctx.notice(SUBSYS, text.clone());
+                    ctx.out.push_back(Output::ExitReason(text));
                     ctx.out.push_back(Output::Exit { status: STATUS_KILLED });
                 }
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{NodeId, Time};
+use health::obstacle::OUTDATED;
 
 use crate::cmap::{Change, Map, Value, requires_root};
 use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
@@ -509,6 +510,10 @@ impl Cmap {
                      ({mine})! Exiting"
                 )
             });
+            ctx.out.push_back(Output::ExitReason(format!(
+                "{OUTDATED} {mine}, but the cluster has {highest}. Copy \
+                 corosync.conf from a running node"
+            )));
             ctx.out.push_back(Output::Shutdown);
         }
     }

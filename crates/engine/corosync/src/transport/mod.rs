@@ -245,6 +245,17 @@ impl Transport {
         }
     }
 
+    /// What the packets show about why nodes are unreachable.
+    pub fn signs(&self, now: Time) -> Vec<(NodeId, ::knet::Sign)> {
+        match self {
+            Transport::Knet(knet) => {
+                knet.core().signs(now).map(|(host, sign)| (NodeId(host.into()), sign)).collect()
+            }
+            Transport::Udp(udp) => udp.source_filter.signs(now),
+            Transport::Udpu(udpu) => udpu.source_filter.signs(now),
+        }
+    }
+
     /// Datagrams rejected because their sender is not listed (`block_unlisted_ips`), or has the id
     /// of another node.
     pub fn rejected(&self) -> u64 {

@@ -8,8 +8,9 @@
 //! multicast group.
 
 use super::Member;
-use base::NodeId;
-use std::collections::BTreeSet;
+use base::{NodeId, Time};
+use knet::signs::{DOCTOR, Series, Sign};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use totem::wire::{Header, Kind};
 
@@ -29,16 +30,14 @@ enum Refusal {
     },
 }
 
-/// The prefix of the packets with which `quorate doctor` probes the ring's port. They are dropped
-/// without being counted or logged.
-const DOCTOR: &[u8] = b"QDOC";
-
 #[derive(Debug, Default)]
 pub(super) struct SourceFilter {
     logged: BTreeSet<IpAddr>,
     /// Addresses whose last join or merge-detect message had a wrong id.
     wrong: BTreeSet<IpAddr>,
     refused: u64,
+    /// The listed ids that were used from another address, with the latest such address.
+    claims: BTreeMap<NodeId, (IpAddr, Series)>,
 }
 
 /// Checks a packet. Returns `Ok(true)` if it confirms that its sender uses the right id, and
@@ -99,6 +98,14 @@ impl SourceFilter {
                 if matches!(refusal, Refusal::WrongId { .. }) && self.wrong.len() < LOGGED_MAX {
                     self.wrong.insert(from);
                 }
+                if let Refusal::WrongId { claimed: id, .. } = refusal
+                    && (id == me.node || members.iter().any(|it| it.node == id))
+                {
+                    let (address, series) =
+                        self.claims.entry(id).or_insert((from, Series::default()));
+                    *address = from;
+                    series.add(qb::mainloop::now());
+                }
                 self.refuse(from, refusal);
                 false
             }
@@ -136,6 +143,11 @@ impl SourceFilter {
     pub(super) fn reset(&mut self) {
         self.logged.clear();
         self.wrong.clear();
+    }
+
+    pub(super) fn signs(&self, now: Time) -> Vec<(NodeId, Sign)> {
+        let current = self.claims.iter().filter(|(_, (_, series))| series.lasts(now));
+        current.map(|(id, (from, _))| (*id, Sign::OtherAddress(*from))).collect()
     }
 
     /// Packets refused so far.

@@ -68,7 +68,7 @@ pub struct Udp {
     token_count: usize,
     /// Indices of the accepted packets in the last batch, multicasts first.
     accepted: Vec<usize>,
-    source_filter: SourceFilter,
+    pub(super) source_filter: SourceFilter,
 }
 
 impl Udp {

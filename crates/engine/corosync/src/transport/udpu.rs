@@ -41,7 +41,7 @@ pub struct Udpu {
     batch: RecvBatch,
     /// Indices in `batch` of the datagrams that passed the source filter.
     accepted: Vec<usize>,
-    source_filter: SourceFilter,
+    pub(super) source_filter: SourceFilter,
 }
 
 impl Udpu {

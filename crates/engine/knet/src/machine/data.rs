@@ -6,6 +6,7 @@ use super::{Knet, LINKS, Message, Output, Policy, To};
 use crate::compress;
 use crate::dedupe::Bitmap;
 use crate::event::Event;
+use crate::signs::Sign;
 use crate::wire::{self, Body, DataHeader, MESSAGE_MAX, Malformed};
 use base::Time;
 use std::net::{IpAddr, SocketAddr};
@@ -195,12 +196,25 @@ impl Knet {
         }
         if self.crypto.iter().any(Option::is_some) {
             self.stats.rx_crypt_failures += 1;
+            self.note_rejected(now, from, datagram, Sign::Undecryptable(from));
             let (size, count) = (datagram.len(), self.stats.rx_crypt_failures);
             self.log_bad_packet(now, Event::Undecryptable { from, size, count });
         } else {
             self.stats.rx_dropped += 1;
         }
         Source::Dropped
+    }
+
+    /// What the packets of each host show. This host is included: another machine may use its id.
+    pub fn signs(&self, now: Time) -> impl Iterator<Item = (u16, Sign)> + '_ {
+        self.peers.iter().filter_map(move |(host, peer)| Some((*host, peer.signs.current(now)?)))
+    }
+
+    fn note_rejected(&mut self, now: Time, from: IpAddr, packet: &[u8], sign: Sign) {
+        let peer = self.peers.values_mut().find(|peer| peer.link_from(from).is_some());
+        if let Some(peer) = peer.filter(|_| !packet.starts_with(crate::signs::DOCTOR)) {
+            peer.signs.rejected(now, sign);
+        }
     }
 
     fn drop_packet(&mut self, now: Time, from: IpAddr, reason: &'static str) {
@@ -227,9 +241,16 @@ impl Knet {
                     Malformed::Fields => "Packet has inconsistent header fields",
                 };
                 self.drop_packet(now, from, reason);
+                self.note_rejected(now, from, packet, Sign::Unreadable(from));
                 return None;
             }
         };
+        if matches!(body, Body::Ping(_))
+            && self.config.access_lists
+            && let Some(peer) = self.peers.get_mut(&host).filter(|it| it.link_from(from).is_none())
+        {
+            peer.signs.rejected(now, Sign::OtherAddress(from));
+        }
         let Some(peer) = self.peers.get(&host).filter(|_| host != self.config.me) else {
             self.drop_packet(now, from, "Unable to find source host for this packet");
             return None;
@@ -285,7 +306,7 @@ impl Knet {
             self.stats.rx_dropped += 1;
             return None;
         }
-        peer.got_data = true;
+        (peer.got_data, peer.has_sent_data) = (true, true);
         let is_new = peer.window.is_new(header.seq, Bitmap::Delivered);
         if !is_new {
             self.stats.rx_duplicates += 1;

@@ -106,6 +106,7 @@ impl Knet {
         }
         let answers = link.answers(now);
         peer.note_seq(now, beat);
+        peer.signs.pinged(now, beat);
         let Some(to) = self.remote(host, number).filter(|_| answers) else { return };
         let mut packet = Vec::with_capacity(96);
         wire::put_pong(&mut packet, self.config.me, beat);
@@ -118,9 +119,9 @@ impl Knet {
 
     pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &PingBody, bytes: usize) {
         let number = beat.link % LINKS;
-        let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
-            return;
-        };
+        let Some(peer) = self.peers.get_mut(&host) else { return };
+        peer.signs.answered();
+        let Some(link) = peer.link_mut(number) else { return };
         link.stats.rx.pong.add(bytes);
         match link.pong(now, wire::unstamp(beat.time)) {
             Pong::Refreshed => {}
@@ -198,12 +199,15 @@ impl super::peer::Peer {
             if self.window.shows_restart(now, beat.seq) {
                 self.reset(0);
             }
+            // A run can be so short that all its pings have the number 0.
+            if beat.seq == 0 && (std::mem::take(&mut self.has_sent_data) || self.timed_seq != 0) {
+                // Its absence was not a fault of the links.
+                self.links.iter_mut().flatten().for_each(|link| link.quality.forget());
+            }
             if beat.seq != self.timed_seq {
                 self.timed_seq = beat.seq;
                 if beat.seq == 0 {
                     self.reset(0);
-                    // Its absence was not a fault of the links.
-                    self.links.iter_mut().flatten().for_each(|link| link.quality.forget());
                 }
             }
         } else if beat.seq != self.untimed_seq {

@@ -3,6 +3,7 @@
 use crate::dedupe::Window;
 use crate::defrag::Defrag;
 use crate::link::Link;
+use crate::signs::Signs;
 use base::Time;
 use std::net::IpAddr;
 
@@ -27,6 +28,9 @@ pub(super) struct Peer {
     pub(super) best: (u8, u8),
     /// Until then, data is sent on all links, because one in use has missed an answer.
     pub(super) unsure_until: Time,
+    pub(super) signs: Signs,
+    /// Data has arrived since its last restart.
+    pub(super) has_sent_data: bool,
 }
 
 impl Peer {

@@ -318,3 +318,20 @@ fn the_same_seed_is_the_same_run() {
     let (first, second): ((Vec<_>, Time), (Vec<_>, Time)) = (run(), run());
     assert_eq!(first, second);
 }
+
+#[test]
+fn another_key_or_none_is_a_sign_until_it_is_fixed() {
+    let mut world = World::new(3, 1, 1, |_| {});
+    let signs = |world: &World, host| Vec::from_iter(world.nodes[&host].signs(world.now));
+    let of = |hosts: [u16; 2], sign: fn(_) -> Sign| hosts.map(|it| (it, sign(address(it, 0).ip())));
+    (1..=2).for_each(|host| world.encrypt(host, Cipher::Aes256, Hash::Sha256, host as u8));
+    world.run(ms(6000));
+    assert_eq!(signs(&world, 1), of([2, 3], Sign::Undecryptable));
+    assert_eq!(signs(&world, 3), of([1, 2], Sign::Unreadable));
+    for host in 2..=3 {
+        world.start(config(host), 3, 1);
+        world.encrypt(host, Cipher::Aes256, Hash::Sha256, 1);
+    }
+    world.run(ms(3000));
+    assert_eq!(signs(&world, 1), []);
+}
