@@ -1,5 +1,6 @@
 //! The connections to this node's daemons. Each may be missing at any time.
 
+pub mod absence;
 mod corosync;
 
 use std::os::fd::BorrowedFd;
@@ -17,6 +18,7 @@ use xml::Element;
 
 pub(crate) use corosync::{Corosync, Report};
 use status::model::Time;
+use status::problems::evidence::ConnectError;
 use status::readings::{Readings, Source};
 
 /// What this node's engine reports; nothing if it does not run.
@@ -60,10 +62,9 @@ impl Daemons {
     /// Updates `readings`, and returns whether they changed. With `is_poll_due`, also reconnects
     /// and polls the values for which the daemons send no notifications.
     pub fn read(&mut self, readings: &mut Readings, is_poll_due: bool) -> bool {
-        if is_poll_due {
-            self.connect();
-        }
-        let mut is_changed = self.read_cib(readings);
+        let mut is_changed =
+            is_poll_due && replace(&mut readings.observed.connect_error, self.connect());
+        is_changed |= self.read_cib(readings);
         is_changed |= self.read_corosync(readings, is_poll_due);
         is_changed |= self.read_fencing(readings);
         is_changed |= self.read_notice(readings);
@@ -85,29 +86,33 @@ impl Daemons {
         is_changed | replace(&mut readings.daemons, daemons)
     }
 
-    fn connect(&mut self) {
+    /// Returns the first error that does not mean that a daemon is down.
+    fn connect(&mut self) -> Option<ConnectError> {
+        let mut first = None;
         if self.corosync.is_none() {
-            self.corosync = Corosync::connect().ok();
+            self.corosync = Corosync::connect().map_err(|it| first = absence::of_engine(it)).ok();
         }
+        let mut note = |error| first = first.take().or(absence::of_manager(&error));
         if self.based.is_none() {
-            let live = Live::connect("cib_ro", CLIENT).ok();
+            let live = Live::connect("cib_ro", CLIENT).map_err(&mut note).ok();
             self.based = live.and_then(|mut live| live.keep_copy().is_ok().then_some(live));
         }
         if self.fenced.is_none() {
             let kinds = ["st_notify_fence", "st_notify_history", "st_notify_history_synced"];
-            self.fenced = Fenced::connect(CLIENT).ok().and_then(|mut fencer| {
+            self.fenced = Fenced::connect(CLIENT).map_err(&mut note).ok().and_then(|mut fencer| {
                 kinds.iter().all(|kind| fencer.subscribe(kind).is_ok()).then_some(fencer)
             });
             self.has_new_history = self.fenced.is_some();
         }
         if self.attrd.is_none() {
-            self.attrd = Attrd::connect(CLIENT).ok();
+            self.attrd = Attrd::connect(CLIENT).map_err(&mut note).ok();
         }
         for ((_, service), client) in OTHERS.iter().zip(&mut self.others) {
             if client.is_none() {
-                *client = Client::connect(service).ok();
+                *client = Client::connect(service).map_err(&mut note).ok();
             }
         }
+        first
     }
 
     /// Applies the pending changes to the copy of the CIB.

@@ -10,7 +10,7 @@ use scheduler::model::NodeKind;
 use status::problems::{Observed, Problem, Votes, problems};
 use status::{View, incident};
 
-use crate::daemons::{Corosync, Report};
+use crate::daemons::{Corosync, Report, absence};
 use crate::history::timeline;
 use crate::source::CibLocation;
 
@@ -51,7 +51,7 @@ pub fn of(view: &View) -> Vec<Problem> {
         };
         let report = Corosync::connect().and_then(|mut it| it.report(name));
         Report::store(report.ok().as_ref(), &mut observed);
-        observed.daemons_down = daemons_down();
+        check_daemons(&mut observed);
         observed.node_job = crate::node_job::current();
         observed.daemons_outdated = daemons_outdated();
         if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
@@ -69,11 +69,14 @@ pub fn of(view: &View) -> Vec<Problem> {
 
 /// The problems of this node while Pacemaker does not run on it.
 pub fn without_pacemaker() -> Vec<Problem> {
-    let report = Corosync::connect().and_then(|mut it| it.report(|_| None)).ok();
+    let report = Corosync::connect().and_then(|mut it| it.report(|_| None));
+    let connect_error = report.as_ref().err().copied().and_then(absence::of_engine);
+    let report = report.ok();
     let node =
         report.as_ref().and_then(|it| it.node.clone()).or_else(|| Some(base::paths::host_name()));
     let mut observed = Observed {
         node,
+        connect_error,
         daemons_outdated: daemons_outdated(),
         node_job: crate::node_job::current(),
         ..Observed::default()
@@ -102,9 +105,11 @@ pub fn daemons_outdated() -> Vec<String> {
     ["corosync", "pacemakerd"].into_iter().filter(is_outdated).map(str::to_owned).collect()
 }
 
-fn daemons_down() -> Vec<String> {
-    let down = DAEMONS
-        .iter()
-        .filter(|(_, service)| Client::connect_within(service, CONNECT_TIMEOUT).is_err());
-    down.map(|(daemon, _)| (*daemon).to_owned()).collect()
+fn check_daemons(observed: &mut Observed) {
+    for (daemon, service) in DAEMONS {
+        if let Err(error) = Client::connect_within(service, CONNECT_TIMEOUT) {
+            observed.daemons_down.push(daemon.to_owned());
+            observed.connect_error = observed.connect_error.take().or(absence::of_manager(&error));
+        }
+    }
 }

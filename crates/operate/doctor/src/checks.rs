@@ -38,6 +38,7 @@ pub fn all(facts: &Facts) -> Vec<Problem> {
         selinux::check,
         dlm::check,
         running::check,
+        |facts: &Facts| facts.evidence.clone(),
         token::check,
         version::check,
         peers::check,

@@ -57,6 +57,10 @@ pub struct Facts {
     pub engine: Option<Engine>,
     /// Whether corosync rejected the connection for lack of permission.
     pub engine_access_denied: bool,
+    /// Set if the engine listens, but the connection fails for another reason.
+    pub engine_error: Option<status::problems::evidence::ConnectError>,
+    /// Why the engine has exited, or why nodes stay out.
+    pub evidence: Vec<status::problems::Problem>,
     /// `None` if no CIB can be read.
     pub cluster: Option<Cluster>,
     /// Empty unless the cluster runs on this node.

@@ -61,12 +61,18 @@ pub(crate) fn facts(config: &Path) -> Facts {
     facts.key = needs_key(&facts).then(|| key_file(&facts));
     match engine() {
         Ok(engine) => facts.engine = Some(engine),
-        Err(error) => facts.engine_access_denied = error == CsError::ACCESS,
+        Err(CsError::ACCESS) => facts.engine_access_denied = true,
+        Err(error) => facts.engine_error = admin::daemons::absence::of_engine(error),
     }
-    if facts.engine.is_none() && !facts.engine_access_denied {
+    if facts.engine_error.is_none() && config == paths::COROSYNC_CONF.path() {
+        facts.evidence = status::problems::evidence::of_engine(&admin::daemons::observe_engine());
+    }
+    let engine_runs =
+        facts.engine.is_some() || facts.engine_access_denied || facts.engine_error.is_some();
+    if !engine_runs {
         facts.start_blockers = start_blockers(&facts);
     }
-    facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
+    facts.cluster = cluster(engine_runs);
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.options.watchdog) {
         let disk = sbd::disk_timeouts();
         let running_s = sbd::pid().and_then(|pid| sbd::running::Device::of(pid).ok()??.timeout_s);
@@ -179,11 +185,12 @@ fn key_path(facts: &Facts) -> String {
 }
 
 /// The folders that the cluster writes to, and what it stores there.
-const DISKS: [(&paths::HostPath, &str); 4] = [
+const DISKS: [(&paths::HostPath, &str); 5] = [
     (&paths::PACEMAKER_STATE, "the CIB"),
     (&paths::CIB, "the CIB"),
     (&paths::COROSYNC_STATE, "the ring id"),
     (&paths::LOGS, "the logs"),
+    (&paths::SHARED_MEMORY, "the buffers of its connections"),
 ];
 
 fn disks() -> Vec<Disk> {

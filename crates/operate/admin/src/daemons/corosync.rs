@@ -9,6 +9,7 @@ use corosync_client::cmap::Cmap;
 use corosync_client::quorum::engine_lacks_provider;
 use corosync_client::votequorum::{Event, FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Info, Votequorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
+use health::obstacle::{self, Obstacle};
 use status::problems::{Link, Observed, Verdict, Votes, Witness};
 
 use super::replace;
@@ -33,6 +34,7 @@ pub(crate) struct Report {
     witness: Option<Witness>,
     links: Vec<Link>,
     sick: Vec<Verdict<String>>,
+    obstacles: Vec<Obstacle<String>>,
     silent_dc: Option<String>,
     silent_nodes: Vec<String>,
     absent: Vec<String>,
@@ -50,6 +52,14 @@ impl Report {
             | replace(&mut observed.witness, report.and_then(|it| it.witness.clone()))
             | replace(&mut observed.links, report.map(|it| it.links.clone()).unwrap_or_default())
             | replace(&mut observed.sick, report.map(|it| it.sick.clone()).unwrap_or_default())
+            | replace(
+                &mut observed.obstacles,
+                report.map(|it| it.obstacles.clone()).unwrap_or_default(),
+            )
+            | replace(
+                &mut observed.engine_exit,
+                report.is_none().then(super::absence::engine_exit).flatten(),
+            )
             | replace(&mut observed.absent, report.map(|it| it.absent.clone()).unwrap_or_default())
             | replace(
                 &mut observed.silent_nodes,
@@ -126,6 +136,7 @@ impl Corosync {
         }
         let mut text = |key| self.cmap.get_str(key).ok().flatten();
         let verdicts = Verdict::parse_all(&text(health::KEY).unwrap_or_default());
+        let obstacles = Obstacle::parse_all(&text(obstacle::KEY).unwrap_or_default());
         let is_absent = |id: &u32| self.members.iter().all(|(member, _)| member != id);
         let has_vote = |info: &Info| info.flags & FLAG_QDEVICE_CAST_VOTE != 0;
         let witness = text("quorum.device.net.host").map(|host| {
@@ -144,6 +155,7 @@ impl Corosync {
             votes: votes_of(&own),
             links,
             sick: verdicts.iter().map(|it| it.named(name)).collect(),
+            obstacles: obstacles.iter().map(|it| it.named(name)).collect(),
             silent_dc: text(pacemaker_client::controld::SILENT_DC_KEY),
             silent_nodes: text(pacemaker_client::controld::SILENT_NODES_KEY)
                 .unwrap_or_default()

@@ -9,9 +9,19 @@ const CHECK: Kind = Kind::Disk;
 const FAIL_BELOW: u64 = 16 << 20;
 /// Less free space causes a warning. A busy log can grow by this many bytes in a day.
 const WARN_BELOW: u64 = 128 << 20;
+/// The same two limits for `/dev/shm`, which has 64 MB in a container. A connection needs 3 MB.
+const SHARED_MEMORY_LIMITS: (u64, u64) = (4 << 20, 12 << 20);
+
+fn limits(path: &str) -> (u64, u64) {
+    if path == &*base::paths::SHARED_MEMORY {
+        SHARED_MEMORY_LIMITS
+    } else {
+        (FAIL_BELOW, WARN_BELOW)
+    }
+}
 
 pub(super) fn check(facts: &Facts) -> Vec<Problem> {
-    let low = facts.disks.iter().filter(|disk| disk.free < WARN_BELOW);
+    let low = facts.disks.iter().filter(|disk| disk.free < limits(disk.path).1);
     let found: Vec<Problem> = low
         .map(|disk| {
             let what = format!(
@@ -24,7 +34,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
                 "free some space; `df -h {0}` and `du -xh {0} | sort -h` show the usage",
                 disk.path
             );
-            match disk.free < FAIL_BELOW {
+            match disk.free < limits(disk.path).0 {
                 true => Problem::error(CHECK, what, advice),
                 false => Problem::warning(CHECK, what, advice),
             }

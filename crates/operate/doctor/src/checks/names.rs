@@ -64,6 +64,18 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     }
     check_ids_and_names(&listed, &mut found);
     check_links(&listed, &mut found);
+    // The engine matches the host name before the addresses.
+    let chosen = listed.iter().find(|node| facts.validated_node_id == Some(Ok(node.id)));
+    let is_local = |address: &str| resolve(facts, address).iter().any(|ip| facts.is_local(*ip));
+    if let (Some(chosen), Some(owner)) = (chosen, &mut local) {
+        if !chosen.addresses.iter().any(|(_, address)| is_local(address)) {
+            found.push(Problem::error(CHECK,
+            format!("the host name {} makes this host node {}, but it has the address of node {owner}", facts.node, chosen.name),
+            "correct the host name or the address, then restart the cluster on this host"));
+            return found;
+        }
+        owner.clone_from(&chosen.name);
+    }
     match local {
         None => found.push(Problem::error(
             CHECK,
@@ -168,7 +180,6 @@ mod tests {
                 "warning: this host's own name, n1, resolves only to loopback",
                 "PROBLEM: `two` (link 0 of node n2) cannot be resolved",
                 "PROBLEM: nodes n1 and n3 both have the address 10.0.0.1",
-                "note: the host name is n1, but the cluster uses the name n3 from the nodelist",
             ]
         );
     }
@@ -183,6 +194,23 @@ mod tests {
                 "PROBLEM: nodes n1 and n2 both have nodeid 1",
                 "PROBLEM: no address in the nodelist belongs to this host, n1",
             ]
+        );
+    }
+
+    #[test]
+    fn the_node_is_the_one_that_the_engine_chooses() {
+        let mut facts = facts(&conf(3, ""));
+        facts.addresses[0].ip = [10, 0, 0, 3].into();
+        assert_eq!(
+            messages(&check(&facts)),
+            [
+                "PROBLEM: the host name n1 makes this host node n1, but it has the address of node n3"
+            ]
+        );
+        (facts.node, facts.validated_node_id) = ("x".into(), Some(Ok(base::NodeId(3))));
+        assert_eq!(
+            messages(&check(&facts))[1],
+            "note: the host name is x, but the cluster uses the name n3 from the nodelist"
         );
     }
 }

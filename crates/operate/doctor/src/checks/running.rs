@@ -1,5 +1,7 @@
 //! Checks the membership, links and quorum that the running corosync reports.
 
+use status::problems::evidence::ConnectError;
+
 use crate::facts::{Engine, Facts};
 use crate::finding::{Kind, Problem};
 
@@ -11,6 +13,14 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
             CHECK,
             "the ring was not checked: permission denied by corosync; run this as root",
         )];
+    }
+    if let Some(error) = &facts.engine_error {
+        let (error, advice) = match error {
+            ConnectError::NoSpace => ("No space left on device", "free space in /dev/shm"),
+            ConnectError::Other(error) => (error.as_str(), "see `journalctl -u corosync`"),
+        };
+        let what = format!("corosync runs, but the connection to it fails: {error}");
+        return vec![Problem::error(CHECK, what, advice)];
     }
     let Some(engine) = &facts.engine else {
         return vec![Problem::note(CHECK, "the ring was not checked: corosync is not running")];

@@ -98,6 +98,7 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
             _ => {}
         }
     }
+    super::evidence::add(&mut problems, observed);
     problems.sort_by_key(|problem| (problem.level, problem.kind));
     problems
 }

@@ -78,6 +78,8 @@ macro_rules! kinds {
 kinds! {
     /// The cluster does not run on the local node.
     ClusterDown = "cluster_down",
+    /// Two machines send as the same node.
+    NodeIdConflict = "node_id_conflict" in "ring",
     /// The local partition has no quorum.
     NoQuorum = "no_quorum" in "ring",
     /// A node is unclean and not fenced yet.

@@ -32,6 +32,11 @@ pub struct Observed {
     pub lost: Vec<LostNode>,
     /// The nodes and links that the engine has found to be sick.
     pub sick: Vec<health::Verdict<String>>,
+    /// The engine's evidence of why nodes stay out.
+    pub obstacles: Vec<health::obstacle::Obstacle<String>>,
+    /// Why the engine has exited, unless it was stopped.
+    pub engine_exit: Option<String>,
+    pub connect_error: Option<super::evidence::ConnectError>,
     /// The DC, while it does not answer this node's controller.
     pub silent_dc: Option<String>,
     /// The nodes from whose controllers the local one receives no heartbeats.

@@ -271,7 +271,7 @@ impl Finding<'_> {
             }
             Finding::Sick(verdict) => {
                 let (kind, help) = match verdict.symptom {
-                    Symptom::Loss { .. } => (Kind::LinkLossy, "Check the cable, the switch port and the load of that link."),
+                    Symptom::Loss { .. } => (Kind::LinkLossy, "Check the firewalls, the cable, the switch port and the load of that link."),
                     Symptom::Cut => (Kind::LinkLossy, "Check the firewalls and the routes between the two nodes."),
                     Symptom::Flapping { .. } => (Kind::LinkFlapping, "Check the cable, the switch port and the driver of that link."),
                     Symptom::Delay { .. } => (Kind::LinkSlow, "Check the route of that link, and whether other traffic fills it."),
