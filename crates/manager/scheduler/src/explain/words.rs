@@ -77,8 +77,11 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             };
             let (rsc, node) =
                 (plan.cluster.printable_id(*failed), &plan.cluster.nodes[c.node].name);
+            let reason = last_exit_reason(&plan.cluster, *failed, node)
+                .map(|it| format!(" (\"{it}\")"))
+                .unwrap_or_default();
             term.text = format!(
-                "{rsc} {how_often}{limit}; once the cause is gone: crm_resource --cleanup \
+                "{rsc} {how_often}{limit}{reason}; once the cause is gone: crm_resource --cleanup \
                  -r {rsc} -N {node}"
             );
         }
@@ -349,6 +352,16 @@ fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     if lost && let Some(cause) = root_cause(plan, c.dependent, contribution.node, &mut Vec::new()) {
         term.text.push_str(&format!("; the cause is {cause}"));
     }
+}
+
+/// The exit reason of a resource's latest failure on a node.
+fn last_exit_reason<'a>(state: &'a Cluster, rsc: RscIx, node: &str) -> Option<&'a str> {
+    use crate::text::base_id;
+    let r = &state.rscs[rsc];
+    // The instances of an anonymous clone share their failures.
+    let is_own = |id: &str| id == r.id || !r.unique && base_id(id) == base_id(&r.id);
+    let mut failures = state.failed_ops.iter().filter(|op| op.node == node && is_own(&op.rsc));
+    cib::history::Entry(&failures.next_back()?.xml).reason()
 }
 
 /// Follows colocations to the original reason why a resource is banned from a node.

@@ -1,12 +1,11 @@
-//! The explanation for a missing agent includes the recorded result and exit reason.
+//! The explanation for a missing agent or a failed start includes the recorded result and exit reason.
 #![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
 use scheduler::{Input, PlanOptions, explain};
 
-#[test]
-fn explanation_has_result_and_exit_reason() {
+fn explanation(task: &str, status: u8, rc: u8, attributes: &str) -> String {
     let key = "1:1:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
     let document = format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \
@@ -17,16 +16,32 @@ fn explanation_has_result_and_exit_reason() {
          </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' \
          join='member' expected='member'><lrm id='1'><lrm_resources><lrm_resource id='a' \
          class='ocf' provider='lab' type='none'><lrm_rsc_op id='a_last_0' \
-         operation_key='a_monitor_0' operation='monitor' transition-key='{key}' \
-         transition-magic='7:5;{key}' call-id='5' rc-code='5' op-status='7' interval='0' \
-         exit-reason='there is no such script'/></lrm_resource></lrm_resources></lrm></node_state>\
+         operation_key='a_{task}_0' operation='{task}' transition-key='{key}' \
+         transition-magic='{status}:{rc};{key}' call-id='5' rc-code='{rc}' op-status='{status}' \
+         interval='0' \
+         exit-reason='there is no such script'/></lrm_resource></lrm_resources></lrm>\
+         {attributes}</node_state>\
          </status></cib>"
     );
     let cib = Arc::new(xml::parse(&document).unwrap());
     let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
     let rsc = plan.cluster().find_resource("a").unwrap();
-    let text = explain::text::resource(&explain::explain_resource(&plan, rsc, None), true);
+    explain::text::resource(&explain::explain_resource(&plan, rsc, None), true)
+}
+
+#[test]
+fn a_general_error_has_its_exit_reason() {
+    let count = "<transient_attributes id='1'><instance_attributes id='s'><nvpair id='f' \
+                 name='fail-count-a#start_0' value='INFINITY'/></instance_attributes>\
+                 </transient_attributes>";
+    let text = explanation("start", 0, 1, count);
+    assert!(text.contains("(fail count INFINITY) (\"there is no such script\"); once"), "{text}");
+}
+
+#[test]
+fn explanation_has_result_and_exit_reason() {
+    let text = explanation("monitor", 7, 5, "");
     assert!(
         text.contains("failed there with exit status 5 (Not installed): there is no such script"),
         "{text}"
