@@ -11,8 +11,11 @@ use std::time::Duration;
 use base::paths;
 
 use crate::class::{AgentName, Class};
-use crate::exit_status::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of};
+use crate::exit_status::{
+    COMMAND_FAILED, EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of, quote,
+};
 use crate::find::AgentDirs;
+use crate::process::Finished;
 use crate::systemd;
 
 /// A request to run one action of an agent.
@@ -41,6 +44,16 @@ pub struct Command {
 }
 
 impl Command {
+    /// The secret parameters, and the secrets within the others.
+    fn secrets(&self) -> Vec<String> {
+        let values =
+            self.env.iter().flat_map(|(name, value)| match base::secrets::is_secret(name) {
+                true => vec![value.as_str()],
+                false => base::secrets::labelled_values(value),
+            });
+        values.map(str::to_owned).collect()
+    }
+
     /// A command with no additional environment variables and no input.
     pub fn new(program: impl Into<PathBuf>, args: &[&str]) -> Command {
         Command {
@@ -76,6 +89,27 @@ pub enum Plan {
 }
 
 impl Plan {
+    /// Like [`Plan::outcome_of`], and quotes what a user's failed command has printed. The agent
+    /// cannot collect that: processes that the command leaves behind keep its descriptors.
+    pub fn outcome_with_output(&self, finished: &Finished, timeout: Duration) -> Outcome {
+        let Finished { ended, stdout, stderr } = finished;
+        let mut outcome = self.outcome_of(ended, stderr, timeout);
+        if let Plan::Steps(steps, Rules::Builtin) = self
+            && let [Step::Run(agent)] = steps.as_slice()
+            && let Some(reason) =
+                outcome.reason.as_mut().filter(|it| it.starts_with(COMMAND_FAILED))
+        {
+            let secrets = agent.secrets();
+            let errors = stderr.rsplit_once(EXIT_REASON_PREFIX).map_or("", |(before, _)| before);
+            // The end of longer output was discarded.
+            let complete =
+                [errors, stdout].into_iter().filter(|it| it.len() < base::limits::AGENT_OUTPUT_MAX);
+            let mut quotes = complete.filter_map(|it| quote::last_lines(it, &secrets));
+            reason.extend(quotes.next().map(|lines| format!("; output: {lines}")));
+        }
+        outcome
+    }
+
     /// Derives the outcome from how the main process ended.
     pub fn outcome_of(&self, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
         match self {
@@ -115,7 +149,9 @@ impl Call {
         let mut command =
             Command::new(agent_dirs.ocf_agent(provider, &self.agent.kind), &[&self.action]);
         command.env = self.ocf_environment(agent_dirs);
-        Plan::Steps(vec![Step::Run(command)], Rules::Ocf)
+        let rules =
+            if matches!(provider, "quorate" | "pacemaker") { Rules::Builtin } else { Rules::Ocf };
+        Plan::Steps(vec![Step::Run(command)], rules)
     }
 
     /// The variables an OCF agent gets on top of the daemon's environment.
@@ -217,7 +253,8 @@ mod tests {
     #[test]
     fn ocf_agents_get_their_parameters_in_the_environment() {
         let agent_dirs = AgentDirs::under(Path::new("/nowhere"));
-        let Plan::Steps(steps, Rules::Ocf) = call("ocf:pacemaker:Dummy", "start").plan(&agent_dirs)
+        let Plan::Steps(steps, Rules::Builtin) =
+            call("ocf:pacemaker:Dummy", "start").plan(&agent_dirs)
         else {
             panic!("a plan with steps");
         };
@@ -257,5 +294,32 @@ mod tests {
             panic!("only the fencer runs fence agents");
         };
         assert_eq!((refused.rc, refused.status), (ocf::UNIMPLEMENTED, ExecStatus::Error));
+    }
+
+    fn reason(call: &Call, stdout: &str, stderr: &str) -> String {
+        let finished =
+            Finished { ended: Ended::Exited(1), stdout: stdout.into(), stderr: stderr.into() };
+        let plan = call.plan(&AgentDirs::under(Path::new("/nowhere")));
+        plan.outcome_with_output(&finished, call.timeout).reason.unwrap()
+    }
+
+    #[test]
+    fn only_our_agents_have_long_exit_reasons() {
+        let stderr = format!("noise\nocf-exit-reason:{}", "x".repeat(300));
+        assert_eq!(reason(&call("ocf:quorate:IPaddr", "start"), "", &stderr).len(), 300);
+        assert_eq!(reason(&call("ocf:heartbeat:IPaddr", "start"), "", &stderr).len(), 128);
+    }
+
+    #[test]
+    fn a_failed_command_is_quoted_without_its_secrets() {
+        let mut call = call("ocf:quorate:Script", "start");
+        call.params.insert("start".into(), "login --password hunter2".into());
+        let end = "ocf-exit-reason:command failed\n";
+        assert_eq!(
+            reason(&call, "hello", &format!("bad hunter2{end}")),
+            "command failed; output: bad ******"
+        );
+        assert_eq!(reason(&call, "disk full\n", end), "command failed; output: disk full");
+        assert_eq!(reason(&call, "", end), "command failed");
     }
 }

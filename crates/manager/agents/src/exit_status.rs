@@ -2,6 +2,8 @@
 //!
 //! Source: `spec/agents.md` §2.3, §3; `spec/pacemaker-cluster.md` §16.2–16.4.
 
+pub(crate) mod quote;
+
 use std::time::Duration;
 
 pub use base::ExecStatus;
@@ -58,6 +60,8 @@ pub enum Ended {
 pub enum Rules {
     /// OCF agents.
     Ocf,
+    /// The OCF agents that Quorate ships.
+    Builtin,
     /// Init scripts, actions other than `status`.
     Lsb,
     /// Init scripts, `status`.
@@ -97,8 +101,10 @@ pub const EXIT_REASON_PREFIX: &str = "ocf-exit-reason:";
 
 /// Longest exit reason kept, in bytes.
 const EXIT_REASON_MAX: usize = 128;
-/// The same for a systemd unit, whose reason quotes its log.
-const UNIT_REASON_MAX: usize = 512;
+/// The same for our agents, whose reasons have advice, and for a unit, whose reason quotes its log.
+const OWN_REASON_MAX: usize = 512;
+/// How the exit reason of our agents begins if a user's command has failed.
+pub(crate) const COMMAND_FAILED: &str = "command failed";
 
 /// The last exit reason in an agent's error output.
 pub fn exit_reason(stderr: &str) -> Option<String> {
@@ -108,11 +114,15 @@ pub fn exit_reason(stderr: &str) -> Option<String> {
 fn reason_up_to(stderr: &str, bytes: usize) -> Option<String> {
     let at = stderr.rfind(EXIT_REASON_PREFIX)? + EXIT_REASON_PREFIX.len();
     let line = stderr[at..].lines().next().unwrap_or("");
+    Some(cut(line, bytes).to_owned()).filter(|it| !it.is_empty())
+}
+
+fn cut(line: &str, bytes: usize) -> &str {
     let mut end = line.len().min(bytes);
     while !line.is_char_boundary(end) {
         end -= 1;
     }
-    (end > 0).then(|| line[..end].to_owned())
+    &line[..end]
 }
 
 /// Formats a duration as upstream does: `20s`, `1m30s`, `1h`, `0.500s`, `1d2h`.
@@ -150,7 +160,7 @@ pub fn outcome_of(rules: Rules, ended: &Ended, stderr: &str, timeout: Duration) 
 
 fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
     let rc = match rules {
-        Rules::Ocf => match code {
+        Rules::Ocf | Rules::Builtin => match code {
             0..=9 | 190 | 191 => code,
             _ => ocf::UNKNOWN_ERROR,
         },
@@ -167,7 +177,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
             _ => ocf::UNKNOWN_ERROR,
         },
         Rules::Systemd => {
-            return crate::systemd::outcome_of(code, reason_up_to(stderr, UNIT_REASON_MAX));
+            return crate::systemd::outcome_of(code, reason_up_to(stderr, OWN_REASON_MAX));
         }
         Rules::Plain => {
             if code == 0 {
@@ -179,6 +189,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
     };
     let reason = match rules {
         Rules::Ocf => exit_reason(stderr),
+        Rules::Builtin => reason_up_to(stderr, OWN_REASON_MAX),
         _ => None,
     };
     Outcome { rc, status: ExecStatus::Done, reason }

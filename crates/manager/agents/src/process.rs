@@ -129,6 +129,11 @@ impl Process {
         Stall::capture(self.pid(), output, secrets)
     }
 
+    /// What the unit is doing, if this process is the helper for systemd.
+    pub fn stall_of_unit(&self) -> Stall {
+        Stall::of_unit(self.pid(), &String::from_utf8_lossy(&self.recent))
+    }
+
     /// Sends SIGKILL to the process or its whole group. The result is reported as a timeout.
     pub fn kill(&mut self, group: bool) {
         self.killed = true;

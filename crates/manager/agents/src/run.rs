@@ -61,7 +61,7 @@ pub fn call_with(call: &Call, agent_dirs: &AgentDirs, env: &[(&str, &str)]) -> R
             }
         }
     }
-    let outcome = plan.outcome_of(&last.ended, &last.stderr, call.timeout);
+    let outcome = plan.outcome_with_output(&last, call.timeout);
     RunResult { outcome, stdout: last.stdout, stderr: last.stderr }
 }
 

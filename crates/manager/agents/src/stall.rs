@@ -7,6 +7,10 @@ use std::fmt;
 use std::fs;
 use std::path::Path;
 
+/// Marks a line in which the helper for systemd reports on its unit.
+pub(crate) const REPORT_PREFIX: &str = "still waiting for ";
+/// The limit on the characters of that report.
+const REPORT_MAX: usize = 512;
 /// The limit on the processes that are examined, and on the threads of each.
 const PROCESSES_MAX: usize = 32;
 /// The number of output lines that are kept.
@@ -135,6 +139,8 @@ pub struct Stall {
     tasks: Vec<Task>,
     output: Vec<String>,
     pressures: Vec<Pressure>,
+    /// For a systemd unit: what the helper waits for.
+    awaited: Option<String>,
 }
 
 fn printable(text: &str, characters: usize) -> String {
@@ -159,6 +165,13 @@ impl Stall {
         Stall::read(Path::new("/proc"), pid, output, secrets)
     }
 
+    /// Like [`Stall::capture`] for the helper for systemd, whose own state says nothing.
+    pub(crate) fn of_unit(pid: u32, output: &str) -> Stall {
+        let report = output.lines().rev().find_map(|line| line.strip_prefix(REPORT_PREFIX));
+        let awaited = Some(printable(report.unwrap_or("systemd"), REPORT_MAX));
+        Stall { tasks: Vec::new(), awaited, ..Stall::capture(pid, "", &[]) }
+    }
+
     fn read(proc: &Path, pid: u32, output: &str, secrets: &[String]) -> Stall {
         let (mut tasks, mut pending) = (Vec::new(), vec![(pid, 0)]);
         while tasks.len() < PROCESSES_MAX
@@ -173,7 +186,7 @@ impl Stall {
         secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         let masked = |line: &str| {
             let line = secrets.iter().fold(line.to_owned(), |line, one| line.replace(one, "\0"));
-            printable(&line.replace('\0', "******"), LINE_MAX)
+            printable(&base::secrets::redact_output(&line.replace('\0', "******"), &[]), LINE_MAX)
         };
         let lines = output.lines().rev().filter(|line| !line.trim().is_empty());
         let mut output: Vec<String> = lines.take(LINES_MAX).map(masked).collect();
@@ -182,12 +195,15 @@ impl Stall {
             .into_iter()
             .filter_map(|(file, resource)| Pressure::read(proc, file, resource))
             .collect();
-        Stall { tasks, output, pressures }
+        Stall { tasks, output, pressures, awaited: None }
     }
 
     /// One line, such as "in mount.nfs, waiting for a network file system; I/O pressure 87 %".
     /// `None` if the process has disappeared.
     pub fn summary(&self) -> Option<String> {
+        if let Some(awaited) = &self.awaited {
+            return Some(format!("waiting for {awaited}"));
+        }
         // `rev` makes the first task win a tie: in a pipeline, the others wait for the first.
         let task = self.tasks.iter().rev().max_by_key(|task| task.rank())?;
         let high = self.pressures.iter().filter(|pressure| pressure.percent >= HIGH_PRESSURE);
@@ -293,5 +309,12 @@ mod tests {
         assert!(long.ends_with("x******"), "{long}");
         assert_eq!((&**last, &**host), ("output: login -p ****** ", "host: CPU pressure 3 %"));
         fs::remove_dir_all(proc).unwrap();
+    }
+
+    #[test]
+    fn a_unit_is_described_instead_of_the_helper() {
+        let summary = |output| Stall::of_unit(std::process::id(), output).summary().unwrap();
+        assert_eq!(summary("still waiting for a\nstill waiting for b\n"), "waiting for b");
+        assert_eq!(summary(""), "waiting for systemd");
     }
 }

@@ -18,6 +18,7 @@ mod log;
 mod service;
 mod shutdown;
 mod stop;
+mod waiting;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -86,6 +87,9 @@ pub fn main(args: &[String]) -> i32 {
     let unit = args.get(2).map_or("", String::as_str);
     let timeout_ms = std::env::var(TIMEOUT_VARIABLE).ok().and_then(|it| it.parse::<u32>().ok());
     let timeout = Duration::from_millis(timeout_ms.unwrap_or(20_000).into());
+    if matches!(action, "start" | "stop" | "restart") {
+        waiting::report_in_background(unit.to_owned(), timeout);
+    }
     let (code, reason) = act_with_retries(&mut Bus::system, action, unit, timeout);
     if !reason.is_empty() {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
@@ -327,8 +331,8 @@ impl Systemd<'_> {
         };
         let result = self.finish_job(&job, unit, path, is_stop)?;
         if result == "timeout" {
-            let reason =
-                format!("the systemd job for {unit} timed out; see `journalctl -u {unit}`");
+            let why = evidence(unit, &self.properties(path).unwrap_or_default());
+            let reason = format!("the systemd job for {unit} timed out; {why}");
             return Ok((TIMED_OUT, reason));
         }
         let (code, state) = self.state(path)?;
@@ -399,8 +403,7 @@ impl Systemd<'_> {
 
 /// systemd's result for the unit, and what the unit has logged last since its start.
 fn evidence(unit: &str, properties: &Properties) -> String {
-    let started = Some(properties.number("InactiveExitTimestamp")).filter(|at| *at > 0);
-    let log = match started.and_then(|at| log::last_lines(unit, at)) {
+    let log = match log::last_lines(unit, properties) {
         Some(lines) => format!("log: {lines}"),
         None => format!("see `journalctl -u {unit}`"),
     };

@@ -10,7 +10,7 @@ use super::shell::{Completion, Shell, has_syntax_error, is_single, missing_progr
 use super::{
     Invalid, Params, failed, guard, instance, record_start, start_file, usage, write_state,
 };
-use crate::exit_status::ocf;
+use crate::exit_status::{COMMAND_FAILED, ocf};
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Script" version="1.0">
@@ -56,6 +56,8 @@ A resource defined by a start command, a stop command and an optional status com
 </resource-agent>
 "#;
 
+/// The longest command that an exit reason quotes, in bytes.
+const QUOTED_MAX: usize = 90;
 /// The marker's content after a start that was a single command, and failed.
 const NEVER_STARTED: &str = "never started";
 
@@ -187,7 +189,7 @@ fn start(params: &Params, marker: &Path) -> i32 {
     let was_stopped = !marker.exists();
     // Write the marker first: a start that fails halfway still needs a stop.
     let code = match write_state(marker, "") {
-        ocf::OK => run_checked(&command, shell(params, marker)),
+        ocf::OK => run_checked("start", &command, shell(params, marker)),
         code => return code,
     };
     // Of several commands, an earlier one may have mounted a disk.
@@ -212,7 +214,7 @@ fn stop(mut params: Params, marker: &Path) -> i32 {
             let _ = shell(&params, marker).run(&command, Stdio::inherit);
             ocf::OK
         }
-        Ok(command) => run_checked(&command, shell(&params, marker)),
+        Ok(command) => run_checked("stop", &command, shell(&params, marker)),
         Err(invalid) => failed(ocf::NOT_CONFIGURED, &invalid.why),
     };
     if code == ocf::OK {
@@ -222,19 +224,21 @@ fn stop(mut params: Params, marker: &Path) -> i32 {
     code
 }
 
-/// Runs a command that has to succeed.
-fn run_checked(command: &str, shell: Shell<'_>) -> i32 {
+/// Runs the command of the parameter `name`, which has to succeed.
+fn run_checked(name: &str, command: &str, shell: Shell<'_>) -> i32 {
+    // The executor masks a command from `cibsecret` only if it is quoted whole.
+    let is_quoted = command.len() <= QUOTED_MAX
+        && !command.contains('\n')
+        && base::secrets::labelled_values(command).is_empty();
+    let shown = if is_quoted { format!("`{command}`") } else { format!("the parameter `{name}`") };
     match shell.run(command, Stdio::inherit) {
         Ok(Completion::Ended(0)) => ocf::OK,
         Ok(Completion::Ended(code)) => failed(
             ocf::UNKNOWN_ERROR,
-            &format!(
-                "command failed with exit status {code}: `{command}`; see its \"error output\" \
-                 lines in the node's Pacemaker log"
-            ),
+            &format!("{COMMAND_FAILED} with exit status {code}: {shown}"),
         ),
         Ok(Completion::TimedOut) => {
-            failed(ocf::UNKNOWN_ERROR, &format!("command timed out: `{command}`"))
+            failed(ocf::UNKNOWN_ERROR, &format!("command timed out: {shown}"))
         }
         Err(why) => failed(ocf::UNKNOWN_ERROR, &why),
     }

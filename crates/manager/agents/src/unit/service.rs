@@ -31,6 +31,9 @@ pub(super) fn number(value: &Value) -> Option<u64> {
 
 /// The `si_code` of a process that has exited. Higher ones stand for signals.
 const EXITED: u64 = 1;
+/// The properties with a service's commands, in the order in which they run.
+pub(super) const COMMANDS: [&str; 5] =
+    ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop", "ExecStopPost"];
 
 impl Properties {
     fn get(&self, name: &str) -> Option<&Value> {
@@ -44,8 +47,12 @@ impl Properties {
         self.get(name).and_then(Value::text).unwrap_or_default()
     }
 
+    pub(super) fn list(&self, name: &str) -> &[Value] {
+        self.get(name).map_or(&[], elements)
+    }
+
     pub(super) fn texts(&self, name: &str) -> impl Iterator<Item = &str> {
-        self.get(name).into_iter().flat_map(elements).filter_map(Value::text)
+        self.list(name).iter().filter_map(Value::text)
     }
 
     pub(super) fn number(&self, name: &str) -> u64 {
@@ -55,11 +62,25 @@ impl Properties {
     /// Why the unit has failed, such as "result exit-code, status 2".
     pub(super) fn failure(&self) -> Option<String> {
         let result = Some(self.text("Result")).filter(|it| !matches!(*it, "" | "success"))?;
-        Some(match (self.number("ExecMainCode"), self.number("ExecMainStatus")) {
-            (_, 0) => format!("result {result}"),
-            (EXITED, status) => format!("result {result}, status {status}"),
-            (_, signal) => format!("result {result}, signal {signal}"),
-        })
+        let started = self.number("InactiveExitTimestamp");
+        // systemd keeps the statuses of earlier runs.
+        let end = |at: u64, code, status| {
+            let kind = if code == EXITED { "status" } else { "signal" };
+            let explains = status != 0 && (code == EXITED || result != "exit-code");
+            (explains && at >= started).then(|| format!(", {kind} {status}"))
+        };
+        let of_command = |name| {
+            self.list(name).iter().find_map(|command| match elements(command) {
+                [_, _, may_fail, _, _, ended, .., code, status] if number(may_fail) != Some(1) => {
+                    Some(end(number(ended)?, number(code)?, number(status)?)? + " of " + name)
+                }
+                _ => None,
+            })
+        };
+        let [at, code, status] =
+            ["ExecMainExitTimestamp", "ExecMainCode", "ExecMainStatus"].map(|it| self.number(it));
+        let how = end(at, code, status).or_else(|| COMMANDS.into_iter().find_map(of_command));
+        Some(format!("result {result}{}", how.unwrap_or_default()))
     }
 
     /// Whether every `ExecStop` command is known to have succeeded, or may fail (prefix `-`).

@@ -5,7 +5,7 @@ use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use agents::call::Step;
-use agents::exit_status::{Ended, ExecStatus, Outcome};
+use agents::exit_status::{Ended, ExecStatus, Outcome, Rules};
 use agents::process::{Finished, Process};
 use agents::run::file_step;
 use agents::stall::Stall;
@@ -72,7 +72,11 @@ impl Job {
     /// Records what the agent is waiting for, as part of the exit reason. `secrets` are the values
     /// to mask. Call before [`kill`](Self::kill).
     pub fn examine(&mut self, secrets: &[String]) -> Option<Stall> {
-        let stall = self.process.as_ref()?.0.stall(secrets);
+        let (process, _) = self.process.as_ref()?;
+        let stall = match self.plan {
+            Plan::Steps(_, Rules::Systemd) => process.stall_of_unit(),
+            _ => process.stall(secrets),
+        };
         self.stall = stall.summary();
         Some(stall)
     }
@@ -125,9 +129,7 @@ impl Job {
                 }
                 outcome
             }
-            (None, Some(finished)) => {
-                self.plan.outcome_of(&finished.ended, &finished.stderr, self.timeout)
-            }
+            (None, Some(finished)) => self.plan.outcome_with_output(finished, self.timeout),
             (None, None) => Outcome::new(1, ExecStatus::Error)
                 .with_reason("Internal error (please report this bug): no command to run"),
         };
@@ -145,7 +147,6 @@ fn without_output(ended: Ended) -> Finished {
 mod tests {
     use super::*;
     use agents::call::Command;
-    use agents::exit_status::Rules;
 
     fn finish(job: &mut Job) -> JobResult {
         let mut end = None;
