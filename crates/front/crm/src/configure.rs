@@ -187,7 +187,7 @@ fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
         return Outcome::Failed;
     }
     if let Definition::Object { element, members } = &definition {
-        console::notes(checks::warnings_about(element, members, session));
+        console::problems(&checks::warnings_about(element, members, session));
     }
     if may_defer && session.has_forward_reference(&definition) {
         shell.deferred.push(definition);
@@ -348,8 +348,8 @@ fn is_set_of_options(word: &str) -> bool {
 /// Prints the findings of the semantic checks. Returns `false` if there are errors.
 fn passes_checks(session: &Session, agents: &InstalledAgents) -> bool {
     let findings = checks::semantic(session, agents);
-    console::notes(findings.notes);
-    findings.is_valid
+    console::problems(&findings);
+    admin::verify::is_clean(&findings)
 }
 
 fn verify(shell: &mut Shell) -> Outcome {

@@ -4,6 +4,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crm_language::Note;
+use status::problems::{Problem, Severity};
 
 /// Prints `KEYWORD: text` on standard error. `colour` is an ANSI colour code.
 fn line(keyword: &str, colour: &str, text: &str) {
@@ -33,8 +34,16 @@ pub fn notes(notes: Vec<Note>) {
         match note {
             Note::Info(text) => info(&text),
             Note::Warning(text) => warning(&text),
-            Note::Error(text) => error(&text),
-            Note::Agent(why) => error(&why.to_string()),
+        }
+    }
+}
+
+pub fn problems(problems: &[Problem]) {
+    for it in problems {
+        match it.severity {
+            Severity::Good | Severity::Note => info(&it.text),
+            Severity::Warning => warning(&it.text),
+            Severity::Error => error(&it.text),
         }
     }
 }

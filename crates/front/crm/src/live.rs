@@ -7,11 +7,12 @@ use admin::cluster::Cluster;
 use admin::params::{self, Kind, Parameter};
 use admin::review::{Consent, Force};
 use admin::source::{self, CibLocation, OpenMode, Source};
-use admin::verify::Findings;
+use admin::verify::{has_errors, is_clean, violates_schema};
 use admin::wait_idle;
 use crm_language::running;
-use scheduler::model::{Message, MessageKind, Severity};
 use status::Wording;
+use status::problems::Kind::{NoFenceDevice, NoMonitor, SchedulerLog, SchemaViolation};
+use status::problems::{Problem, Severity, rules};
 use xml::Element;
 
 use crate::console;
@@ -63,30 +64,27 @@ pub fn verify_for_commit(original: &Element, cib: &Element) -> bool {
     }
     let (mut found, wording) = findings(cib);
     // The commit refuses a new invalid value. An old one must not block other changes.
-    found.messages.retain(|message| message.source != admin::verify::INVALID_VALUE);
+    found.retain(|it| it.check != rules::INVALID_VALUE);
+    let lacks_fencing = |it: &Problem| it.kind == NoFenceDevice;
     let resources = cib.at(&["configuration", "resources"]);
     if resources.is_none_or(|all| all.children().next().is_none()) {
-        found.messages.retain(|message| {
-            message.kind != MessageKind::NoFencing && message.severity == Severity::ConfigError
-        });
+        found
+            .retain(|it| !lacks_fencing(it) && it.needs_action() && it.severity == Severity::Error);
     }
-    let lacks_fencing = |message: &Message| message.kind == MessageKind::NoFencing;
     let before = original.at(&["configuration", "resources"]);
-    if found.messages.iter().any(lacks_fencing)
+    if found.iter().any(lacks_fencing)
         && before
             .into_iter()
             .flat_map(cib::document::primitives)
             .any(|it| it.get("class") == Some("stonith"))
     {
         found
-            .messages
             .extract_if(.., |it| {
-                lacks_fencing(it)
-                    || matches!(it.severity, Severity::Warning | Severity::ConfigWarning)
+                lacks_fencing(it) || it.severity == Severity::Warning && it.kind != SchedulerLog
             })
             .for_each(|it| console::warning(&it.text));
     }
-    found.is_clean() || print_findings(&found, wording)
+    is_clean(&found) || print_findings(&found, wording)
 }
 
 /// Prints an error and returns `true` if ACLs hide attributes that verification needs.
@@ -102,45 +100,38 @@ fn cannot_be_checked(cib: &Element) -> bool {
     is_hidden
 }
 
-fn findings(cib: &Element) -> (Findings, Wording) {
+fn findings(cib: &Element) -> (Vec<Problem>, Wording) {
     let wording = Wording::of(cib);
-    let set = cib::FeatureSet::of(cib);
-    let found = admin::verify::verify(cib.clone(), wording, set);
-    if found.problems.is_empty() {
+    let found = admin::verify::verify(cib.clone());
+    if !violates_schema(&found) {
         return (found, wording);
     }
     // Reparse, so that line numbers refer to the output of `show xml`.
     let read = xml::parse(&cib.to_pretty());
-    (read.map_or(found, |cib| admin::verify::verify(cib, wording, set)), wording)
+    (read.map_or(found, admin::verify::verify), wording)
 }
 
 /// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
 /// configuration is valid.
-fn print_findings(found: &Findings, wording: Wording) -> bool {
-    found.problems.iter().for_each(|problem| console::error(&problem.to_string()));
-    for message in &found.messages {
-        let (text, severity) = (&message.text, message.severity);
-        let is_config = matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
+fn print_findings(found: &[Problem], wording: Wording) -> bool {
+    for it in found {
         let named = |word: &str| match wording {
-            Wording::Newest if is_config => format!("{word}: {text}"),
-            Wording::Newest | Wording::Pacemaker2 => {
-                format!("({}) \t{word}: {text}", message.source)
-            }
+            _ if it.kind == SchemaViolation => it.text.clone(),
+            Wording::Newest if it.needs_action() => format!("{word}: {}", it.text),
+            _ => format!("({}) \t{word}: {}", it.check, it.text),
         };
-        match severity {
-            Severity::ConfigError | Severity::Error => console::error(&named("error")),
-            Severity::ConfigWarning | Severity::Warning | Severity::LogWarning => {
-                console::warning(&named("warning"));
-            }
-            Severity::Notice => {}
+        match it.severity {
+            Severity::Error => console::error(&named("error")),
+            Severity::Warning => console::warning(&named("warning")),
+            Severity::Note | Severity::Good => {}
         }
     }
-    if found.is_clean() {
+    if is_clean(found) {
         return true;
     }
-    console::error(match (wording, found.errors()) {
+    console::error(match (wording, has_errors(found)) {
         (Wording::Newest, _) => "Configuration invalid",
-        (Wording::Pacemaker2, 0) => {
+        (Wording::Pacemaker2, false) => {
             "crm_verify: Warnings found during check: config may not be valid"
         }
         (Wording::Pacemaker2, _) => "crm_verify: Errors found during check: config not valid",
@@ -158,12 +149,15 @@ pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     })
 }
 
+fn is_attended() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
+}
+
 /// At a terminal, a dangerous change needs a confirmation. A script only gets a warning.
 pub(crate) fn consent(location: &CibLocation, force: Force) -> Consent {
     fn ask(dangers: &[String]) -> bool {
         dangers.iter().for_each(|text| console::warning(text));
-        let is_attended = io::stdin().is_terminal() && io::stdout().is_terminal();
-        !is_attended || console::confirm("Do you still want to make this change", false)
+        !is_attended() || console::confirm("Do you still want to make this change", false)
     }
     // A plan lists the dangers itself.
     let ask = if admin::plan::is_dry_run(location) { |_: &[String]| true } else { ask };
@@ -183,12 +177,9 @@ pub fn commit(location: &CibLocation, session: &mut Session, force: Force) -> Re
     .map_err(report)?;
     // A plan lists these itself.
     if !admin::plan::is_dry_run(location) {
-        review
-            .refusals
-            .iter()
-            .chain(&review.dangers)
-            .chain(&review.warnings)
-            .for_each(|text| console::warning(text));
+        // Scripts often add a monitor with a later command, and crmsh is silent.
+        let shown = review.concerns().filter(|it| it.kind != NoMonitor || is_attended());
+        shown.for_each(|it| console::warning(&it.text));
     }
     match store.read() {
         Ok(cib) => session.set_baseline(cib),

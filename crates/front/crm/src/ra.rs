@@ -9,7 +9,7 @@ use crm_language::InstalledAgents;
 
 /// Reads an agent's metadata, or prints why it cannot.
 pub(crate) fn metadata(agents: &InstalledAgents, name: &AgentName) -> Option<Metadata> {
-    agents.metadata(name).map_err(console::notes).ok()
+    agents.metadata(name).map_err(|why| console::problems(&why)).ok()
 }
 
 /// `ra classes`: one class per line, OCF with its providers.

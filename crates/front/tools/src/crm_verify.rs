@@ -2,11 +2,11 @@
 //! Source: `spec/cli-pacemaker.md` §7.5.
 
 use admin::source::{self, CibLocation, OpenMode};
-use admin::verify::{Findings, verify};
+use admin::verify::{has_errors, is_clean, verify_as, violates_schema};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
-use scheduler::model::Severity;
 use status::Wording;
+use status::problems::{Kind, Problem, Severity};
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -82,9 +82,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     // it, to keep the exact text of the newest Pacemaker.
     let set = cib::FeatureSet::of(&cib).filter(|_| !out.is_xml());
     let words = if parsed.has("live-check") { Wording::Pacemaker2 } else { Wording::of(&cib) };
-    let found = verify(cib, words, set);
+    let found = verify_as(cib, file.as_deref(), words, set);
     let mut report = Report { out, verbose, words, found: &found };
-    report.schema(file.as_deref());
     report.messages();
     report.verdict()
 }
@@ -94,42 +93,24 @@ struct Report<'a> {
     out: &'a mut Out,
     verbose: usize,
     words: Wording,
-    found: &'a Findings,
+    found: &'a [Problem],
 }
 
 impl Report<'_> {
-    /// Prints the schema violations, with their positions if the CIB was read from `file`.
-    fn schema(&mut self, file: Option<&str>) {
-        for problem in &self.found.problems {
-            let place = match (file, problem.line) {
-                (Some(file), Some(line)) => {
-                    format!("{file}:{line}:{}: ", problem.column.unwrap_or(1))
-                }
-                _ => String::new(),
-            };
-            let mut shown = problem.clone();
-            if file.is_some() {
-                shown.line = None;
-            }
-            self.out.err(&format!("{place}{shown}"));
-        }
-        if self.words == Wording::Pacemaker2 && !self.found.problems.is_empty() {
-            self.out.err("CIB did not pass schema validation");
-        }
-    }
-
-    /// Prints or logs the scheduler's errors and warnings.
+    /// Prints or logs the errors and warnings.
     fn messages(&mut self) {
-        for message in &self.found.messages {
-            match (self.words, message.severity) {
-                (Wording::Newest, Severity::ConfigError) => {
-                    self.detail(&format!("error: {}", message.text));
+        for it in self.found {
+            match (self.words, it.needs_action(), it.severity) {
+                _ if it.kind == Kind::SchemaViolation => self.out.err(&it.text),
+                (Wording::Newest, true, Severity::Error) => {
+                    self.detail(&format!("error: {}", it.text))
                 }
-                (Wording::Newest, Severity::ConfigWarning) => {
-                    self.detail(&format!("warning: {}", message.text));
-                }
-                _ => admin::log::scheduler_message(message),
+                (Wording::Newest, true, _) => self.detail(&format!("warning: {}", it.text)),
+                _ => admin::log::problem(it),
             }
+        }
+        if self.words == Wording::Pacemaker2 && violates_schema(self.found) {
+            self.out.err("CIB did not pass schema validation");
         }
     }
 
@@ -142,16 +123,16 @@ impl Report<'_> {
 
     /// Prints the summary line, if any, and returns the exit status.
     fn verdict(mut self) -> Result<CrmExit, Fail> {
-        if self.found.is_clean() {
+        if is_clean(self.found) {
             return Ok(CrmExit::Ok);
         }
         if self.words == Wording::Pacemaker2 {
             if self.out.quiet {
                 return Ok(CrmExit::Config);
             }
-            self.out.err(match self.found.errors() {
-                0 => "crm_verify: Warnings found during check: config may not be valid",
-                _ => "crm_verify: Errors found during check: config not valid",
+            self.out.err(match has_errors(self.found) {
+                false => "crm_verify: Warnings found during check: config may not be valid",
+                true => "crm_verify: Errors found during check: config not valid",
             });
             if self.verbose == 0 {
                 self.out.err("-V may provide more details");

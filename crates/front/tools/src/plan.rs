@@ -6,6 +6,7 @@ use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
 use base::CrmExit;
 use plans::{Effect, Op, Prediction};
+use status::problems::texts;
 
 use crate::insight::{State, whatif};
 
@@ -167,7 +168,7 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     if changes.is_empty() && effects.is_empty() {
         return "This would change nothing in the configuration.\n".to_owned();
     }
-    let Review { refusals, dangers, warnings, fencing } = Review::of(&before, &after, None);
+    let review = Review::of(&before, &after, None);
     let state = State::new(before, is_live);
     let predicted = Prediction::new((&state.cib, &after), ops, effects, state.input(), &secrets);
     let is_requested =
@@ -180,10 +181,10 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     let sections = [
         ("This would change (nothing was changed now)", changes),
         ("This would be done (nothing was done now)", requests.cloned().collect()),
-        ("Dangers", refusals.iter().chain(&dangers).map(|text| secrets.redact(text)).collect()),
-        ("Not achieved", predicted.unmet),
-        ("Warnings", [warnings, predicted.warnings].concat()),
-        ("Fencing", fencing),
+        ("Dangers", review.obstacles().iter().map(|text| secrets.redact(text)).collect()),
+        ("Not achieved", texts(&predicted.unmet)),
+        ("Warnings", [review.warnings(), texts(&predicted.warnings)].concat()),
+        ("Fencing", review.fencing()),
         (
             "Expected downtime",
             away.map(|(id, seconds)| format!("{id}: about {seconds:.1} s")).collect(),

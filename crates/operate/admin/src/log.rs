@@ -77,16 +77,19 @@ pub fn schema_upgrade(steps: &[cib::upgrade::Step], document: &xml::Element) {
 
 /// Logs a scheduler message under the name of the upstream function that emits it.
 pub fn scheduler_message(message: &scheduler::model::Message) {
-    use scheduler::model::Severity;
-    let (priority, word) = match message.severity {
-        Severity::ConfigError | Severity::Error => (Priority::Error, "error"),
-        Severity::ConfigWarning | Severity::Warning | Severity::LogWarning => {
-            (Priority::Warning, "warning")
-        }
-        Severity::Notice => (Priority::Notice, "notice"),
+    problem(&status::problems::rules::of_message(message));
+}
+
+/// Logs a result of [`crate::verify`] as the scheduler would.
+pub fn problem(problem: &status::problems::Problem) {
+    use status::problems::Severity;
+    let (priority, word) = match problem.severity {
+        Severity::Error => (Priority::Error, "error"),
+        Severity::Warning => (Priority::Warning, "warning"),
+        Severity::Note | Severity::Good => (Priority::Notice, "notice"),
     };
-    if base::log::enabled(priority, "") || is_traced(message.source) {
-        print_error(&format!("({}) \t{word}: {}", message.source, message.text));
+    if base::log::enabled(priority, "") || is_traced(&problem.check) {
+        print_error(&format!("({}) \t{word}: {}", problem.check, problem.text));
     }
 }
 

@@ -1,27 +1,25 @@
-//! Reviews a change before it is written: invalid values, and its effect on fencing.
+//! Reviews a change before it is written: invalid values, likely mistakes, and its effect on
+//! fencing.
 
 use std::sync::Arc;
 
 use status::coverage::{Coverage, Effect, Known, NodeCoverage, Risk, Verdict, coverage};
-use status::problems::Votes;
+use status::problems::rules::{self, Checker};
+use status::problems::{Kind, Level, Problem, Severity, Votes, texts};
 use status::{View, clock};
 use xml::Element;
 
 use crate::agent_values::{self, Agent};
 use crate::source::{Call, Source};
 
-/// The findings for a change. They are clauses without a full stop.
+/// The findings for a change, worst first.
+///
+/// * A refusal is an error: the change is written only if it is forced.
+/// * A danger is a warning with the level `act`. Upstream's tools write it; see [`Consent`].
+/// * Other warnings may be steps towards a complete configuration.
+/// * The rest says what would fence the other nodes for which that changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Review {
-    /// Why the change is written only if it is forced.
-    pub refusals: Vec<String>,
-    /// Like `refusals`, but the change is valid and upstream's tools write it; see [`Consent`].
-    pub dangers: Vec<String>,
-    /// What becomes unsafe, but may be a step towards a complete configuration.
-    pub warnings: Vec<String>,
-    /// What would fence the nodes for which that changes, besides those named above.
-    pub fencing: Vec<String>,
-}
+pub struct Review(pub Vec<Problem>);
 
 /// A change that is not written without force.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -93,7 +91,7 @@ pub fn warn_about(source: &mut Source, call: &Call<'_>) {
         if copy.call(call).is_ok()
             && let Ok(after) = copy.document()
         {
-            warn(&Review::of(&before, &after, None).dangers);
+            warn(&Review::of(&before, &after, None).dangers());
         }
     }
 }
@@ -104,57 +102,79 @@ impl Review {
     pub fn of(before: &Element, after: &Element, votes: Option<Votes>) -> Review {
         let invalid = cib::invalid::entered(before, after);
         let mut review = Review::default();
-        review.refusals.extend(invalid.iter().map(ToString::to_string));
+        let refusal = |text| Problem::error(Kind::ConfigurationError, text, "");
+        review.0.extend(invalid.iter().map(ToString::to_string).map(refusal));
         for (agent, error) in agent_values::entered(before, after) {
-            match agent {
-                Agent::Ours(_) => review.refusals.push(error),
-                Agent::OtherAddress => review.dangers.push(error),
-            }
+            review.0.push(match agent {
+                Agent::Ours(_) => refusal(error),
+                Agent::OtherAddress => Problem { severity: Severity::Warning, ..refusal(error) },
+            });
         }
         let mut changed = before.clone();
         if let Some(configuration) = after.child("configuration") {
             changed.child_or_new("configuration").clone_from(configuration);
         }
         let (now, known) = (clock::now(), Known { votes, sbd: None });
-        let of = |cib| coverage(&View::new(cib, now, None), &known);
-        review.compare(&of(before.clone()), &of(changed));
+        let [before, after] = [before.clone(), changed].map(|cib| View::new(cib, now, None));
+        review.compare(&coverage(&before, &known), &coverage(&after, &known));
+        review.0.extend(rules::added(&before, &after, Checker::Commit));
+        review.0.sort_by_key(|it| (it.level, std::cmp::Reverse(it.severity.max(Severity::Note))));
         review
+    }
+
+    /// The refusals, dangers and warnings.
+    pub fn concerns(&self) -> impl Iterator<Item = &Problem> {
+        self.0.iter().filter(|it| it.severity >= Severity::Warning)
+    }
+
+    /// The refusals and dangers.
+    pub fn obstacles(&self) -> Vec<String> {
+        texts(self.0.iter().filter(|it| it.needs_action()))
+    }
+
+    fn dangers(&self) -> Vec<String> {
+        texts(self.0.iter().filter(|it| it.needs_action() && it.severity == Severity::Warning))
+    }
+
+    pub fn warnings(&self) -> Vec<String> {
+        texts(self.concerns().filter(|it| !it.needs_action()))
+    }
+
+    pub fn fencing(&self) -> Vec<String> {
+        texts(self.0.iter().filter(|it| it.kind == Kind::Fencing))
     }
 
     fn compare(&mut self, before: &Coverage, after: &Coverage) {
         for risk in after.risks.iter().filter(|it| !before.risks.iter().any(|old| same(old, it))) {
-            match risk {
-                Risk::DaemonsStop { node, error } => self.refusals.push(format!(
-                    "this change would stop Pacemaker on {node}, and keep it from starting: {error}"
-                )),
-                _ => self.warnings.push(format!("{risk}. {}", risk.advice())),
-            }
+            self.0.push(rules::of_risk(risk, Checker::Commit));
         }
         for node in after.nodes.iter().filter(|_| after.is_enabled) {
             let old = before.node(&node.node);
             let was = old.filter(|_| before.is_enabled).map(NodeCoverage::verdict);
             if old.is_some_and(|old| loses_last_means(old, node, after)) {
-                self.dangers.push(format!("after this change, {node}"));
+                let text = format!("after this change, {node}");
+                self.0.push(Problem { level: Level::Act, text, ..rules::of_node(node) });
             } else if node.verdict().is_possible() {
                 if was.is_none() || old != Some(node) {
-                    self.fencing.push(node.to_string());
+                    self.0.push(rules::of_node(node));
                 }
             } else if was.is_none_or(Verdict::is_possible) {
-                self.warnings.push(node.to_string());
+                self.0.push(rules::of_node(node));
             }
         }
     }
 
     /// Returns the findings that are still to be reported, if the change may be written.
     pub fn permit(mut self, consent: impl Into<Consent>) -> Result<Review, Refusal> {
+        let obstacles = self.obstacles();
         match consent.into() {
             Consent::Force(Force::Yes) => Ok(self),
-            _ if self.refusals.is_empty() && self.dangers.is_empty() => Ok(self),
-            Consent::Ask(ask) if self.refusals.is_empty() && ask(&self.dangers) => {
-                self.dangers.clear();
+            _ if obstacles.is_empty() => Ok(self),
+            Consent::Ask(ask) if obstacles == self.dangers() && ask(&obstacles) => {
+                self.0.retain(|it| !it.needs_action());
                 Ok(self)
             }
-            _ => Err(Refusal([self.refusals, self.dangers].concat())),
+            _ => Err(Refusal(obstacles)),
         }
     }
 }
@@ -244,7 +264,7 @@ mod tests {
 
     fn counts(before: &Element, after: &Element) -> (usize, usize) {
         let review = Review::of(before, after, None);
-        (review.refusals.len() + review.dangers.len(), review.warnings.len())
+        (review.obstacles().len(), review.warnings().len())
     }
 
     #[test]
@@ -262,8 +282,8 @@ mod tests {
     #[test]
     fn a_cluster_can_be_built_step_by_step() {
         let first = Review::of(&cib("", &[]), &cib("", &[ONLY_A]), None);
-        assert_eq!(first.fencing, ["a would be fenced by f"]);
-        assert_eq!((first.refusals.len() + first.dangers.len(), first.warnings.len()), (0, 0));
+        assert_eq!(first.fencing(), ["a would be fenced by f"]);
+        assert_eq!((first.obstacles().len(), first.warnings().len()), (0, 0));
         assert_eq!(counts(&cib("", &[("f", "")]), &cib("", &[ONLY_A])), (0, 2));
         assert_eq!(counts(&cib(OFF, &[ONLY_A]), &cib("", &[ONLY_A])), (0, 2));
     }

@@ -2,53 +2,54 @@
 
 use std::sync::Arc;
 
-use cib::schema::Problem;
-use scheduler::model::{Message, MessageKind, Severity};
 use scheduler::{Input, PlanOptions};
+use status::problems::{Kind, Problem, Severity, rules};
 use status::{Wording, clock, messages};
 use xml::Element;
 
-/// The [`Message::source`] of a value that does not parse.
-pub const INVALID_VALUE: &str = "check_values";
-
-#[derive(Clone, Debug)]
-pub struct Findings {
-    /// Schema violations. If there are any, the scheduler is not run.
-    pub problems: Vec<Problem>,
-    pub messages: Vec<Message>,
+/// Whether the configuration is valid, without a warning.
+pub fn is_clean(found: &[Problem]) -> bool {
+    !found.iter().any(Problem::needs_action)
 }
 
-impl Findings {
-    pub fn errors(&self) -> usize {
-        self.problems.len() + self.count(Severity::ConfigError)
-    }
-
-    pub fn warnings(&self) -> usize {
-        self.count(Severity::ConfigWarning)
-    }
-
-    pub fn is_clean(&self) -> bool {
-        self.errors() + self.warnings() == 0
-    }
-
-    fn count(&self, severity: Severity) -> usize {
-        self.messages.iter().filter(|message| message.severity == severity).count()
-    }
+pub fn has_errors(found: &[Problem]) -> bool {
+    found.iter().any(|it| it.needs_action() && it.severity == Severity::Error)
 }
 
-/// Checks a whole CIB. `wording` selects the Pacemaker version whose wording the messages use.
+/// If so, there is nothing else, because the scheduler was not run.
+pub fn violates_schema(found: &[Problem]) -> bool {
+    found.iter().any(|it| it.kind == Kind::SchemaViolation)
+}
+
+/// Checks a whole CIB, in the words of its own Pacemaker version.
+pub fn verify(cib: Element) -> Vec<Problem> {
+    let (wording, feature_set) = (Wording::of(&cib), cib::FeatureSet::of(&cib));
+    verify_as(cib, None, wording, feature_set)
+}
+
+/// Like [`verify`]. A schema violation begins with its position in `file`, if that is given.
 ///
 /// `feature_set` matters only with [`Wording::Newest`]. The message about missing fence devices
 /// then names `stonith-enabled` or `fencing-enabled`, whichever that feature set has. `None`
 /// selects the newer name, `fencing-enabled`.
-pub fn verify(
+pub fn verify_as(
     mut cib: Element,
+    file: Option<&str>,
     wording: Wording,
     feature_set: Option<cib::FeatureSet>,
-) -> Findings {
+) -> Vec<Problem> {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {
-        return Findings { problems, messages: Vec::new() };
+        let text = |mut it: cib::schema::Problem| match file
+            .and_then(|file| Some((file, it.line.take()?)))
+        {
+            Some((file, line)) => format!("{file}:{line}:{}: {it}", it.column.unwrap_or(1)),
+            None => it.to_string(),
+        };
+        return problems
+            .into_iter()
+            .map(|it| Problem::error(Kind::SchemaViolation, text(it), ""))
+            .collect();
     }
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
@@ -57,20 +58,15 @@ pub fn verify(
     // the DC. Otherwise the scheduler uses the newest behaviour.
     let input = if wording == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
-    let error = |source, text| Message {
-        kind: MessageKind::Other,
-        severity: Severity::ConfigError,
-        source,
-        text,
-    };
-    let acls = cib::acl::invalid_permissions(&cib).into_iter();
-    let mut errors: Vec<Message> = acls.map(|it| error("acl", it.to_string())).collect();
-    errors.extend(cib::invalid::stored(&cib).iter().map(|it| error(INVALID_VALUE, it.to_string())));
-    let mut found = scheduler::schedule(&Arc::new(cib), options).messages;
-    found.extend(errors);
+    let acls = cib::acl::invalid_permissions(&cib).into_iter().map(|it| Problem {
+        check: "acl".into(),
+        ..Problem::error(Kind::ConfigurationError, it.to_string(), "")
+    });
+    let errors: Vec<Problem> = acls.chain(rules::invalid_values(&cib)).collect();
+    let found = scheduler::schedule(&Arc::new(cib), options).messages;
     let messages = match wording {
         Wording::Pacemaker2 => found,
         Wording::Newest => messages::in_newest_wording(&found, feature_set),
     };
-    Findings { problems: Vec::new(), messages }
+    messages.iter().map(rules::of_message).chain(errors).collect()
 }

@@ -6,23 +6,24 @@ use std::time::Duration;
 use agents::class::Class;
 use agents::meta::{Metadata, Parameter};
 use base::interval;
+use status::problems::{Kind, Level, Problem, Subject, rules};
 use xml::Element;
 
 use crate::InstalledAgents;
 use crate::session::{REFERENCES, Session, dangling};
 use crate::show;
 use crate::spelling;
-use crate::{AgentError, Note};
 
 /// Pacemaker's default operation timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The result of the checks.
-#[derive(Debug)]
-pub struct Findings {
-    pub notes: Vec<Note>,
-    /// Whether the configuration may be committed without force.
-    pub is_valid: bool,
+/// A warning about the object `id`, whose text begins with that id.
+pub(crate) fn warning(kind: Kind, id: &str, text: &str) -> Problem {
+    Problem::warning(kind, format!("{id}: {text}"), "").about(Subject::Resource(id.into()))
+}
+
+pub(crate) fn error(kind: Kind, id: &str, text: &str) -> Problem {
+    Problem::error(kind, format!("{id}: {text}"), "").about(Subject::Resource(id.into()))
 }
 
 /// `class:provider:type` of a primitive, or `None` if it uses a template.
@@ -39,46 +40,44 @@ fn is_installed(agent: &str, agents: &InstalledAgents) -> bool {
 }
 
 /// The warnings about a definition that appear when it is entered, before any commit.
-pub fn warnings_about(element: &Element, members: &[String], session: &Session) -> Vec<Note> {
+pub fn warnings_about(element: &Element, members: &[String], session: &Session) -> Vec<Problem> {
     let mut notes = Vec::new();
     if element.name() == "master" {
         let sets = element.children_named("meta_attributes");
         let pairs = sets.flat_map(|set| set.children_named("nvpair")).filter_map(|pair| {
             Some(format!("{}={} ", pair.get("name")?, crate::words::quote(pair.get("value")?)))
         });
-        notes.push(Note::Warning(format!(
+        let text = format!(
             "\"ms\" is deprecated. Please use \"clone {} {} meta {}promotable=true\"",
             element.id().unwrap_or("ID"),
             members.join(" "),
             pairs.collect::<String>()
-        )));
+        );
+        notes.push(Problem::warning(Kind::ConfigurationWarning, text, ""));
     }
-    if element.name() == "rsc_location"
-        && let Some(node) = element.get("node")
-        && !session.node_names().contains(&node)
-    {
-        let id = element.id().unwrap_or("");
-        notes.push(Note::Warning(format!("{id}: referenced node {node} does not exist")));
+    if let Some(problem) = rules::unknown_node(element, &session.node_names()) {
+        let node = element.get("node").unwrap_or("");
+        let text = format!("{}: referenced node {node} does not exist", problem.subject);
+        notes.push(Problem { text, ..problem });
     }
     notes
 }
 
-/// Checks the whole edited configuration.
-pub fn semantic(session: &Session, agents: &InstalledAgents) -> Findings {
+/// Checks the whole edited configuration. A result with the level `act` prevents a commit.
+pub fn semantic(session: &Session, agents: &InstalledAgents) -> Vec<Problem> {
     let mut notes = Vec::new();
-    let is_valid = check_all(session, agents, &mut notes);
-    Findings { notes, is_valid }
+    check_all(session, agents, &mut notes);
+    notes
 }
 
-fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Note>) -> bool {
-    let Some(configuration) = session.configuration() else { return true };
-    let mut valid = true;
+fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Problem>) {
+    let Some(configuration) = session.configuration() else { return };
     let targets = Targets::of(session);
     for constraint in configuration.child("constraints").into_iter().flat_map(Element::children) {
         check_references(constraint, &targets, notes);
     }
     check_fencing_levels(session, &targets, notes);
-    valid &= check_id_refs(session, configuration, notes);
+    check_id_refs(session, configuration, notes);
     let before = session.original().at(&["configuration", "resources"]);
     let before: BTreeMap<&str, &Element> = before
         .into_iter()
@@ -88,9 +87,7 @@ fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Note>)
         .collect();
     let resources = configuration.child("resources").into_iter().flat_map(Element::descendants);
     let before_all = session.original().child("configuration");
-    for warning in spelling::new_warnings(before_all, configuration) {
-        notes.push(Note::Warning(warning));
-    }
+    notes.extend(misspelt(before_all, configuration));
     // The agent of a bundled primitive is installed in the container, not on this host.
     let in_bundles: BTreeSet<&str> = (configuration.child("resources").into_iter())
         .flat_map(|all| all.children_named("bundle"))
@@ -109,16 +106,21 @@ fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Note>)
             && !is_installed(&agent, agents)
         {
             let id = primitive.id().unwrap_or("");
-            notes.push(Note::Error(format!(
-                "{id}: {agent}: no such resource agent on this node; install its package, or look \
+            let text = format!(
+                "{agent}: no such resource agent on this node; install its package, or look \
                  up the name with `crm ra list CLASS`"
-            )));
-            valid = false;
+            );
+            notes.push(error(Kind::UnknownAgent, id, &text));
         }
         check_monitors(primitive, notes);
-        valid &= check_parameters(primitive, configuration, agents, &mut cache, notes);
+        check_parameters(primitive, configuration, agents, &mut cache, notes);
     }
-    valid & check_uniqueness(session, agents, &mut cache, notes)
+    check_uniqueness(session, agents, &mut cache, notes);
+}
+
+pub(crate) fn misspelt(before: Option<&Element>, now: &Element) -> Vec<Problem> {
+    let all = spelling::new_warnings(before, now).into_iter();
+    all.map(|text| Problem::warning(Kind::Misspelt, text, "")).collect()
 }
 
 /// Metadata by agent name; `None` if it could not be read.
@@ -129,7 +131,7 @@ fn metadata_of<'a>(
     text: &str,
     agents: &InstalledAgents,
     cache: &'a mut MetadataCache,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Problem>,
 ) -> Option<&'a Metadata> {
     let read = || {
         let name = agents.name(text).filter(|name| agents.places().exists(name))?;
@@ -139,7 +141,7 @@ fn metadata_of<'a>(
 }
 
 /// Warns about fencing levels that refer to unknown nodes or devices.
-fn check_fencing_levels(session: &Session, targets: &Targets<'_>, notes: &mut Vec<Note>) {
+fn check_fencing_levels(session: &Session, targets: &Targets<'_>, notes: &mut Vec<Problem>) {
     let levels = |cib: &Element| -> Vec<Element> {
         let all = cib.at(&["configuration", "fencing-topology"]);
         all.into_iter().flat_map(Element::children).cloned().collect()
@@ -150,36 +152,36 @@ fn check_fencing_levels(session: &Session, targets: &Targets<'_>, notes: &mut Ve
     }
     let names: BTreeSet<&str> = now.iter().filter_map(|level| level.get("target")).collect();
     for target in names.into_iter().filter(|name| !session.node_names().contains(name)) {
-        notes.push(Note::Warning(format!("fencing_topology: target {target} not a node")));
+        let text = format!("fencing_topology: target {target} not a node");
+        notes.push(Problem::warning(Kind::UnknownNode, text, ""));
     }
     let devices = now.iter().filter_map(|level| level.get("devices"));
     let devices: BTreeSet<&str> = devices.flat_map(|all| all.split(',')).map(str::trim).collect();
     for device in devices.into_iter().filter(|device| !targets.all.contains(device)) {
-        notes.push(Note::Warning(format!("fencing_topology: resource {device} does not exist")));
+        let text = format!("fencing_topology: resource {device} does not exist");
+        notes.push(Problem::warning(Kind::UnknownReference, text, ""));
     }
 }
 
 /// Reports new `id-ref` references whose target does not exist.
-fn check_id_refs(session: &Session, configuration: &Element, notes: &mut Vec<Note>) -> bool {
+fn check_id_refs(session: &Session, configuration: &Element, notes: &mut Vec<Problem>) {
     let before = session.original().child("configuration");
     let old = before.map(|before| dangling(before, before)).unwrap_or_default();
-    let mut valid = true;
     for section in configuration.children() {
         for object in section.children() {
             for missing in dangling(object, configuration) {
                 if !old.contains(&missing) {
                     let id = object.id().unwrap_or("");
                     let (kind, reference) = missing;
-                    notes.push(Note::Error(format!(
-                        "{id}: Reference not found: {reference} (expected the id of a {kind} \
+                    let text = format!(
+                        "Reference not found: {reference} (expected the id of a {kind} \
                          element, or of an object that contains such an element)"
-                    )));
-                    valid = false;
+                    );
+                    notes.push(error(Kind::UnknownReference, id, &text));
                 }
             }
         }
     }
-    valid
 }
 
 /// Checks that no two primitives share a value that their agent declares unique, such as an IP
@@ -188,8 +190,8 @@ fn check_uniqueness(
     session: &Session,
     agents: &InstalledAgents,
     cache: &mut MetadataCache,
-    notes: &mut Vec<Note>,
-) -> bool {
+    notes: &mut Vec<Problem>,
+) {
     let (before, now) = (primitives(session.original()), primitives(session.cib()));
     let mut by_agent: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for primitive in now.values() {
@@ -201,7 +203,6 @@ fn check_uniqueness(
         }
     }
     let is_new = |one: &&Element| one.id().is_none_or(|id| before.get(id) != Some(one));
-    let mut valid = true;
     for (agent, all) in by_agent {
         if all.len() < 2 || !all.iter().any(is_new) {
             continue;
@@ -241,16 +242,19 @@ fn check_uniqueness(
                     .zip(&values)
                     .filter_map(|(name, value)| Some((name, value.as_ref()?)));
                 for (name, value) in of {
-                    notes.push(Note::Warning(format!(
+                    let text = format!(
                         "Resources {} violate uniqueness for parameter \"{name}\": \"{value}\"",
                         ids.join(",")
-                    )));
+                    );
+                    // crmsh words it as a warning, but refuses it.
+                    notes.push(Problem {
+                        level: Level::Act,
+                        ..Problem::warning(Kind::NotUnique, text, "")
+                    });
                 }
-                valid = false;
             }
         }
     }
-    valid
 }
 
 /// All primitives of a document by id.
@@ -323,7 +327,7 @@ impl<'a> Targets<'a> {
 
 /// Warns about references to unknown resources, and about colocations with a group member instead
 /// of its group.
-fn check_references(constraint: &Element, targets: &Targets<'_>, notes: &mut Vec<Note>) {
+fn check_references(constraint: &Element, targets: &Targets<'_>, notes: &mut Vec<Problem>) {
     let id = constraint.id().unwrap_or("");
     let named: Vec<&str> = REFERENCES.iter().filter_map(|name| constraint.get(name)).collect();
     let in_sets = constraint
@@ -332,22 +336,22 @@ fn check_references(constraint: &Element, targets: &Targets<'_>, notes: &mut Vec
         .filter_map(Element::id);
     let all: BTreeSet<&str> = named.iter().copied().chain(in_sets).collect();
     for rsc in all.iter().filter(|rsc| !targets.all.contains(*rsc)) {
-        notes.push(Note::Warning(format!("{id}: resource {rsc} does not exist")));
+        let text = format!("resource {rsc} does not exist");
+        notes.push(warning(Kind::UnknownReference, id, &text));
     }
     // Do not repeat the warning for unchanged constraints.
     let is_new = targets.before.get(id) != Some(&constraint);
     if is_new && constraint.name() == "rsc_colocation" {
         for rsc in all.iter().filter(|rsc| targets.grouped.contains(*rsc)) {
-            notes.push(Note::Warning(format!(
-                "{id}: resource {rsc} is grouped, constraints should apply to the group"
-            )));
+            let text = format!("resource {rsc} is grouped, constraints should apply to the group");
+            notes.push(warning(Kind::ConfigurationWarning, id, &text));
         }
     }
 }
 
 /// Warns about duplicate or zero monitor intervals. The cluster identifies a monitor by its
 /// interval, and does not repeat one whose interval is 0.
-fn check_monitors(primitive: &Element, notes: &mut Vec<Note>) {
+fn check_monitors(primitive: &Element, notes: &mut Vec<Problem>) {
     let id = primitive.id().unwrap_or("");
     let mut seen = BTreeSet::new();
     for op in primitive.children_named("operations").flat_map(Element::children) {
@@ -357,48 +361,50 @@ fn check_monitors(primitive: &Element, notes: &mut Vec<Note>) {
             continue;
         }
         if ms == 0 {
-            notes.push(Note::Warning(format!("{id}: interval in monitor should be larger than 0")));
+            notes.push(warning(Kind::NoMonitor, id, "interval in monitor should be larger than 0"));
         }
         if !seen.insert(ms) {
-            notes.push(Note::Warning(format!(
-                "{id}: monitor interval {interval} is used twice; the second monitor is ignored. \
+            let text = format!(
+                "monitor interval {interval} is used twice; the second monitor is ignored. \
                  Use different intervals"
-            )));
+            );
+            notes.push(warning(Kind::ConfigurationWarning, id, &text));
         }
     }
 }
 
 /// Checks for missing and unknown parameters, and for timeouts below those that the agent advises.
-/// Returns `false` if there are errors; short timeouts are only warnings.
 fn check_parameters(
     primitive: &Element,
     configuration: &Element,
     agents: &InstalledAgents,
     cache: &mut MetadataCache,
-    notes: &mut Vec<Note>,
-) -> bool {
+    notes: &mut Vec<Problem>,
+) {
     let (Some(id), Some(class), Some(text)) =
         (primitive.id(), primitive.get("class"), agent_of(primitive))
     else {
-        return true;
+        return;
     };
     if !matches!(Class::parse(class), Some(Class::Ocf | Class::Stonith)) {
-        return true;
+        return;
     }
-    let Some(metadata) = metadata_of(&text, agents, cache, notes) else { return true };
+    let Some(metadata) = metadata_of(&text, agents, cache, notes) else { return };
     let sets: Vec<&Element> = primitive.children_named("instance_attributes").collect();
     if sets.iter().any(|set| set.has("id-ref")) {
-        return true;
+        return;
     }
     let given: Vec<&str> = sets
         .iter()
         .flat_map(|set| set.children_named("nvpair"))
         .filter_map(|pair| pair.get("name"))
         .collect();
-    let mut valid = true;
     for name in missing(metadata, &given, class == "stonith") {
-        notes.push(Note::Agent(AgentError::MissingParameter { id: id.into(), name: name.into() }));
-        valid = false;
+        notes.push(error(
+            Kind::MissingParameter,
+            id,
+            &format!("required parameter {name} not defined"),
+        ));
     }
     for name in given {
         let is_common = name.starts_with("pcmk_")
@@ -407,15 +413,12 @@ fn check_parameters(
                 "trace_ra" | "trace_dir" | "provides" | "stonith-timeout" | "priority"
             );
         if metadata.parameter(name).is_none() && !is_common {
-            notes.push(Note::Agent(AgentError::UnknownParameter {
-                id: id.into(),
-                name: name.into(),
-            }));
-            valid = false;
+            let unknown =
+                error(Kind::UnknownParameter, id, &format!("parameter {name} does not exist"));
+            notes.push(Problem { reason: Some(name.into()), ..unknown });
         }
     }
     check_timeouts(primitive, configuration, metadata, notes);
-    valid
 }
 
 /// Required parameters that are not set under their current or deprecated name. A fence device's
@@ -436,7 +439,7 @@ fn check_timeouts(
     primitive: &Element,
     configuration: &Element,
     metadata: &Metadata,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Problem>,
 ) {
     let id = primitive.id().unwrap_or("");
     let op_defaults_timeout = configuration
@@ -462,15 +465,19 @@ fn check_timeouts(
         }
         let own = ops.iter().find_map(|op| op.get("timeout"));
         match own.and_then(|value| interval::parse(value).ok()) {
-            Some(timeout) if timeout < advised_timeout => notes.push(Note::Warning(format!(
-                "{id}: specified timeout {} for {name} is smaller than the advised {advised}",
-                own.unwrap_or("")
-            ))),
+            Some(timeout) if timeout < advised_timeout => {
+                let text = format!(
+                    "specified timeout {} for {name} is smaller than the advised {advised}",
+                    own.unwrap_or("")
+                );
+                notes.push(warning(Kind::ShortTimeout, id, &text));
+            }
             None if op_defaults_timeout.unwrap_or(DEFAULT_TIMEOUT) < advised_timeout => {
-                notes.push(Note::Warning(format!(
-                    "{id}: default timeout {}s for {name} is smaller than the advised {advised}",
+                let text = format!(
+                    "default timeout {}s for {name} is smaller than the advised {advised}",
                     op_defaults_timeout.unwrap_or(DEFAULT_TIMEOUT).as_secs()
-                )));
+                );
+                notes.push(warning(Kind::ShortTimeout, id, &text));
             }
             _ => {}
         }

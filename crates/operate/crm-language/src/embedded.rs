@@ -7,6 +7,7 @@ use admin::cluster::Cluster;
 use admin::review::Force;
 use agents::class::{AgentName, Class, is_file_name};
 use agents::find::AgentDirs;
+use status::problems::{Kind, Problem, Severity};
 use xml::Element;
 
 use crate::InstalledAgents;
@@ -112,28 +113,19 @@ pub fn load_objects(
 /// `crm configure commit` does. Returns the warnings. With force, a missing agent is one of them.
 ///
 /// # Errors
-/// One message per error.
-pub fn check(before: &Element, after: &Element, force: Force) -> Result<Vec<String>, Vec<String>> {
-    let texts = |notes: Vec<Note>| notes.into_iter().map(Note::into_text).collect();
-    check_with_notes(before, after, force).map(texts).map_err(texts)
-}
-
-/// Like [`check`], for callers that act on the kind of a message.
-///
-/// # Errors
-/// One note per error.
-pub fn check_with_notes(
+/// The reasons for a refusal.
+pub fn check(
     before: &Element,
     after: &Element,
     force: Force,
-) -> Result<Vec<Note>, Vec<Note>> {
+) -> Result<Vec<Problem>, Vec<Problem>> {
     let known = agents_with_paths(before);
     let paths = agents_with_paths(after).into_iter().filter(|agent| !known.contains(agent));
-    let refused: Vec<Note> = paths
+    let refused: Vec<Problem> = paths
         .map(|(id, agent)| {
-            format!("{id}: invalid agent `{agent}`; use CLASS:[PROVIDER:]TYPE, not a path")
+            let text = format!("invalid agent `{agent}`; use CLASS:[PROVIDER:]TYPE, not a path");
+            checks::error(Kind::UnknownAgent, id, &text)
         })
-        .map(Note::Error)
         .collect();
     if !refused.is_empty() {
         return Err(refused);
@@ -143,15 +135,16 @@ pub fn check_with_notes(
     let agents = InstalledAgents::system();
     let state = || Cluster::of_document(before.clone().into(), "crm").ok();
     let stops = running::unintended_stops(state, &session, &agents);
-    let mut errors: Vec<Note> = stops.into_iter().map(Note::Error).collect();
+    let mut errors: Vec<Problem> =
+        stops.into_iter().map(|text| Problem::error(Kind::UnintendedStop, text, "")).collect();
     let findings = checks::semantic(&session, &agents);
-    let is_valid = (findings.is_valid || force == Force::Yes) && errors.is_empty();
+    let is_valid = (admin::verify::is_clean(&findings) || force == Force::Yes) && errors.is_empty();
     let mut warnings = Vec::new();
-    for note in findings.notes {
-        match note {
-            Note::Error(_) | Note::Agent(_) => errors.push(note),
-            Note::Warning(_) => warnings.push(note),
-            Note::Info(_) => {}
+    for note in findings {
+        match note.severity {
+            Severity::Error => errors.push(note),
+            Severity::Warning => warnings.push(note),
+            Severity::Note | Severity::Good => {}
         }
     }
     if !is_valid {
@@ -163,9 +156,9 @@ pub fn check_with_notes(
 }
 
 /// The misspelt names and the parameters of the wrong type that a change adds.
-pub fn mistakes(before: &Element, after: &Element) -> Vec<String> {
+pub fn mistakes(before: &Element, after: &Element) -> Vec<Problem> {
     let Some(configuration) = after.child("configuration") else { return Vec::new() };
-    let mut found = crate::spelling::new_warnings(before.child("configuration"), configuration);
+    let mut found = checks::misspelt(before.child("configuration"), configuration);
     let old = before.at(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
     let old: std::collections::HashMap<_, _> =
         old.filter(|it| it.name() == "primitive").map(|it| (it.id(), it)).collect();
@@ -197,7 +190,8 @@ pub fn mistakes(before: &Element, after: &Element) -> Vec<String> {
                 _ => continue,
             };
             let id = primitive.id().unwrap_or_default();
-            found.push(format!("{id}: the agent expects {expected} for {name}, not `{value}`"));
+            let text = format!("the agent expects {expected} for {name}, not `{value}`");
+            found.push(checks::warning(Kind::ParameterType, id, &text));
         }
     }
     found

@@ -3,9 +3,9 @@
 use agents::class::{AgentName, Class};
 use agents::find::AgentDirs;
 use agents::meta::Metadata;
+use status::problems::{Kind, Level, Problem};
 
 use crate::grammar::AgentResolver;
-use crate::{AgentError, Note};
 
 #[derive(Debug, Clone)]
 pub struct InstalledAgents {
@@ -66,11 +66,16 @@ impl InstalledAgents {
     }
 
     /// Reads an agent's metadata.
-    pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Vec<Note>> {
+    pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Vec<Problem>> {
         agents::run::metadata(name, &self.places).map_err(|error| {
-            let missing = Note::Agent(AgentError::NoMetadata { agent: name.to_string() });
+            let text = format!("{name}: got no meta-data, does this RA exist?");
+            let (level, reason) = (Level::Watch, Some(name.to_string()));
+            let missing = Problem { level, reason, ..Problem::error(Kind::NoMetadata, text, "") };
             // That line is crmsh's, and explains only a missing agent.
-            let reason = self.places.exists(name).then(|| Note::Info(error.to_string()));
+            let reason = self
+                .places
+                .exists(name)
+                .then(|| Problem::note(Kind::NoMetadata, error.to_string()));
             [missing].into_iter().chain(reason).collect()
         })
     }

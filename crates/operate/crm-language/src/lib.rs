@@ -24,4 +24,4 @@ pub mod text;
 pub mod words;
 
 pub use installed::InstalledAgents;
-pub use note::{AgentError, Note};
+pub use note::Note;

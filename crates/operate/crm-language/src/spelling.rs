@@ -54,13 +54,13 @@ struct Finding {
     owner: String,
     /// The name of the attribute or operation.
     word: String,
-    what: Problem,
+    what: Flaw,
     /// The known name to suggest instead.
     nearest: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Problem {
+enum Flaw {
     Attribute,
     Operation,
     /// The invalid value (`None` if missing), and a description of the valid ones.
@@ -70,12 +70,12 @@ enum Problem {
 impl std::fmt::Display for Finding {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let what = match &self.what {
-            Problem::Attribute => "attribute",
-            Problem::Operation => "operation",
-            Problem::Value(None, _) => {
+            Flaw::Attribute => "attribute",
+            Flaw::Operation => "operation",
+            Flaw::Value(None, _) => {
                 return write!(f, "{0}: {1} has no value; write {1}=VALUE", self.owner, self.word);
             }
-            Problem::Value(Some(value), expected) => {
+            Flaw::Value(Some(value), expected) => {
                 return write!(
                     f,
                     "{}: '{value}' is not a valid {}: expected {expected}",
@@ -138,7 +138,7 @@ fn check_attributes(
             found.push(Finding {
                 owner: owner.to_owned(),
                 word: name.to_owned(),
-                what: Problem::Attribute,
+                what: Flaw::Attribute,
                 nearest: nearest(name, known()),
             });
         }
@@ -176,7 +176,7 @@ fn check_value(owner: &str, setting: &Setting, value: Option<&str>) -> Option<Fi
     Some(Finding {
         owner: owner.to_owned(),
         word: setting.name.to_owned(),
-        what: Problem::Value(value.map(str::to_owned), expected),
+        what: Flaw::Value(value.map(str::to_owned), expected),
         nearest: None,
     })
 }
@@ -188,7 +188,7 @@ fn check_operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
         && let Some(nearest) = nearest(name, OPERATIONS.iter().copied())
     {
         let (owner, word) = (owner.to_owned(), name.to_owned());
-        found.push(Finding { owner, word, what: Problem::Operation, nearest: Some(nearest) });
+        found.push(Finding { owner, word, what: Flaw::Operation, nearest: Some(nearest) });
     }
     // A misspelt operation attribute ends up as a parameter of the agent.
     let pairs = op.children_named("instance_attributes").flat_map(Element::children);
@@ -196,7 +196,7 @@ fn check_operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
         if let Some(nearest) = nearest(name, OPERATION.iter().map(|setting| setting.name)) {
             let (owner, word) =
                 (format!("{owner}: op {}", op.get("name").unwrap_or("")), name.to_owned());
-            found.push(Finding { owner, word, what: Problem::Attribute, nearest: Some(nearest) });
+            found.push(Finding { owner, word, what: Flaw::Attribute, nearest: Some(nearest) });
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use agents::{AgentDirs, AgentName, Class};
 use crm_language::embedded::{self, Format, Scope};
-use crm_language::{AgentError, Note};
+use status::problems::{Kind, Problem};
 use xml::Element;
 
 use crate::ledger::{Ledger, Risk};
@@ -14,7 +14,7 @@ pub const DEFINITIONS: &str = "cluster.crm";
 #[derive(Default, Debug)]
 pub struct Verdict {
     /// Why the shell would refuse the definitions. Most messages start with a resource's ID.
-    pub errors: Vec<Note>,
+    pub errors: Vec<Problem>,
     /// The agents whose metadata are not available here, so that their resources were not checked.
     pub unchecked: Vec<String>,
 }
@@ -49,16 +49,15 @@ pub fn check(cib: &Element) -> Verdict {
         verdict.unchecked.extend(has_metadata.then(|| agent.to_string()));
         exempt.child_or_new("configuration").child_or_new("resources").push(primitive.clone());
     }
-    match embedded::check_with_notes(&exempt, cib, admin::review::Force::No) {
-        Ok(notes) => verdict.unchecked.extend(notes.into_iter().filter_map(|note| match note {
-            Note::Agent(AgentError::NoMetadata { agent }) => Some(agent),
-            _ => None,
-        })),
+    match embedded::check(&exempt, cib, admin::review::Force::No) {
+        Ok(notes) => verdict.unchecked.extend(
+            notes.into_iter().filter_map(|it| it.reason.filter(|_| it.kind == Kind::NoMetadata)),
+        ),
         Err(errors) => verdict.errors = errors,
     }
     verdict.unchecked.sort();
     verdict.unchecked.dedup();
-    verdict.errors.extend(setup::imported::verify(cib).into_iter().map(Note::Error));
+    verdict.errors.extend(setup::imported::verify(cib));
     verdict
 }
 
@@ -96,7 +95,10 @@ pub fn report(definitions: &str, agents: Agents, ledger: &mut Ledger) {
     let Verdict { errors, unchecked } = match agents {
         Agents::Installed => parse(definitions).map_or_else(
             |errors| Verdict {
-                errors: errors.into_iter().map(Note::Error).collect(),
+                errors: errors
+                    .into_iter()
+                    .map(|it| Problem::error(Kind::ConfigurationError, it, ""))
+                    .collect(),
                 ..Verdict::default()
             },
             |cib| check(&cib),
@@ -110,18 +112,15 @@ pub fn report(definitions: &str, agents: Agents, ledger: &mut Ledger) {
         }
     };
     for error in errors {
-        match &error {
-            Note::Agent(AgentError::MissingParameter { id, .. })
-                if incomplete.iter().any(|(known, _)| known == id) =>
-            {
+        let id = error.subject.to_string();
+        match (error.kind, &error.reason) {
+            (Kind::MissingParameter, _) if incomplete.iter().any(|(known, _)| *known == id) => {
                 continue;
             }
-            Note::Agent(AgentError::UnknownParameter { id, name }) => {
-                ledger.reject_parameter(id, name)
-            }
+            (Kind::UnknownParameter, Some(name)) => ledger.reject_parameter(&id, name),
             _ => {}
         }
-        let error = error.into_text();
+        let error = error.text;
         let place = place(definitions, &error);
         ledger.headline(
             Risk::Service,

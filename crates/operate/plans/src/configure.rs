@@ -12,8 +12,7 @@ use agents::class::{AgentName, Class};
 use agents::find::AgentDirs;
 use cib::merge::{self, Conflict};
 use crm_language::embedded::{self, Format, Scope};
-use scheduler::model::Severity;
-use status::Wording;
+use status::problems::{Problem, Severity, rules, texts};
 use xml::Element;
 
 use crate::error::{self, Error, ErrorKind, Place, Result};
@@ -234,39 +233,23 @@ pub(crate) fn verify(
     ops: &[Op],
     force: Force,
     secrets: &Secrets,
-) -> Result<Vec<String>> {
-    let needs_agents = ops.iter().any(|op| is_checked_with_agents(op, after));
-    let redacted = |all: Vec<String>| all.iter().map(|text| secrets.redact(text)).collect();
-    let findings = |cib: &Element| {
-        admin::verify::verify(without_status(cib), Wording::of(cib), cib::FeatureSet::of(cib))
-    };
-    let found = findings(after);
-    if !found.problems.is_empty() {
-        return Err(refused(
-            "/do",
-            redacted(found.problems.iter().map(ToString::to_string).collect()),
-        ));
+) -> Result<Vec<Problem>> {
+    let refuse =
+        |all: Vec<Problem>| refused("/do", all.iter().map(|it| secrets.redact(&it.text)).collect());
+    let mut found = admin::verify::verify(without_status(after));
+    if admin::verify::violates_schema(&found) {
+        return Err(refuse(found));
     }
-    let mut warnings = match needs_agents {
-        true => {
-            embedded::check(before, after, force).map_err(|all| refused("/do", redacted(all)))?
-        }
+    let mut warnings = match ops.iter().any(|op| is_checked_with_agents(op, after)) {
+        true => embedded::check(before, after, force).map_err(refuse)?,
         false => Vec::new(),
     };
-    if !found.is_clean() {
-        let known: BTreeSet<String> =
-            findings(before).messages.into_iter().map(|message| message.text).collect();
-        let added = |severity: Severity| -> Vec<String> {
-            let all = found.messages.iter().filter(|message| message.severity == severity);
-            // The review reports a new invalid value.
-            let all = all.filter(|message| message.source != admin::verify::INVALID_VALUE);
-            all.map(|message| message.text.clone()).filter(|text| !known.contains(text)).collect()
-        };
-        let errors = added(Severity::ConfigError);
-        if !errors.is_empty() {
-            return Err(refused("/do", redacted(errors)));
-        }
-        warnings.extend(added(Severity::ConfigWarning));
+    // The review reports a new invalid value.
+    found.retain(|it| it.needs_action() && it.check != rules::INVALID_VALUE);
+    if !found.is_empty() {
+        let known = BTreeSet::from_iter(texts(&admin::verify::verify(without_status(before))));
+        found.retain(|it| !known.contains(&it.text));
     }
-    Ok(redacted(warnings))
+    warnings.extend(found.extract_if(.., |it| it.severity != Severity::Error));
+    if found.is_empty() { Ok(warnings) } else { Err(refuse(found)) }
 }

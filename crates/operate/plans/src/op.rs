@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::ChangeNumber;
-use status::model::{Location, ResourceRole, Time};
+use status::model::{Location, Problem, ResourceRole, Time};
 use status::words;
 
 words! {
@@ -165,6 +165,8 @@ pub struct Plan {
     /// What was asked for and will not happen, with the reason. These are in `warnings`, too.
     pub unmet: Vec<String>,
     pub warnings: Vec<String>,
+    /// The warnings that come from a check, with their kinds.
+    pub problems: Vec<Problem>,
     pub undoable: bool,
     /// Shell commands with the same effect.
     pub commands: Vec<String>,

@@ -8,6 +8,7 @@ use admin::review::{Force, Refusal, Review};
 use cib::merge;
 use scheduler::whatif::Placement;
 use status::model::{Location, ResourceRole, Time, build};
+use status::problems::{Problem, texts};
 use xml::Element;
 
 use super::draft::Draft;
@@ -80,7 +81,7 @@ pub(crate) fn review(
     (real, merged): (&Element, &Element),
     force: Force,
     secrets: &Secrets,
-) -> Result<Vec<String>> {
+) -> Result<Vec<Problem>> {
     let review =
         Review::of(real, merged, host.votes()).permit(force).map_err(|Refusal(reasons)| {
             // The reasons may name objects that ACLs hide.
@@ -96,7 +97,7 @@ pub(crate) fn review(
             error.more.needs_force = true;
             error
         })?;
-    Ok([review.refusals, review.dangers, review.warnings].concat())
+    Ok(review.concerns().cloned().collect())
 }
 
 /// Makes a plan, without an id. Errors locate their cause with the JSON pointer `/do/INDEX/FIELD`.
@@ -120,7 +121,8 @@ pub fn propose(
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, mut warnings, goals, .. } = draft;
+    let Draft { cib: mut wanted, effects, warnings, goals, .. } = draft;
+    let mut found = Vec::new();
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
     let changes = describe_change(&read, &wanted, &secrets, Detail::Whole);
@@ -133,7 +135,7 @@ pub fn propose(
         // The checks cover the whole configuration, so their warnings may name objects that ACLs
         // hide. Only a caller who can read everything gets them.
         if read.child("configuration") == real.child("configuration") {
-            warnings.extend(added);
+            found = added;
         }
     }
     let input = build::input(&read, Time::now().s());
@@ -141,12 +143,17 @@ pub fn propose(
         Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
     let affected = affected::resources((&read, &wanted), &report.end, None);
     if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {
-        warnings.extend(crate::warnings::untested(&report.end.state, &objects));
+        found.extend(crate::warnings::untested(&report.end.state, &objects));
     }
-    let all =
-        [unmet.clone(), warnings, more].concat().into_iter().map(|text| secrets.redact(&text));
+    found.extend(more);
+    let all = [texts(&unmet), warnings, texts(&found)]
+        .concat()
+        .into_iter()
+        .map(|text| secrets.redact(&text));
     let mut seen = std::collections::HashSet::new();
     let warnings = all.filter(|text| seen.insert(text.clone())).collect();
+    let problems = unmet.iter().chain(&found).map(|it| build::problem(it, &secrets));
+    let problems = problems.filter(|it| seen.remove(&it.text)).collect();
     let plan = Plan {
         id: String::new(),
         by: host.author(),
@@ -159,8 +166,9 @@ pub fn propose(
         in_the_end: forecast.in_the_end,
         not_running: forecast.not_running,
         away_s: forecast.away_s,
-        unmet,
+        unmet: texts(&unmet),
         warnings,
+        problems,
         commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
     };
     let mut read = read;

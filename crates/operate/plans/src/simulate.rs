@@ -13,6 +13,7 @@ use scheduler::whatif::{self, Events, ExecutedAction, SettleOptions, Settled};
 use scheduler::{ClusterState, Input};
 use xml::Element;
 
+use status::problems::{Kind, Problem};
 use status::secrets::Secrets;
 
 /// What the cluster would do after a change.
@@ -22,9 +23,9 @@ pub struct Prediction {
     pub forecast: Forecast,
     pub report: Report,
     /// What was asked for and will not happen, with the reason.
-    pub unmet: Vec<String>,
+    pub unmet: Vec<Problem>,
     /// Likely mistakes, and the assumptions of the simulation.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Problem>,
 }
 
 impl Prediction {
@@ -40,17 +41,20 @@ impl Prediction {
         let objects = changed_objects(before, after);
         let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
         let mut cib = secrets.mask_for_scheduler(after);
-        let mut notes = warnings::of_change(before, after);
+        let mut notes = warnings::of_change(before, after, input.now);
         notes.extend(assume_promotion_scores(&mut cib, &was, input));
         let (forecast, report) = simulate(before, &was, cib, effects, &objects, input);
         if !forecast.stable {
-            notes.push(
+            notes.push(Problem::warning(
+                Kind::SchedulerComplaint,
                 "The cluster would not become idle after this change: a transition cannot be \
-                 completed, or the transitions never end."
-                    .to_owned(),
-            );
+                 completed, or the transitions never end.",
+                "",
+            ));
         }
-        let redacted = |all: Vec<String>| all.iter().map(|text| secrets.redact(text)).collect();
+        let redacted = |all: Vec<Problem>| {
+            all.into_iter().map(|it| Problem { text: secrets.redact(&it.text), ..it }).collect()
+        };
         let unmet = redacted(warnings::unmet(ops, &was, &report, input));
         Prediction { objects, forecast, report, unmet, warnings: redacted(notes) }
     }
@@ -58,7 +62,7 @@ impl Prediction {
 
 /// An agent sets its promotion score once it runs. Gives a score to the promotable clones that run
 /// nowhere and have none, so that the simulation promotes them. Returns a note for each.
-fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) -> Vec<String> {
+fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) -> Vec<Problem> {
     let is_promotable =
         |it: &Element| it.get("name") == Some("promotable") || it.name() == "master";
     if !cib.child("configuration").is_some_and(|all| all.descendants().any(is_promotable)) {
@@ -86,9 +90,9 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
                 .child_or_new("instance_attributes")
                 .push(pair);
         }
-        notes.push(format!(
-            "The plan assumes that the agent of {id} allows a promotion on any node."
-        ));
+        let text =
+            format!("The plan assumes that the agent of {id} allows a promotion on any node.");
+        notes.push(Problem::note(Kind::Untested, text));
     }
     notes
 }

@@ -7,65 +7,41 @@ use scheduler::explain::{explain_resource, list};
 use scheduler::model::Role;
 use scheduler::text::base_id;
 use scheduler::{ClusterState, Input, PlanOptions};
+use status::View;
 use status::model::ResourceRole;
+use status::problems::rules::{self, Checker};
+use status::problems::{Kind, Problem, Subject};
 use xml::Element;
 
 use crate::Op;
 
 /// The warnings that apply to `after` and did not apply to `before`.
-pub(crate) fn of_change(before: &Element, after: &Element) -> Vec<String> {
-    let known = of_configuration(before);
+pub(crate) fn of_change(before: &Element, after: &Element, now: i64) -> Vec<Problem> {
+    let view = |cib| View::new(status::secrets::without_status(cib), now, None);
     let mut found = crm_language::embedded::mistakes(before, after);
-    found.extend(of_configuration(after).difference(&known).cloned());
-    found
-}
-
-fn of_configuration(cib: &Element) -> BTreeSet<String> {
-    let section =
-        |name| cib.at(&["configuration", name]).into_iter().flat_map(Element::descendants);
-    let mut found = BTreeSet::new();
-    let is_off = |it: &Element| {
-        matches!(it.get("name"), Some("stonith-enabled" | "fencing-enabled"))
-            && it.get("value").and_then(scheduler::text::parse_bool) == Some(false)
-    };
-    if section("crm_config").any(is_off) {
-        found.insert(
-            "Without fencing, two nodes can run the same resource after a failure, and destroy its \
-             data."
-                .to_owned(),
-        );
-    }
-    let nodes = admin::nodes::all(cib);
-    for location in section("constraints").filter(|it| it.name() == "rsc_location") {
-        let (Some(id), Some(node)) = (location.id(), location.get("node")) else { continue };
-        // ACLs may hide all nodes.
-        if !nodes.is_empty() && !nodes.iter().any(|it| it.name.eq_ignore_ascii_case(node)) {
-            let near = base::spelling::nearest(node, nodes.iter().map(|it| it.name.as_str()));
-            let near = near.map(|name| format!(" Did you mean {name}?")).unwrap_or_default();
-            found.insert(format!("{id} has no effect: the cluster has no node {node}.{near}"));
-        }
-    }
+    found.extend(rules::added(&view(before), &view(after), Checker::Plan));
     found
 }
 
 /// A warning if the cluster will not act on the changed `objects` now.
-pub(crate) fn untested(end: &ClusterState, objects: &[String]) -> Option<String> {
+pub(crate) fn untested(end: &ClusterState, objects: &[String]) -> Option<Problem> {
     let unmanaged = end.rscs.iter().filter(|it| !it.managed && !it.active.is_empty());
     let unmanaged: BTreeSet<&str> = unmanaged.filter_map(|it| it.xml.id()).collect();
     let ids =
         objects.iter().filter(|id| end.options.maintenance || unmanaged.contains(id.as_str()));
     let ids = Vec::from_iter(ids.cloned());
     (!ids.is_empty()).then(|| {
-        format!(
+        let text = format!(
             "The change of {} stays untested: the cluster does not act on unmanaged resources, or \
              in maintenance. A later failure is not reverted.",
             list(&ids)
-        )
+        );
+        Problem::warning(Kind::Untested, text, "")
     })
 }
 
 /// For each operation whose goal the cluster will not reach, a text that says why.
-pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Input) -> Vec<String> {
+pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Input) -> Vec<Problem> {
     let (end, before) = (&report.end.state, was.placement());
     let plan = std::cell::LazyCell::new(|| {
         let input = Input { trace: true, ..input };
@@ -112,7 +88,8 @@ pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Inpu
             (_, true) => format!("stays on {}", list(&to)),
             (_, false) => format!("runs on {}", list(&to)),
         };
-        Some(format!("{resource} {outcome}. {}", why(unit, wanted).unwrap_or_default()))
+        let text = format!("{resource} {outcome}. {}", why(unit, wanted).unwrap_or_default());
+        Some(Problem::warning(Kind::Unmet, text, "").about(Subject::Resource(resource.into())))
     };
     let mut found = Vec::new();
     for op in ops {

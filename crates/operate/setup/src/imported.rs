@@ -13,8 +13,7 @@ use corosync_conf::scratch::temp_file;
 use crm_language::session::{Scope, Session};
 use crm_language::{InstalledAgents, Note, checks, text};
 use member::Error;
-use scheduler::model::Severity;
-use status::Wording;
+use status::problems::{Kind, Problem, texts};
 
 use crate::create::{CreateOptions, Draft};
 use crate::{layout, machine};
@@ -141,9 +140,9 @@ pub(crate) fn load(definitions: &str, file: Option<&Path>) -> Result<(), String>
     session.load(Scope::Update, definitions).map_err(|error| error.to_string())?;
     session.resolve_all_shared();
     let (errors, findings) = (verify(session.cib()), checks::semantic(&session, &agents));
-    let notes = session.take_notes().into_iter().chain(findings.notes).map(Note::into_text);
-    if !findings.is_valid || !errors.is_empty() {
-        return Err(errors.into_iter().chain(notes).collect::<Vec<_>>().join("; "));
+    let notes = session.take_notes().into_iter().map(Note::into_text).chain(texts(&findings));
+    if !admin::verify::is_clean(&findings) || !errors.is_empty() {
+        return Err(texts(&errors).into_iter().chain(notes).collect::<Vec<_>>().join("; "));
     }
     // The real load prints the warnings, so the trial on a file does not.
     let is_live = location.file.is_none();
@@ -151,23 +150,18 @@ pub(crate) fn load(definitions: &str, file: Option<&Path>) -> Result<(), String>
     let review = change::commit_reviewed(&mut store, session.original(), session.cib(), consent);
     let review = review.map_err(|error| error.to_string())?;
     if is_live {
-        notes.chain(review.warnings).for_each(|text| eprintln!("WARNING: {text}"));
+        notes.chain(review.warnings()).for_each(|text| eprintln!("WARNING: {text}"));
     }
     Ok(())
 }
 
 /// The findings of the schema and the scheduler for which the shell would refuse a CIB.
-pub fn verify(cib: &xml::Element) -> Vec<String> {
-    let found = admin::verify::verify(cib.clone(), Wording::of(cib), cib::FeatureSet::of(cib));
-    let mut errors: Vec<String> = found.problems.iter().map(ToString::to_string).collect();
+pub fn verify(cib: &xml::Element) -> Vec<Problem> {
+    let mut found = admin::verify::verify(cib.clone());
     // The shell accepts the scheduler's complaints while there are no resources.
-    if cib.at(&["configuration", "resources"]).is_some_and(|all| !all.is_leaf()) {
-        let is_refused =
-            |severity| matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
-        let refused = found.messages.iter().filter(|message| is_refused(message.severity));
-        errors.extend(refused.map(|message| message.text.to_string()));
-    }
-    errors
+    let has_resources = cib.at(&["configuration", "resources"]).is_some_and(|all| !all.is_leaf());
+    found.retain(|it| it.kind == Kind::SchemaViolation || has_resources && it.needs_action());
+    found
 }
 
 impl Imported {

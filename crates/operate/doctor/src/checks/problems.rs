@@ -6,8 +6,8 @@ use status::problems::{Kind, Problem, Severity, Subject};
 
 use crate::facts::Facts;
 
-/// The entries that add something to the `earlier` results. One of those without a subject stands
-/// for its whole kind.
+/// The entries that add something to the `earlier` results. One of those without a subject covers
+/// its whole kind.
 pub(super) fn check(facts: &Facts, earlier: &[Problem]) -> Vec<Problem> {
     let is_new = |new: &&Problem| {
         let mut alike = earlier.iter().filter(|it| it.kind == new.kind);

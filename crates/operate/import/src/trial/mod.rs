@@ -31,7 +31,7 @@ pub fn run(conf: Option<&str>, definitions: &str) -> Vec<Finding> {
     let cib = loads::parse(definitions);
     match &cib {
         Ok(cib) => found.extend(loads::check(cib).errors.into_iter().map(|error| {
-            let error = error.into_text();
+            let error = error.text;
             (
                 Verdict::Fails,
                 format!("{} does not load: {error}", loads::place(definitions, &error)),
