@@ -72,7 +72,9 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 .unwrap_or_default();
             let text = match (parsed.has("json"), part) {
                 (true, None) => format!("{}\n", json!(model.status)),
-                (true, Some("problems")) => items(json!(model.problems)),
+                (true, Some("problems")) => {
+                    items(json!(Vec::from_iter(model.problems_and_hints())))
+                }
                 (true, Some("nodes")) => items(json!(model.nodes)),
                 (true, Some("moves")) => items(moves.iter().map(move_json).collect()),
                 (true, Some(_)) => items(json!(model.resources)),

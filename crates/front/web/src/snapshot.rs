@@ -60,7 +60,9 @@ impl Snapshot {
         let secrets = cib.map(|cib| Secrets::new(cib, readings.private_parameters.clone()));
         let secrets = Arc::new(secrets.unwrap_or_default());
         let stamp = |list: &mut [Problem]| first_seen.stamp(list, Time::now().s());
-        let (model, problems) = readings.evaluate(cib, &secrets, stamp);
+        let (model, mut problems) = readings.evaluate(cib, &secrets, stamp);
+        // Alert rules count the problems in the metrics.
+        problems.retain(|it| !it.kind.is_hint());
         Snapshot {
             serial: SERIAL.fetch_add(1, Ordering::Relaxed),
             live: model.status.live,
@@ -126,7 +128,7 @@ impl Snapshot {
         let (mut model, _) = self.readings.evaluate(Some(&cib), &self.secrets, |_| {});
         // A problem that only the partial view has is caused by the ACLs, not by the cluster.
         let real: BTreeMap<&str, Option<Time>> =
-            self.model.problems.iter().map(|it| (it.id.as_str(), it.since)).collect();
+            self.model.problems_and_hints().map(|it| (it.id.as_str(), it.since)).collect();
         let nodes: BTreeSet<String> = model.node_names().map(str::to_owned).collect();
         model.problems.retain(|problem| {
             use problems::Subject::{Link, Node};
@@ -135,6 +137,7 @@ impl Snapshot {
                     if !nodes.contains(name) && *name != self.readings.node)
         });
         model.problems.iter_mut().for_each(|it| it.since = real[it.id.as_str()]);
+        model.hints.retain(|it| real.contains_key(it.id.as_str()));
         model.status.level = model.problems.first().map(|worst| worst.level);
         model.status.headline = match model.problems.first() {
             Some(worst) => worst.text.clone(),

@@ -7,7 +7,8 @@ use cib::ResultCode;
 use events::Filter;
 use pacemaker_client::client::Client;
 use scheduler::model::NodeKind;
-use status::problems::{Observed, Problem, Votes, problems};
+use status::problems::{Kind, Level, Observed, Problem, Votes, problems};
+use status::readings::{Readings, Survival};
 use status::{View, incident};
 
 use crate::daemons::{Corosync, Report, absence};
@@ -41,7 +42,23 @@ pub fn read(
 /// Lists the problems in `view`, without secrets. For the running local cluster, this also queries
 /// the daemons.
 pub fn of(view: &View) -> Vec<Problem> {
-    let mut observed = Observed::default();
+    list(view, &observe(view).observed)
+}
+
+/// Like [`of`]. In a quorate cluster that is not recovering, it also simulates the loss of each node.
+pub fn with_node_losses(view: &View) -> Vec<Problem> {
+    let mut readings = observe(view);
+    let found = list(view, &readings.observed);
+    if found.iter().any(|it| it.level == Level::Wait || it.kind == Kind::NoQuorum) {
+        return found;
+    }
+    let survival = Survival::simulate(&view.cib, readings.quorum_after_a_loss(), || false);
+    readings.observed.not_survived = survival.unwrap_or_default().not_survived;
+    list(view, &readings.observed)
+}
+
+fn observe(view: &View) -> Readings {
+    let (mut observed, mut engine) = (Observed::default(), None);
     // A remote node has neither corosync nor daemons of its own.
     if view.live.as_ref().is_some_and(|live| live.pacemakerd.is_some()) {
         // The CIB identifies a cluster node by its corosync id.
@@ -50,7 +67,8 @@ pub fn of(view: &View) -> Vec<Problem> {
             Some(node.name.to_string())
         };
         let report = Corosync::connect().and_then(|mut it| it.report(name));
-        Report::store(report.ok().as_ref(), &mut observed);
+        Report::store(report.as_ref().ok(), &mut observed);
+        engine = report.ok().map(|it| it.engine);
         check_daemons(&mut observed);
         observed.node_job = crate::node_job::current();
         observed.daemons_outdated = daemons_outdated();
@@ -59,7 +77,11 @@ pub fn of(view: &View) -> Vec<Problem> {
             observed.lost = incident::lost_nodes(&incident::all(&events));
         }
     }
-    let mut found = problems(Some(view), &observed);
+    Readings { observed, engine, ..Readings::default() }
+}
+
+fn list(view: &View, observed: &Observed) -> Vec<Problem> {
+    let mut found = problems(Some(view), observed);
     if found.iter().any(|problem| problem.reason.is_some()) {
         let secrets = crate::secrets::of(&[&view.cib]);
         found.iter_mut().for_each(|problem| secrets.redact_problem(problem));

@@ -182,8 +182,8 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
 
 pub(crate) fn add_problems(facts: &mut Facts) {
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
-        if let Ok((view, found)) = problems::read(&CibLocation::local(), "doctor") {
-            facts.problems = found;
+        if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), "doctor") {
+            facts.problems = problems::with_node_losses(&view);
             facts.fence_history = view.live.and_then(|it| it.fencing.ok()).unwrap_or_default();
         }
     } else if facts.engine.is_some() {

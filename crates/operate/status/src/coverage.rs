@@ -138,6 +138,11 @@ impl NodeCoverage {
         self.attempts.iter().filter(|attempt| attempt.verdict().is_possible())
     }
 
+    /// Whether only its watchdog may fence the node now.
+    pub fn relies_on_watchdog(&self) -> bool {
+        self.verdict().is_possible() && self.devices().is_empty()
+    }
+
     /// The ids of the devices that may fence the node now.
     pub fn devices(&self) -> BTreeSet<&str> {
         let means = self.possible().flat_map(|attempt| &attempt.means);

@@ -12,6 +12,7 @@ use xml::Element;
 use crate::View;
 use crate::model::build::{self, Context};
 use crate::model::{Model, Time};
+use crate::problems::rules::{Checker, Setup};
 use crate::problems::{self, NotSurvived, Observed, Problem};
 use crate::secrets::Secrets;
 
@@ -86,7 +87,8 @@ impl Readings {
         View::new(cib.clone(), self.as_of.s(), Some(live))
     }
 
-    /// Runs the scheduler, and derives the model and the problems. `stamp` sets their start times.
+    /// Runs the scheduler, and derives the model and the problems, followed by the hints. `stamp`
+    /// sets their start times.
     pub fn evaluate(
         &self,
         cib: Option<&Element>,
@@ -107,6 +109,8 @@ impl Readings {
             Some((view, plan)) => problems::problems_with_plan(view, plan, observed),
             None => problems::problems(None, observed),
         };
+        problems
+            .extend(running.iter().flat_map(|(view, _)| Setup::new(view).check(Checker::Hints)));
         stamp(&mut problems);
         let is_quorate =
             |view: &View| observed.votes.map_or(view.sched.quorate, |votes| votes.quorate);

@@ -3,6 +3,7 @@
 mod fencing;
 mod geo;
 mod guides;
+mod kinds;
 mod levels;
 mod references;
 mod scripts;

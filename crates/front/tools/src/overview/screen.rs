@@ -80,6 +80,7 @@ impl Screen<'_> {
         }
         facts.push(match (status.fencing.enabled, status.fencing.devices) {
             (Some(false), _) => "Fencing: disabled.".into(),
+            (_, 0) if status.fencing.watchdog => "Fencing: watchdog.".into(),
             (_, 0) => "Fencing: no device.".into(),
             (_, all) => format!("Fence devices: {} of {all} running.", status.fencing.answering),
         });

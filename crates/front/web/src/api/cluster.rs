@@ -52,7 +52,7 @@ pub(super) async fn problems(
         passes(&levels, &it.level)
             && (kinds.is_empty() || kinds.iter().any(|kind| it.includes(*kind)))
     };
-    page(&query, model.problems.iter().filter(wanted), |it| it.id.clone())
+    page(&query, model.problems_and_hints().filter(wanted), |it| it.id.clone())
 }
 
 /// The nodes, by name.

@@ -79,7 +79,7 @@ fn results(context: Context<'_>, search: &Search, changes: &[Change]) -> Markup 
     );
     html! {
         div.head { h1 { @if search.only_problems { "Problems" } @else { "Results for “" (search.pattern) "”" } } }
-        @if search.only_problems { (headline::list(context, &model.problems)) }
+        @if search.only_problems { (headline::list(context, &Vec::from_iter(model.problems_and_hints().cloned()))) }
         div.columns.one {
             @if !shown.is_empty() {
                 section.sheet {

@@ -187,6 +187,7 @@ pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
     let icon = |problem: &Problem| match problem {
         _ if is_outage(problem) => html! { span.is-bad { (Icon::Failed) } },
         _ if problem.typed.0.is_intentional() => html! { span.is-warn { (Icon::Hold) } },
+        _ if problem.typed.0.is_hint() => html! { span.soft { (Icon::Warn) } },
         _ => html! { span.is-warn { (Icon::Warn) } },
     };
     html! {

@@ -14,9 +14,7 @@ pub(super) fn of_partitions(view: &View, all: &[NodeCoverage], votes: Option<Vot
     let ignores_quorum = sched.options.no_quorum_configured == NoQuorum::Ignore;
     let votes_known = votes.is_some();
     let mut found = Vec::new();
-    let relies_on_watchdog =
-        |it: &&NodeCoverage| it.verdict().is_possible() && it.devices().is_empty();
-    if nodes.len() > 1 && nodes.iter().any(relies_on_watchdog) {
+    if nodes.len() > 1 && nodes.iter().any(|it| it.relies_on_watchdog()) {
         if votes.map_or(nodes.len() == 2, |votes| votes.expected <= 2) {
             found.push(Risk::WatchdogWithTwoVotes { votes_known });
         } else if ignores_quorum {

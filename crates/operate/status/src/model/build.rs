@@ -31,6 +31,7 @@ pub struct Context<'a> {
     pub observed: &'a Observed,
     /// The address of each link, by peer and link number.
     pub addresses: &'a BTreeMap<(String, u8), String>,
+    /// The hints are last.
     pub problems: &'a [problems::Problem],
     pub secrets: &'a Secrets,
 }
@@ -59,8 +60,10 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         .flat_map(|(view, _)| view.sched.node_order.iter().map(move |node| (view, *node)))
         .map(|(view, ix)| node(view, ix, &resources, &coverage, context))
         .collect();
-    let problems: Vec<Problem> =
-        context.problems.iter().map(|it| problem(it, context.secrets)).collect();
+    let (listed, hints) =
+        context.problems.split_at(context.problems.partition_point(|it| !it.kind.is_hint()));
+    let [problems, hints] = [listed, hints]
+        .map(|all| Vec::from_iter(all.iter().map(|it| problem(it, context.secrets))));
     let sched = cluster.map(|(view, _)| &view.sched);
     let votes = context.observed.votes;
     let primitives = resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
@@ -71,7 +74,7 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         live: context.live,
         as_of: context.as_of,
         version: cluster.map(|(view, _)| version(&view.cib)),
-        headline: match context.problems {
+        headline: match listed {
             [] if context.observed.is_engine_only => "All nodes are in the ring.".into(),
             all => context.secrets.redact(&problems::headline(all)),
         },
@@ -101,12 +104,13 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
             enabled: sched.map(|it| it.options.fencing),
             devices: devices.clone().count(),
             answering: devices.filter(|it| it.state == ResourceState::Running).count(),
+            watchdog: coverage.nodes.iter().any(NodeCoverage::relies_on_watchdog),
         },
         maintenance: sched.is_some_and(|it| it.options.maintenance),
         jobs: context.observed.jobs(cluster.map(|(view, _)| view)),
         cursor: None,
     };
-    Model { status, problems, nodes, resources }
+    Model { status, problems, hints, nodes, resources }
 }
 
 /// Whether only pseudo-actions are planned, and no action is pending. The DC may disagree, so code

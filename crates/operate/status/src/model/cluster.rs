@@ -15,6 +15,8 @@ pub struct Model {
     pub status: Status,
     /// Worst first.
     pub problems: Vec<Problem>,
+    /// Likely mistakes in the configuration. They do not affect `status`.
+    pub hints: Vec<Problem>,
     /// Sorted by name.
     pub nodes: Vec<Node>,
     /// In the order of the configuration. A group, clone or bundle precedes its members.
@@ -22,6 +24,10 @@ pub struct Model {
 }
 
 impl Model {
+    pub fn problems_and_hints(&self) -> impl Iterator<Item = &Problem> + Clone {
+        self.problems.iter().chain(&self.hints)
+    }
+
     pub fn node(&self, name: &str) -> Option<&Node> {
         self.nodes.iter().find(|node| node.name == name)
     }
@@ -105,6 +111,8 @@ pub struct Fencing {
     pub devices: usize,
     /// The devices that run.
     pub answering: usize,
+    /// Whether a node would be fenced by its watchdog, without a device.
+    pub watchdog: bool,
 }
 
 words! {

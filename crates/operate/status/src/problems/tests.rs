@@ -560,3 +560,21 @@ fn a_long_failure_timeout_needs_action_until_its_end() {
     let cluster = (1..=3).fold(cluster, |all, node| all.failed_start(node, "web", ""));
     assert_eq!(cluster.problems()[0].level, Level::Act);
 }
+
+#[test]
+fn a_failed_device_needs_a_cleanup_and_counts_once_it_has_fenced_the_node() {
+    let mut cluster = (1..=3).fold(web().runs(1, "web"), |it, n| it.failed_start(n, "fence", ""));
+    for (delegate, completed, expected) in [
+        ("n1", NOW - 200, (Level::Act, Kind::NodeNotFenceable)),
+        ("a human", NOW, (Level::Act, Kind::NodeNotFenceable)),
+        ("n1", NOW, (Level::Watch, Kind::FenceDeviceDown)),
+    ] {
+        let (target, delegate) = ("n2".into(), Some(delegate.into()));
+        cluster.observed.fencing =
+            vec![FenceEvent { target, delegate, completed, ..FenceEvent::default() }];
+        let found = cluster.problems();
+        let of_node = found.iter().find(|it| it.subject == Subject::Node("n2".into())).unwrap();
+        assert_eq!((of_node.level, of_node.kind), expected);
+        assert_eq!(of_node.command.as_deref(), Some("crm resource cleanup fence"));
+    }
+}

@@ -5,7 +5,7 @@ use std::process::Command;
 use super::Fixture;
 
 /// Runs a tool on the fixture's CIB. Returns the exit status and all output.
-fn run(fixture: &Fixture, line: &str) -> (i32, String) {
+pub(super) fn run(fixture: &Fixture, line: &str) -> (i32, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(line.split(' '))
         .env("CIB_file", fixture.0.join("cib.xml"))
