@@ -321,6 +321,8 @@ impl Daemon {
                 late.as_secs_f64() * 1000.0,
                 threshold.as_secs_f64() * 1000.0
             );
+            let for_s = late.as_millis() as f64 / 1000.0;
+            self.record(events::Draft::new(events::EventData::Paused { for_s }));
             self.sched_misses.truncate(SCHED_MISSES_MAX - 1);
             let epoch = u64::try_from(epoch).unwrap_or(u64::MAX);
             self.sched_misses.push_front((epoch, late.as_secs_f32() * 1000.0));

@@ -28,6 +28,7 @@ mod process;
 mod start;
 mod stats;
 mod tap;
+mod unit_result;
 mod watchdog;
 mod zero_copy;
 

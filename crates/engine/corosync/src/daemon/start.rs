@@ -29,6 +29,10 @@ const LOOKUP_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// The command `corosync`.
 pub(super) fn run(args: &[String]) -> i32 {
+    if args.last().is_some_and(|it| it == super::unit_result::OPTION) {
+        super::unit_result::record();
+        return status::OK;
+    }
     let options = match command_line::parse(args) {
         Ok(options) => options,
         Err(text) => {

@@ -18,6 +18,8 @@ const SILENT: &str = "quorate-silent";
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A controller may wait 10 s for another daemon.
 const MISSED_TO_REPORT: u32 = 4;
+/// How long a peer has been silent when it is reported, at most.
+pub(super) const REPORTED_AFTER: Duration = INTERVAL.saturating_mul(MISSED_TO_REPORT);
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {

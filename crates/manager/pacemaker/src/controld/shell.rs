@@ -349,6 +349,9 @@ impl Shell {
             }
             Output::SilentDc(dc) => sick::publish(SILENT_DC_KEY, dc),
             Output::SilentNodes(nodes) => {
+                self.observe(|it, group| {
+                    it.on_silent(group, &nodes, super::heartbeat::REPORTED_AFTER)
+                });
                 sick::publish(SILENT_NODES_KEY, (!nodes.is_empty()).then(|| nodes.join(" ")))
             }
             Output::Drain(answer) => {

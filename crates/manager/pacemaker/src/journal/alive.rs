@@ -34,9 +34,11 @@ fn was_reset_by_watchdog(devices: &Path) -> Option<bool> {
 }
 
 /// Writes the file until the process ends or a write fails.
-pub(super) fn keep() -> io::Result<()> {
+pub(super) fn keep(node: &str) -> io::Result<()> {
     // This creates the folder with the right owner.
     drop(events::Journal::local().writer()?);
+    // A full disk must not end the signs of life, which need no space.
+    let _ = events::Journal::local().store_node_name(node);
     let file = File::options().write(true).create(true).truncate(false).open(path())?;
     // The text has a fixed length, so that a write changes one sector and needs no free space.
     let write = || file.write_all_at(format!("{}\n", At::now()).as_bytes(), 0);

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use events::Journal;
+use events::{Journal, Kind};
 
 /// The journal is synced after this long without a record. Syncing during a recovery would compete
 /// with the CIB and the agents for the disk.
@@ -46,5 +46,12 @@ pub(super) fn write(journal: &Journal, records: &Receiver<String>) {
         }
         is_failing = written.is_err();
         unsynced = written.ok();
+        // This node may be fenced next, and only these records would show why.
+        let is_evidence = |it: &String| {
+            matches!(events::kind_of(it.as_bytes()), Some(Kind::TokenLost | Kind::Paused))
+        };
+        if batch.iter().any(is_evidence) {
+            let _ = unsynced.take().map(|file| file.sync_data());
+        }
     }
 }

@@ -5,6 +5,7 @@
 //! also recorded for nodes that run upstream Pacemaker.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use ::cib::patch;
 use base::NodeId;
@@ -37,6 +38,8 @@ pub struct Observer {
     online: BTreeSet<NodeId>,
     phase: Phase,
     dc: Option<NodeId>,
+    /// The nodes whose controllers send no heartbeats.
+    silent: Vec<String>,
 }
 
 fn name(group: &Group, id: NodeId) -> String {
@@ -116,6 +119,21 @@ impl Observer {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Each node records these itself, because the silent node may be the reporter.
+    pub fn on_silent(&mut self, group: &Group, nodes: &[String], after: Duration) -> Vec<Input> {
+        let before = std::mem::replace(&mut self.silent, nodes.to_vec());
+        let change = |node: String| {
+            let data = match (before.contains(&node), nodes.contains(&node)) {
+                (false, true) => EventData::Unresponsive { for_s: after.as_secs_f64() },
+                (true, false) => EventData::Responsive {},
+                _ => return None,
+            };
+            Some(Input::Draft(Draft::new(data).on(node)))
+        };
+        let is_online = |id: &&NodeId| group.peers().get(**id).is_some_and(|it| it.online);
+        self.online.iter().filter(is_online).map(|id| name(group, *id)).filter_map(change).collect()
     }
 
     /// Records this node as offline, because its controller is about to exit.

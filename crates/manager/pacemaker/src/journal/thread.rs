@@ -98,10 +98,10 @@ impl RecorderThread {
             drop(writing);
         })?;
         let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
-        let queue = Arc::clone(&shared);
+        let (queue, node) = (Arc::clone(&shared), name.clone());
         std::thread::Builder::new().name("events-alive".into()).spawn(move || {
             queue.send(has_booted.then(alive::unclean_start).flatten().map(Input::Draft));
-            if let Err(error) = alive::keep() {
+            if let Err(error) = alive::keep(&node) {
                 base::info!("A crash of this node will not be recorded with its time: {error}");
             }
         })?;

@@ -11,6 +11,7 @@
 pub mod core;
 #[cfg(test)]
 mod core_tests;
+mod ends;
 pub mod env;
 mod liveness;
 pub mod panic;

@@ -24,7 +24,7 @@ use super::panic::{self, Action};
 use super::prepare::{allow_cluster_group, prepare_dirs, prepare_env, wait_for_engine};
 use super::probe::{Listener, Prober};
 use super::sbd::SbdSync;
-use super::{Daemon, env, probe, sick, spawn};
+use super::{Daemon, ends, env, probe, sick, spawn};
 use crate::cluster::envelope;
 use crate::daemon::{self, BUILD, FEATURE_SET};
 use crate::service::{self, Request, Service};
@@ -317,6 +317,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
     {
         std::thread::sleep(delay);
     }
+    ends::flush();
     base::notice!("Shutdown complete");
     Ok(Some(exit).filter(|exit| *exit != CrmExit::Ok || !shell.core.restarts()))
 }
@@ -560,6 +561,7 @@ impl Shell {
             }
         }
         base::crit!("Lost connection to cluster layer");
+        ends::record("corosync", ExitStatus::Gone);
         self.cfg = None;
         self.reconnect_at = Some(qb::mainloop::now() + RECONNECT);
         self.input(Input::Cluster(false));
@@ -592,6 +594,7 @@ fn log(event: Event) {
             base::notice!("Tracking existing {} process (pid={pid})", daemon.name());
         }
         Event::Died(daemon, pid, end) => {
+            ends::record(daemon.name(), end);
             let pid = pid.map(|pid| format!("[{pid}]")).unwrap_or_default();
             let name = format!("{}{pid}", daemon.name());
             match end {
