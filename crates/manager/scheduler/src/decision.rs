@@ -1,5 +1,10 @@
 //! Describes a plan for the journal of events.
 
+mod settled;
+#[cfg(test)]
+mod tests;
+mod twice;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -23,12 +28,25 @@ pub struct Decision {
     steps: Vec<Step>,
     omitted: u32,
     ran: Vec<Ran>,
+    /// The resources that run on several nodes, with these nodes.
+    pub twice: Vec<(String, Vec<String>)>,
+    /// The event for a plan that changes nothing.
+    pub settled: Option<EventData>,
 }
 
 impl Decision {
     /// `cib` is the input of `plan`.
     pub fn of(plan: &Plan, cib: &Element) -> Decision {
         let mut decision = Decision::of_items(&plan.changes);
+        decision.twice = twice::find(plan.cluster(), cib);
+        decision.settled = settled::event(plan);
+        for step in &mut decision.steps {
+            let twice = decision.twice.iter().find(|(id, _)| step.resource.as_ref() == Some(id));
+            if let Some((_, nodes)) = twice {
+                let other = step.reason.take().map(|it| it + "; ").unwrap_or_default();
+                step.reason = Some(format!("{other}it runs on {}", crate::explain::list(nodes)));
+            }
+        }
         if !decision.steps.is_empty() {
             let cluster = plan.cluster();
             let input = Input { now: cluster.now, ..Input::default() };
@@ -47,12 +65,12 @@ impl Decision {
         };
         let steps: Vec<Step> = items.iter().map(step).take_while(fits).collect();
         let omitted = u32::try_from(items.len() - steps.len()).unwrap_or(u32::MAX);
-        Decision { steps, omitted, ran: Vec::new() }
+        Decision { steps, omitted, ..Decision::default() }
     }
 
     /// `file` is the path of the saved input.
     pub fn event(self, transition: u32, file: Option<&str>) -> EventData {
-        let Decision { steps, omitted, ran } = self;
+        let Decision { steps, omitted, ran, .. } = self;
         let input =
             file.and_then(|file| Some(std::path::Path::new(file).file_stem()?.to_str()?.into()));
         EventData::Decision { transition, input, steps, omitted, ran }

@@ -97,6 +97,8 @@ struct Planner {
     /// The file of the latest input, which is reported again while the input is unchanged. `None`
     /// if that input was not saved.
     last_file: Option<String>,
+    /// The resources that ran twice in the previous input, and are therefore recorded.
+    twice: Vec<(String, Vec<String>)>,
     /// The next number of each series that has been used.
     numbers: Vec<(Series, i64)>,
     /// Only [`SAVER`] locks it.
@@ -151,6 +153,18 @@ impl Planner {
         self.finish(now, cib, answer)
     }
 
+    fn record(&mut self, mut decision: scheduler::decision::Decision, transition: u32) {
+        let known = std::mem::replace(&mut self.twice, std::mem::take(&mut decision.twice));
+        let new = self.twice.iter().filter(|it| !known.contains(it)).cloned();
+        let twice = new.map(|(resource, nodes)| events::EventData::RanTwice { resource, nodes });
+        let settled = decision.settled.take();
+        for data in
+            twice.chain([decision.event(transition, self.last_file.as_deref())]).chain(settled)
+        {
+            events::submit(&events::Draft::new(data));
+        }
+    }
+
     fn finish(&mut self, now: i64, cib: &Element, answer: Answer) -> Element {
         for message in &answer.messages {
             log(message);
@@ -176,7 +190,7 @@ impl Planner {
                 self.last_file = self.save(series, wrap, cib, now)
             }
         }
-        events::submit(&events::Draft::new(decision.event(transition, self.last_file.as_deref())));
+        self.record(decision, transition);
         match &self.last_file {
             Some(file) => {
                 reply.set("crm-tgraph-in", file.as_str());

@@ -153,6 +153,12 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
     };
     summary.push(match r.active.as_slice() {
         [] => format!("{id} does not run."),
+        [one] if plan.cluster.nodes[*one].unclean && !plan.cluster.nodes[*one].online => {
+            format!(
+                "{id} last ran on {}{role}, which is lost and not fenced yet.",
+                plan.cluster.nodes[*one].name
+            )
+        }
         [one] if r.failed => format!("{id} has failed on {}{role}.", plan.cluster.nodes[*one].name),
         [one] => format!("{id} runs on {}{role}.", plan.cluster.nodes[*one].name),
         several => {
@@ -191,6 +197,9 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
             match blocked_start(plan, rsc, to) {
                 Some(why) => {
                     summary.push(format!("It leaves {a} for {b}, but cannot start there: {why}."))
+                }
+                None if plan.cluster.nodes[from].unclean && r.needs_fencing => {
+                    summary.push(format!("It can start on {b} only after {a} has been fenced."))
                 }
                 None => summary.push(format!("It {how} from {a} to {b}.")),
             }
