@@ -208,7 +208,7 @@ acceptance() { # VARIABLE=VALUE… ARGUMENT…
 # A new scenario runs in CI unless it is named here.
 main_scenarios() {
     acceptance QUORATE_VERSIONS_ONLY="bookworm: join,$previous: join,$previous: member" --jobs 6 --except \
-        bundles clients handbook-knet keepalived merges mixed nozzle pload web-api web-page
+        bundles clients handbook-knet keepalived lost-nodes merges mixed nozzle pload web-api web-page
 }
 
 all_scenarios() {

@@ -128,6 +128,8 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incide
             readings.observed.lost = status::incident::lost_nodes(&readings.incidents);
             is_changed = true;
         }
+        let before = std::mem::replace(&mut readings.observed.ran_twice, incidents.ran_twice());
+        is_changed |= before != readings.observed.ran_twice;
         if is_changed || published.is_none_or(|at| at.elapsed() >= RECHECK_INTERVAL) {
             let began = Instant::now();
             readings.observed.not_survived =

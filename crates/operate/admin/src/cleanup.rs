@@ -50,8 +50,22 @@ pub fn clear_history(
     let node = selection.node.map(|name| cluster.node(name)).transpose()?;
     let attributes = FailureAttributes::of(cluster, selection, node)?;
     attributes.remove_unknown(cluster)?;
+    record(cluster, selection)?;
     request_cleanup(cluster, selection, node, on_progress)?;
     attributes.wait_until_gone(cluster)
+}
+
+/// The event ends the problem of a resource that ran twice. It precedes the new probes, which may
+/// find the same again.
+fn record(cluster: &Cluster, selection: &Cleanup<'_>) -> Result<(), AdminError> {
+    let rsc =
+        selection.resource.map(|it| resolve_resource(cluster, it, selection.force)).transpose()?;
+    let leaves = rsc.into_iter().flat_map(|rsc| targets(cluster, rsc));
+    let resources = Vec::from_iter(leaves.map(|leaf| resource_ids(cluster, leaf).0));
+    if cluster.source.is_local() && resources.is_empty() == rsc.is_none() {
+        events::submit(&events::Draft::new(events::EventData::Cleanup { resources }));
+    }
+    Ok(())
 }
 
 /// Sends the requests to the attribute manager and the controllers, and waits for the controllers'

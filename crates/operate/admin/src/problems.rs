@@ -70,6 +70,7 @@ fn observe(view: &View) -> Readings {
         Report::store(report.as_ref().ok(), &mut observed);
         engine = report.ok().map(|it| it.engine);
         check_daemons(&mut observed);
+        observed.ran_twice = ran_twice();
         observed.node_job = crate::node_job::current();
         observed.daemons_outdated = daemons_outdated();
         if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
@@ -125,6 +126,16 @@ pub fn daemons_outdated() -> Vec<String> {
     let is_outdated =
         |name: &&str| outdated.iter().filter_map(name_of).any(|it| it.trim() == *name);
     ["corosync", "pacemakerd"].into_iter().filter(is_outdated).map(str::to_owned).collect()
+}
+
+/// Asks the other nodes only if this one knows of a case: it may have missed the cleanup.
+fn ran_twice() -> Vec<incident::RanTwice> {
+    let filter =
+        Filter { kinds: vec![events::Kind::RanTwice, events::Kind::Cleanup], ..Filter::default() };
+    if events::Journal::local().read(&filter).is_ok_and(|it| incident::ran_twice(&it).is_empty()) {
+        return Vec::new();
+    }
+    incident::ran_twice(&timeline::read(&filter).unwrap_or_default().events)
 }
 
 fn check_daemons(observed: &mut Observed) {

@@ -2,15 +2,17 @@
 //!
 //! It is derived from events alone, so the terminal, the page, the API, the metrics and alerts agree.
 //! `axis` puts the events on one time axis, `partitions` drops the view of nodes that were cut off,
-//! and `tracker` follows the services through the rest.
+//! and `tracker` follows the services through the rest. `cause` finds out why each node failed.
 
 mod axis;
+mod cause;
 mod partitions;
 mod remaining;
 #[cfg(test)]
 mod tests;
 mod text;
 mod tracker;
+mod twice;
 
 use std::collections::BTreeMap;
 
@@ -21,8 +23,10 @@ use utoipa::ToSchema;
 use crate::model::Time;
 use crate::problems::LostNode;
 use crate::words;
+pub use cause::{CauseKind, IncidentCause};
 pub use remaining::still_wrong;
 pub use text::{span, time_of_day};
+pub use twice::{RanTwice, ran_twice};
 
 /// Failures that belong together, and their consequences.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
@@ -43,6 +47,8 @@ pub struct Incident {
     pub nodes: Vec<String>,
     pub failures: Vec<IncidentFailure>,
     pub fencing: Vec<IncidentFencing>,
+    /// Why each node was lost or fenced. A node adds its own records when it returns.
+    pub causes: Vec<IncidentCause>,
     /// The steps that the scheduler planned.
     pub decisions: Vec<String>,
     /// The first scheduler input, as `NODE:NAME`.
@@ -66,7 +72,9 @@ pub struct Incident {
 
 words! {
     /// `reset`: the node went down, and no other node noticed it. `action`: an operation failed.
-    FailureKind { Lost = "lost", Reset = "reset", NoQuorum = "no_quorum", Action = "action", }
+    /// `ran_twice`: a resource ran on several nodes at once; there is one entry for each of them.
+    FailureKind { Lost = "lost", Reset = "reset", NoQuorum = "no_quorum", Action = "action",
+        RanTwice = "ran_twice", }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
@@ -96,6 +104,10 @@ pub struct IncidentFencing {
     /// When it succeeded; null if it has not.
     pub at: Option<Time>,
     pub failed_attempts: u32,
+    /// True if it has not succeeded, and is no longer needed.
+    pub abandoned: bool,
+    /// Whether the node has joined again.
+    pub back: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
@@ -103,12 +115,13 @@ pub struct Downtime {
     pub resource: String,
     /// Where it ran before, as far as the events show it.
     pub from: Vec<String>,
-    /// Where it ran afterwards.
+    /// Where it ran afterwards. Empty if it is still down, or was disabled or removed.
     pub to: Vec<String>,
-    /// The seconds from its last sign of life until it ran again; null if it has not.
+    /// The seconds from its last sign of life until it ran again, or was disabled or removed; null
+    /// while it is down.
     pub down_s: Option<f64>,
     /// Less than `down_s` after a failed monitor: the service failed at an unknown time between two
-    /// runs of the monitor.
+    /// runs of the monitor. Also if its node hung, or if it was found running without a start.
     pub at_least_s: Option<f64>,
     /// True if no last sign of life is recorded, so that the downtime counts from the detection.
     pub from_detection: bool,
@@ -117,16 +130,18 @@ pub struct Downtime {
 /// The incidents, oldest first. `events` must be in causal order.
 pub fn all(events: &[Event]) -> Vec<Incident> {
     let (mut axis, mut tracker) = (axis::Axis::default(), tracker::Tracker::default());
+    let mut evidence = cause::Evidence::default();
     for (event, is_cut_off) in events.iter().zip(partitions::cut_off(events)) {
         let time = axis.place(event);
+        evidence.push(event, time);
         if !is_cut_off {
             tracker.push(event, time);
         }
     }
-    tracker.into_incidents()
+    tracker.into_incidents(&evidence)
 }
 
-/// The nodes that were lost in these incidents and have not returned.
+/// The nodes that were lost or fenced in these incidents and have not returned.
 pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
     let mut lost = Vec::new();
     for incident in incidents.iter().rev() {
@@ -136,13 +151,28 @@ pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
                 node: it.node.clone(),
                 since: it.since,
                 is_fenced: incident.has_fenced(&it.node),
+                was_lost: true,
             }
+        }));
+        let fenced =
+            incident.fencing.iter().filter(|it| !it.back && !incident.has_lost(&it.target));
+        lost.extend(fenced.filter_map(|it| {
+            Some(LostNode {
+                node: it.target.clone(),
+                since: it.at?,
+                is_fenced: true,
+                was_lost: false,
+            })
         }));
     }
     lost
 }
 
 impl Incident {
+    fn has_lost(&self, node: &str) -> bool {
+        self.failures.iter().any(|it| it.kind == FailureKind::Lost && it.node == node)
+    }
+
     fn has_fenced(&self, node: &str) -> bool {
         self.fencing.iter().any(|it| it.target == node && it.at.is_some())
     }

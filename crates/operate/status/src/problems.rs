@@ -24,6 +24,7 @@ mod services;
 mod table;
 #[cfg(test)]
 mod tests;
+mod twice;
 
 pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
@@ -100,6 +101,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
         }
     };
     found.extend(resources::others(view, &services));
+    found.extend(twice::problems(view, observed, &services, &found));
     found.extend(cluster::others(view, observed));
     found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
     found.extend(nodes::others(view, observed));

@@ -36,6 +36,7 @@ mod jobs;
 mod keepalived;
 mod knet;
 mod links;
+mod lost_nodes;
 mod merges;
 mod mixed;
 mod monitoring;
@@ -110,6 +111,7 @@ const SCENARIOS: &[Scenario] = &[
     ("access-control", "access control of the daemons", access_control::run),
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("incidents", "all outputs give the downtime that a client saw, and no secret", web::incidents::run),
+    ("lost-nodes", "incidents name why a node was lost, and a service that ran twice", lost_nodes::run),
     ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
     ("text", "control characters, invalid files, full disks", text::run),
@@ -164,6 +166,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("resources", "a network interface"),
+    ("lost-nodes", FAILING_NETWORK),
     ("merges", FAILING_NETWORK),
     ("gray", FAILING_NETWORK),
     ("sick-dc", FAILING_NETWORK),

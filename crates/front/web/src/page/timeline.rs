@@ -48,6 +48,10 @@ pub fn incident(
                         " Not started again during this incident: " (some_of(open.iter().map(|id| resource_link(id)))) "."
                     }
                 }
+                @for cause in &incident.causes {
+                    @if !incident.summary.contains(&cause.text) { p.soft { (cause.text) "." } }
+                    @for record in &cause.evidence { p.soft { "Evidence: " (record) } }
+                }
                 @if let Some(wrong) = incident.still_wrong.as_ref().filter(|it| !it.is_empty()) {
                     p.soft { "Still wrong: " (some_of(wrong)) "." }
                 }
@@ -123,6 +127,10 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
                 let bars =
                     html! { (bar("down", from, to, &took)) (bar("on", to, 100.0, &start.node)) };
                 (bars, format!("down for {took}, then on {}", start.node))
+            }
+            None if away.is_some() => {
+                let took = service.length().unwrap_or_default();
+                (bar("down", 0.0, WIDTH, &took), format!("down for {took}"))
             }
             None => (bar("down", 0.0, 100.0, "not started again"), "not started again".into()),
         };

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use admin::history::timeline;
 use events::{ActionResult, Event, EventData, Filter};
-use status::incident::{self, Incident};
+use status::incident::{self, Incident, RanTwice};
 
 const KEPT: usize = 50;
 /// For so many seconds after a failure, its incident may not be among the latest yet.
@@ -25,6 +25,7 @@ fn is_open(incident: &Incident) -> bool {
 #[derive(Clone)]
 pub(super) struct Incidents {
     latest: Arc<Mutex<Arc<Vec<Incident>>>>,
+    twice: Arc<Mutex<Vec<RanTwice>>>,
     /// When an event last arrived that may begin an incident.
     failed: Arc<Mutex<Option<Instant>>>,
     wake: SyncSender<()>,
@@ -33,14 +34,22 @@ pub(super) struct Incidents {
 impl Incidents {
     pub fn start() -> io::Result<Incidents> {
         let (wake, woken) = sync_channel(1);
-        let incidents = Incidents { latest: Arc::default(), failed: Arc::default(), wake };
-        let latest = incidents.latest.clone();
+        let incidents = Incidents {
+            latest: Arc::default(),
+            twice: Arc::default(),
+            failed: Arc::default(),
+            wake,
+        };
+        let (latest, twice) = (incidents.latest.clone(), incidents.twice.clone());
         std::thread::Builder::new().name("incidents".into()).spawn(move || {
             let mut last_event = Instant::now();
             loop {
                 let began = Instant::now();
-                let mut all =
-                    incident::all(&timeline::read(&Filter::default()).unwrap_or_default().events);
+                let events = timeline::read(&Filter::default()).unwrap_or_default().events;
+                let mut all = incident::all(&events);
+                *twice.lock().unwrap_or_else(PoisonError::into_inner) =
+                    incident::ran_twice(&events);
+                drop(events);
                 let rereads = all.last().is_some_and(is_open) && last_event.elapsed() < UNREAD_MAX;
                 *latest.lock().unwrap_or_else(PoisonError::into_inner) =
                     Arc::new(all.split_off(all.len().saturating_sub(KEPT)));
@@ -66,10 +75,16 @@ impl Incidents {
         self.latest.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    pub fn ran_twice(&self) -> Vec<RanTwice> {
+        self.twice.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     /// Reads the journals again, unless the event is routine.
     pub fn note(&self, event: &Event) {
         let matters = match &event.data {
-            EventData::Action { result: ActionResult::Ok, .. } | EventData::Decision { .. } => {
+            EventData::Action { result: ActionResult::Ok, .. }
+            | EventData::Decision { .. }
+            | EventData::Settled { .. } => {
                 self.latest().iter().any(is_open)
                     || self
                         .failed
@@ -78,6 +93,9 @@ impl Incidents {
             }
             EventData::Action { .. }
             | EventData::Node { .. }
+            | EventData::RanTwice { .. }
+            | EventData::Cleanup { .. }
+            | EventData::Quorum { .. }
             | EventData::Fencing { .. }
             | EventData::UncleanStart { .. } => {
                 *self.failed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());

@@ -3,11 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use events::{Event, EventData, FencingResult, NodeState};
+use events::{Clock, Event, EventData, FencingResult, NodeState};
 
 /// Both sides record a split within this time, and within this many events.
 const NEAR_MS: u64 = 600_000;
 const NEAR_EVENTS: usize = 1000;
+/// A new ring forms within this time after a freeze.
+const THAW_MS: u64 = 15_000;
 
 /// For each event, whether a node recorded it while it was cut off.
 pub(super) fn cut_off(events: &[Event]) -> Vec<bool> {
@@ -18,9 +20,14 @@ pub(super) fn cut_off(events: &[Event]) -> Vec<bool> {
             EventData::Node { state: NodeState::Lost } if is_minority(events, index) => {
                 recorders.insert(recorder);
             }
-            EventData::Node { state: NodeState::Online }
-            | EventData::Quorum { quorate: true, .. }
-            | EventData::UncleanStart { .. } => drop(recorders.remove(&recorder)),
+            // Another node may be the one that records the return.
+            EventData::Node { state: NodeState::Online } => {
+                let returned = Clock::new(&event.node).latest().recorder();
+                recorders.retain(|it| ![recorder, returned].contains(it));
+            }
+            EventData::Quorum { quorate: true, .. } | EventData::UncleanStart { .. } => {
+                _ = recorders.remove(&recorder)
+            }
             _ => {}
         }
         recorders.contains(&recorder)
@@ -39,6 +46,17 @@ fn is_minority(events: &[Event], index: usize) -> bool {
     let Some(counterpart) = counterparts.min_by_key(|it| it.at.0.abs_diff(loss.at.0)) else {
         return false;
     };
+    // A node that continues after a freeze loses the others, and rejoins them at once.
+    let has_thawed = near().any(|it| {
+        let EventData::Paused { for_s } = it.data else { return false };
+        it.node == counterpart.node
+            && it.at.0.abs_diff(loss.at.0) <= THAW_MS
+            && (it.at.0.saturating_sub(super::tracker::ms(for_s))..=it.at.0)
+                .contains(&counterpart.at.0)
+    });
+    if has_thawed {
+        return true;
+    }
     // Neither node has joined in between, so both losses belong to one split.
     let (first, second) = (loss.id.min(counterpart.id), loss.id.max(counterpart.id));
     let is_join = |it: &&Event| it.data == EventData::Node { state: NodeState::Online };

@@ -28,6 +28,12 @@ pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
             scheduler::survive::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
         wrong.extend(reasons.into_iter().map(|(id, why)| format!("{id} does not run: {why}")));
     }
+    for open in incident.services.iter().filter(|it| it.down_s.is_none()) {
+        let r = sched.find_resource(&open.resource).map(|rsc| &sched.rscs[rsc]);
+        if r.is_some_and(|r| !r.managed && (r.failed || r.active.is_empty())) {
+            wrong.push(format!("{} is down, and the cluster does not manage it", open.resource));
+        }
+    }
     wrong
 }
 

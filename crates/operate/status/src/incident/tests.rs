@@ -4,12 +4,15 @@ use events::{
 
 use super::*;
 
+mod causes;
+mod downtime;
+
 /// 2026-12-23 00:00:00 UTC
 const START_MS: i64 = 1_797_984_000_000;
 
 /// Each line is `SECOND RECORDER WHAT`. A decision's steps are `VERB:RESOURCE:NODE`, and
 /// `RESOURCE=NODE,NODE` says where a resource ran; `=` is `+=` if it is promotable.
-fn incidents(lines: &str) -> Vec<Incident> {
+fn events(lines: &str) -> Vec<Event> {
     let mut latest = events::EventId::default();
     let event = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -38,8 +41,41 @@ fn incidents(lines: &str) -> Vec<Incident> {
                 let watchdog = watchdog.parse().ok();
                 (words[1], EventData::UncleanStart { last_alive: at(alive), watchdog })
             }
-            ["fenced", target] => {
-                let (target, action, result) = (target.into(), "reboot".into(), FencingResult::Ok);
+            ["link", peer] => (words[1], EventData::Link { peer: peer.into(), link: 0, up: false }),
+            ["paused", for_s] => (words[1], EventData::Paused { for_s: for_s.parse().unwrap() }),
+            ["killed", daemon] => (
+                words[1],
+                EventData::DaemonEnded {
+                    daemon: daemon.into(),
+                    signal: Some("KILL".into()),
+                    status: None,
+                    result: None,
+                },
+            ),
+            ["silent", node] => (node, EventData::Unresponsive { for_s: 20.0 }),
+            ["responds", node] => (node, EventData::Responsive {}),
+            ["left", node] => (node, EventData::Node { state: NodeState::Offline }),
+            ["twice", id] => (
+                words[1],
+                EventData::RanTwice { resource: id.into(), nodes: vec!["n1".into(), "n2".into()] },
+            ),
+            ["cleanup", ref ids @ ..] => (
+                words[1],
+                EventData::Cleanup { resources: ids.iter().map(|it| (*it).into()).collect() },
+            ),
+            ["settled", ref parts @ ..] => {
+                let running = parts.iter().filter_map(|it| it.split_once('='));
+                let running = running.map(|(id, node)| (node.into(), vec![id.into()])).collect();
+                let down = parts.iter().filter(|it| !it.contains('=')).map(|it| (*it).into());
+                (words[1], EventData::Settled { running, down: down.collect() })
+            }
+            [stage @ ("fence" | "fenced" | "unfenceable"), target] => {
+                let result = match stage {
+                    "fence" => FencingResult::Requested,
+                    "fenced" => FencingResult::Ok,
+                    _ => FencingResult::Failed,
+                };
+                let (target, action) = (target.into(), "reboot".into());
                 (words[1], EventData::Fencing { target, action, device: None, result, says: None })
             }
             ["decide", ref parts @ ..] => (words[1], decision(parts)),
@@ -55,7 +91,11 @@ fn incidents(lines: &str) -> Vec<Incident> {
         latest = clock.issue(at(words[0]).0);
         Draft { at: at(words[0]), ..Draft::new(data).on(node) }.into_event(latest, words[1])
     };
-    all(&Vec::from_iter(lines.split(';').map(event)))
+    lines.split(';').map(event).collect()
+}
+
+fn incidents(lines: &str) -> Vec<Incident> {
+    all(&events(lines))
 }
 
 fn decision(parts: &[&str]) -> EventData {
@@ -66,10 +106,17 @@ fn decision(parts: &[&str]) -> EventData {
                 if id.ends_with('+') { Provision::Promoted } else { Provision::Started };
             let nodes = nodes.split_terminator(',').map(Into::into).collect();
             ran.push(Ran { resource: id.trim_end_matches('+').into(), nodes, provision });
-        } else if let [action, id, node] = part.split(':').collect::<Vec<_>>()[..] {
+        } else if let [action, id, node, ref reason @ ..] = part.split(':').collect::<Vec<_>>()[..]
+        {
             let resource = (!id.is_empty()).then(|| id.into());
             let node = Some(node.into());
-            steps.push(Step { action: action.into(), resource, from: None, node, reason: None });
+            steps.push(Step {
+                action: action.into(),
+                resource,
+                from: None,
+                node,
+                reason: reason.first().map(|it| (*it).into()),
+            });
         }
     }
     EventData::Decision { transition: 1, input: None, steps, omitted: 0, ran }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use scheduler::explain::list;
 
-use super::{Downtime, FailureKind, Incident, IncidentFailure};
+use super::{CauseKind, Downtime, FailureKind, Incident, IncidentFailure};
 
 /// How many names an abbreviated list shows.
 const NAMES_MAX: usize = 5;
@@ -113,6 +113,7 @@ impl Incident {
         let end = match (failure.watchdog, fencing) {
             (Some(true), _) => " and reset by its watchdog".to_owned(),
             (_, Some(fencing)) if fencing.at.is_some() => " and fenced".to_owned(),
+            (_, Some(fencing)) if fencing.abandoned => " and was not fenced".to_owned(),
             (_, Some(_)) => " and is not fenced yet".to_owned(),
             (_, None) => String::new(),
         };
@@ -122,6 +123,12 @@ impl Incident {
                 format!("{node} was reset by its watchdog{when}")
             }
             (FailureKind::Reset, ..) => format!("{node} went down without a shutdown{when}"),
+            (FailureKind::RanTwice, ..) => {
+                let all = self.failures.iter().filter(|it| it.kind == FailureKind::RanTwice);
+                let nodes = all.filter(|it| it.resource == *resource).map(|it| it.node.clone());
+                let id = resource.as_deref().unwrap_or_default();
+                format!("{id} ran on {} at once", names(&Vec::from_iter(nodes)))
+            }
             (_, Some(id), Some(task), Some(outcome)) if when.is_empty() => {
                 format!("{task} of {id} on {node}: {outcome}")
             }
@@ -134,27 +141,29 @@ impl Incident {
     }
 
     /// The failures, and the fencing of nodes that were not lost.
-    fn causes(&self, with_time: bool) -> Vec<String> {
+    fn clauses(&self, with_time: bool) -> Vec<String> {
         let when = |at: crate::model::Time| match with_time {
             true => format_time(at.ms(), " at %H:%M"),
             false => String::new(),
         };
         let failures = self.failures.iter().map(|it| self.clause(it, &when(it.since)));
-        let is_lost = |node: &str| {
-            self.failures.iter().any(|it| it.kind == FailureKind::Lost && it.node == node)
-        };
-        let fenced = self.fencing.iter().filter(|it| !is_lost(&it.target)).map(|it| match it.at {
-            Some(at) => format!("{} was fenced{}", it.target, when(at)),
-            None => format!("{} is not fenced yet", it.target),
-        });
-        failures.chain(fenced).collect()
+        let fenced =
+            self.fencing.iter().filter(|it| !self.has_lost(&it.target)).map(|it| match it.at {
+                Some(at) => format!("{} was fenced{}", it.target, when(at)),
+                None if it.abandoned => format!("{} was to be fenced, but was not", it.target),
+                None => format!("{} is not fenced yet", it.target),
+            });
+        let mut all = Vec::from_iter(failures.chain(fenced));
+        all.dedup();
+        all
     }
 
-    /// Describes the incident in at most twelve lines. `why` is the reason for the most important
+    /// Describes the incident in at most sixteen lines. `why` is the reason for the most important
     /// decision, and `now` is in milliseconds since 1970.
     pub fn report(&self, why: Option<&str>, now: i64) -> Vec<String> {
         let length = self.until.ms() - self.since.ms();
-        let state = if self.finished { "over after" } else { "not over after" };
+        let is_over = self.finished && !self.has_open_downtime();
+        let state = if is_over { "over after" } else { "not over after" };
         let mut lines = vec![format!(
             "Incident of {}, {} ago, {state} {}",
             format_time(self.since.ms(), "%a %Y-%m-%d %H:%M:%S"),
@@ -166,7 +175,10 @@ impl Incident {
                 lines.push(format!("  {:<8} {line}", if n == 0 { title } else { "" }));
             }
         };
-        add("failed", at_most(self.causes(false), 3, "failures"));
+        add("failed", at_most(self.clauses(false), 3, "failures"));
+        add("cause", at_most(self.causes.iter().map(|it| it.text.clone()).collect(), 2, "nodes"));
+        let evidence = self.causes.iter().flat_map(|it| it.evidence.iter().cloned());
+        add("evidence", at_most(evidence.collect(), 2, "records"));
         let fenced = self.fencing.iter().filter_map(|it| {
             let by = Some(it.devices.join(", ")).filter(|it| !it.is_empty());
             let by = by.map(|devices| format!(" by {devices}")).unwrap_or_default();
@@ -200,6 +212,7 @@ impl Incident {
         let parts = |service: &Downtime| {
             let (from, to) = (service.from.join(" "), service.to.join(" "));
             let movement = match (from.is_empty(), to.is_empty()) {
+                (_, true) if service.down_s.is_some() => "then disabled or removed".to_owned(),
                 (true, true) => "not running".to_owned(),
                 (false, true) => format!("not running (was on {from})"),
                 (true, false) => format!("on {to}"),
@@ -225,24 +238,33 @@ impl Incident {
 
 /// "n1 was lost at 21:06 and fenced. web and db run on n2; they were down for 26.0 s."
 pub(super) fn summary(incident: &Incident) -> String {
-    let mut sentences = at_most(incident.causes(true), 3, "failures");
-    let groups = grouped(incident.services.iter().map(|it| (&it.to, it))).into_iter();
-    let outcomes = groups.map(|(to, services)| outcome(to, &services));
+    let mut sentences = at_most(incident.clauses(true), 3, "failures");
+    let groups =
+        grouped(incident.services.iter().map(|it| ((&it.to, it.down_s.is_some()), it))).into_iter();
+    let outcomes = groups.map(|((to, _), services)| outcome(to, &services));
     sentences.extend(at_most(outcomes.collect(), 3, "groups of services"));
     if incident.services.is_empty() && incident.finished {
         sentences.push("No service was down".into());
     }
+    // The failures already say why the scheduler decided.
+    let known = incident
+        .causes
+        .iter()
+        .filter(|it| !matches!(it.kind, CauseKind::Unknown | CauseKind::Decided));
+    sentences.extend(at_most(known.map(|it| it.text.clone()).collect(), 1, "nodes"));
     sentences.join(". ") + "."
 }
 
 fn outcome(to: &[String], services: &[&Downtime]) -> String {
     let ids = names(&Vec::from_iter(services.iter().map(|it| it.resource.clone())));
-    let to = list(to);
+    let (is_disabled, to) = (to.is_empty(), list(to));
     let lengths =
         grouped(services.iter().filter_map(|it| Some((it.length()?, it.resource.clone()))));
     match (&lengths[..], services.len()) {
         ([], 1) => format!("{ids} has not run since"),
         ([], _) => format!("{ids} have not run since"),
+        (_, 1) if is_disabled => format!("{ids} was down until it was disabled or removed"),
+        _ if is_disabled => format!("{ids} were down until they were disabled or removed"),
         ([(length, _)], 1) => format!("{ids} runs on {to}; it was down for {length}"),
         ([(length, _)], _) => format!("{ids} run on {to}; they were down for {length}"),
         (_, ..=3) => {

@@ -2,13 +2,15 @@
 //! incidents. All times are milliseconds on the axis.
 
 mod case;
+mod nodes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use events::{ActionResult, Event, EventData, FencingResult, NodeState, Provision, Ran, Step};
+use events::{ActionResult, Event, EventData, NodeState, Provision, Ran, Step};
 use scheduler::text::base_id;
 
-use super::{FailureKind, Incident, IncidentFencing};
+use super::cause::{self, Evidence};
+use super::{FailureKind, Incident};
 use case::{Case, Since};
 
 /// The longest time between two things that belong together without proof.
@@ -25,6 +27,24 @@ pub(super) fn ms(seconds: f64) -> i64 {
     (seconds.clamp(-1e11, 1e11) * 1000.0).round() as i64
 }
 
+/// The last sign of life that an unclean start at `now` reports.
+pub(super) fn last_alive_on_axis(event: &Event, now: i64) -> Option<i64> {
+    let EventData::UncleanStart { last_alive, .. } = event.data else { return None };
+    Some(now - event.at.0.saturating_sub(last_alive.0).max(0))
+}
+
+/// A routine stop or demotion that ended a service.
+#[derive(Clone)]
+struct Stop {
+    begun: i64,
+    ended: i64,
+    node: String,
+    /// The value of `Tracker::decisions` at that time.
+    decision: usize,
+    /// When and where the service came up again.
+    resumed: Option<(i64, String)>,
+}
+
 #[derive(Default)]
 struct Service {
     provision: Provision,
@@ -32,8 +52,7 @@ struct Service {
     serving: BTreeSet<String>,
     /// When it last came up on any node.
     up: Option<i64>,
-    /// When and where a routine stop or demotion ended it.
-    stopped: Option<(i64, String)>,
+    stopped: Option<Stop>,
     /// The incident that it is down in.
     down_in: Option<usize>,
 }
@@ -50,13 +69,25 @@ pub(super) struct Tracker {
     absent: BTreeSet<String>,
     joined: BTreeMap<String, i64>,
     change: Option<(i64, String)>,
+    /// The number of decisions so far.
+    decisions: usize,
+    /// Since when the controller of each node has been silent.
+    silent: BTreeMap<String, i64>,
+    /// The node, beginning and end of the last silence that has ended.
+    silence: Option<(String, i64, i64)>,
+    /// The nodes that the latest decision fences; see [`Case::reasons`].
+    reasons: BTreeMap<String, (String, String)>,
+    /// When a node last shut down.
+    left: Option<i64>,
+    /// A loss of quorum without the loss of a node. It is an incident once it stops a service.
+    quorum_loss: Option<(i64, Event)>,
 }
 
 impl Tracker {
-    pub(super) fn into_incidents(self) -> Vec<Incident> {
+    pub(super) fn into_incidents(self, evidence: &Evidence<'_>) -> Vec<Incident> {
         let services = &self.services;
         let is_service = |id: &str| services[id].provision != Provision::FenceDevice;
-        self.cases.into_iter().map(|case| case.into_incident(is_service)).collect()
+        self.cases.into_iter().map(|case| case.into_incident(evidence, is_service)).collect()
     }
 
     pub(super) fn push(&mut self, event: &Event, now: i64) {
@@ -69,18 +100,35 @@ impl Tracker {
             EventData::Node { state: NodeState::Lost } => self.on_loss(event, now),
             EventData::Node { state: NodeState::Online } => {
                 self.joined.insert(node.clone(), now);
-                if self.absent.remove(node) {
-                    self.cases.iter_mut().for_each(|case| case.note_return(node));
-                }
+                self.absent.remove(node);
+                self.silent.remove(node);
+                self.cases.iter_mut().for_each(|case| case.note_return(node));
             }
-            EventData::UncleanStart { last_alive, watchdog } => {
-                let alive = now - event.at.0.saturating_sub(last_alive.0).max(0);
+            EventData::Node { state: NodeState::Offline } => self.left = Some(now),
+            EventData::Unresponsive { for_s } => {
+                self.silent.entry(node.clone()).or_insert(now - ms(*for_s));
+            }
+            EventData::Responsive {} => {
+                self.silence = self
+                    .silent
+                    .remove(node)
+                    .map(|since| (node.clone(), since, now))
+                    .or(self.silence.take());
+            }
+            EventData::RanTwice { resource, nodes } => {
+                self.on_ran_twice(event, now, base_id(resource), nodes)
+            }
+            EventData::Settled { running, down } => self.on_settled(event, now, running, down),
+            EventData::UncleanStart { watchdog, .. } => {
+                let alive = last_alive_on_axis(event, now).unwrap_or(now);
                 self.on_unclean_start(event, now, alive, *watchdog);
             }
             EventData::Quorum { quorate: false, .. } => {
                 let has_just_lost = |it: &&mut Case| it.has_loss() && now - it.last < SAME_LOSS_MS;
                 if let Some(case) = self.cases.last_mut().filter(has_just_lost) {
                     case.add_failure(FailureKind::NoQuorum, event, now);
+                } else if self.left.is_none_or(|at| now - at > GAP_MS) {
+                    self.quorum_loss = Some((now, event.clone()));
                 }
             }
             EventData::Fencing { action, .. } if action != "on" => self.on_fencing(event, now),
@@ -120,84 +168,99 @@ impl Tracker {
         self.find(|case| case.node_times.get(node).is_some_and(|at| Some(*at) > joined))
     }
 
-    fn on_loss(&mut self, event: &Event, now: i64) {
-        // A token that was lost before the node joined says nothing about this loss.
-        let joined = self.joined.get(&event.node).copied();
-        let tokens = self.last_tokens.iter().copied().filter(|at| Some(at + SAME_LOSS_MS) > joined);
-        let last = tokens.clone().max().filter(|at| now - at <= 3 * GAP_MS);
-        let first = last.and_then(|last| tokens.filter(|at| last - at <= SAME_LOSS_MS).min());
-        let since = first.map_or(Since::detection(now), Since::exactly);
-        let is_same = |it: &Case| it.has_loss() && it.is_going_on(now) && now - it.last <= GAP_MS;
-        let related = self.case_of_node(&event.node).or_else(|| self.find(is_same));
-        let at = self.enter(related, event, now);
-        self.cases[at].add_node_failure(FailureKind::Lost, event, now, since);
-        self.absent.insert(event.node.clone());
-        // Without fencing, no decision names a service that cannot run anywhere else.
-        let ran = self.services.iter().filter(|(_, it)| it.serving.contains(&event.node));
-        for id in Vec::from_iter(ran.map(|(id, _)| id.clone())) {
-            self.apply_failures(at, &id);
+    fn on_ran_twice(&mut self, event: &Event, now: i64, id: &str, nodes: &[String]) {
+        let service = self.services.entry(id.into()).or_default();
+        // A new DC reports it again.
+        let is_known = nodes.iter().all(|node| service.serving.contains(node));
+        service.serving.extend(nodes.iter().cloned());
+        let is_same = |it: &Case| {
+            is_known && it.has_run_twice(id)
+                || it.has_kind(FailureKind::RanTwice) && it.is_recovering(now)
+        };
+        let at = self.enter(self.find(is_same), event, now);
+        self.cases[at].add_ran_twice(id, nodes, now);
+        nodes.iter().for_each(|node| self.found_running(event, now, id, node));
+    }
+
+    /// Ends the downtime of a service that runs although no start is recorded.
+    fn found_running(&mut self, event: &Event, now: i64, id: &str, node: &str) {
+        let service = self.services.entry(id.into()).or_default();
+        service.serving.insert(node.into());
+        service.stopped.take_if(|it| it.resumed.is_none());
+        if let Some(at) = service.down_in.take() {
+            self.cases[at].end_outage_unobserved(id, node, now);
+            self.cases[at].complete(event, now, id, "start");
+            service.up = Some(now);
         }
     }
 
-    fn on_unclean_start(&mut self, event: &Event, now: i64, alive: i64, watchdog: Option<bool>) {
-        // A node that hangs is lost some time before its watchdog resets it.
-        let node = &event.node;
-        let joined = self.joined.get(node).copied().filter(|at| *at <= alive);
-        let is_its_end = |at: &i64| {
-            Some(*at) > joined && (joined.is_some() || alive - at <= GAP_MS)
-                || self.absent.contains(node)
-                || *at >= alive
-        };
-        let at = match self.find(|case| case.node_times.get(node).is_some_and(is_its_end)) {
-            Some(at) => at,
-            None => {
-                let is_same = |it: &Case| it.has_reset() && (it.first - alive).abs() <= GAP_MS;
-                let at = self.enter(self.find(is_same), event, now);
-                let case = &mut self.cases[at];
-                case.add_node_failure(FailureKind::Reset, event, now, Since::exactly(alive));
-                at
+    /// Corrects what the tracker has concluded from events that may be incomplete.
+    fn on_settled(
+        &mut self,
+        event: &Event,
+        now: i64,
+        running: &BTreeMap<String, Vec<String>>,
+        down: &[String],
+    ) {
+        // The scheduler's input was older than the loss.
+        if running.keys().any(|node| self.absent.contains(node)) {
+            return;
+        }
+        if let Some(at) = self.current.filter(|at| self.cases[*at].is_recovering(now)) {
+            down.iter().for_each(|id| self.apply_failures(at, id));
+        }
+        self.services.values_mut().for_each(|it| it.serving.clear());
+        for (node, ids) in running {
+            ids.iter().for_each(|id| self.found_running(event, now, id, node));
+        }
+        for (id, service) in &mut self.services {
+            if let Some(at) = service.down_in.take_if(|_| !down.contains(id)) {
+                self.cases[at].end_outage(id, None, now);
             }
-        };
-        self.cases[at].note_watchdog(node, watchdog);
+        }
+        self.cases.iter_mut().rev().take(RELATED_MAX).for_each(Case::note_settled);
     }
 
-    fn on_fencing(&mut self, event: &Event, now: i64) {
-        let EventData::Fencing { target, action, device, result, .. } = &event.data else { return };
-        // A node can be back before its fence agent has replied.
-        let is_pending = |it: &Case| it.node_times.contains_key(target) && it.is_fencing(target);
-        let related = self.case_of_node(target).or_else(|| self.find(is_pending));
-        let at = self.enter(related, event, now);
-        let case = &mut self.cases[at];
-        case.node_times.entry(target.clone()).or_insert(now);
-        let new = || IncidentFencing {
-            target: target.clone(),
-            action: action.clone(),
-            devices: Vec::new(),
-            at: None,
-            failed_attempts: 0,
+    /// The incident that a decision reacts to.
+    fn owner_of(&mut self, steps: &[Step], now: i64) -> Option<usize> {
+        let lacks_quorum = |it: &Step| {
+            it.action == "stop" && it.reason.as_deref().is_some_and(|it| it.contains("quorum"))
         };
-        let time = case.time(now);
-        let fencing = case.fencing.entry(target.clone()).or_insert_with(new);
-        match (result, device) {
-            (FencingResult::Ok, Some(device)) => fencing.devices.push(device.clone()),
-            (FencingResult::Ok, None) => {
-                fencing.at = Some(time);
-                case.nodes_down.entry(target.clone()).or_insert(Since::exactly(now));
-            }
-            (FencingResult::Failed, None) => fencing.failed_attempts += 1,
-            _ => {}
+        let current = self.current.filter(|at| self.cases[*at].is_recovering(now));
+        if let Some((at, event)) = self
+            .quorum_loss
+            .take_if(|(at, _)| now - *at <= GAP_MS && steps.iter().any(lacks_quorum))
+        {
+            let case = self.enter(current, &event, at);
+            self.cases[case].add_failure(FailureKind::NoQuorum, &event, at);
+            return Some(case);
         }
-        // A node that was online until its fencing needs a decision, too.
-        case.awaits_decision |= case.steps.is_empty();
+        // A DC that hung reacts late.
+        let mut recovered = steps
+            .iter()
+            .filter(|it| it.action == "recover")
+            .filter_map(|it| it.resource.as_deref());
+        let owner = current
+            .or_else(|| recovered.find_map(|id| self.find(|it| it.is_unanswered(base_id(id)))));
+        self.current = owner.or(self.current);
+        owner
     }
 
     fn on_decision(&mut self, event: &Event, now: i64, steps: &[Step], ran: &[Ran]) {
-        let owner = self.current.filter(|at| self.cases[*at].is_recovering(now));
+        let owner = self.owner_of(steps, now);
+        self.decisions += 1;
+        let reason =
+            |it: &Step| Some((it.node.clone()?, (it.reason.clone()?, cause::quote(event))));
+        self.reasons = steps.iter().filter(|it| it.action == "fence").filter_map(reason).collect();
         for Ran { resource, nodes, provision } in ran {
             let service = self.services.entry(resource.clone()).or_default();
             // Until now, a start of an unpromoted instance counted.
             if std::mem::replace(&mut service.provision, *provision) != *provision {
                 service.serving.clear();
+            }
+            // The journal may lack the end of a service, as when all nodes were fenced.
+            if !nodes.is_empty() {
+                service.serving.retain(|it| nodes.contains(it));
             }
             let is_failed = |node: &str| owner.is_some_and(|at| self.cases[at].has_node(node));
             let nodes = nodes.iter().filter(|it| !self.absent.contains(*it) || is_failed(it));
@@ -205,7 +268,9 @@ impl Tracker {
             match service.down_in {
                 None => service.serving.extend(nodes.cloned()),
                 // The journal may not reach back to the start of a clone's other instances.
-                Some(at) if self.cases[at].steps.is_empty() => {
+                Some(at)
+                    if self.cases[at].steps.is_empty() && !self.cases[at].nodes_down.is_empty() =>
+                {
                     let case = &mut self.cases[at];
                     let others = nodes.filter(|it| case.failure_of(resource, it).is_none());
                     service.serving.extend(others.cloned());
@@ -231,6 +296,12 @@ impl Tracker {
         self.cases[at].decide(event, now);
         for step in steps {
             let Some(id) = step.resource.as_deref().map(base_id) else { continue };
+            // Two failures at once are two incidents with one decision.
+            if let Some(other) = self.find(|it| {
+                step.action == "recover" && it.is_unanswered(id) && now - it.last <= 3 * GAP_MS
+            }) {
+                self.apply_failures(other, id);
+            }
             self.apply_failures(at, id);
             let has_run = ran.iter().any(|it| it.resource == id && !it.nodes.is_empty());
             if !has_run && matches!(step.action.as_str(), "start" | "promote") {
@@ -296,8 +367,11 @@ impl Tracker {
         if is_up && *result == ActionResult::Ok {
             service.serving.insert(node.clone());
             service.up = Some(now);
+            if let Some(stop) = &mut service.stopped {
+                stop.resumed.get_or_insert((now, node.clone()));
+            }
             if let Some(down_in) = service.down_in.take() {
-                self.cases[down_in].end_outage(id, node, now);
+                self.cases[down_in].end_outage(id, Some(node), now);
                 if owner != Some(down_in) {
                     self.cases[down_in].count(event, now);
                 }
@@ -308,35 +382,56 @@ impl Tracker {
         if !service.serving.is_empty() || service.down_in.is_some() {
             return;
         }
-        // A start that fails in a move or restart prolongs the downtime that the stop began.
-        let stopped = service.stopped.clone().filter(|(at, _)| begun - at <= GAP_MS);
-        let (since, from) = match stopped {
-            Some((at, from)) if is_up => (at, vec![from]),
-            _ if is_up => (begun, Vec::new()),
-            _ if was_serving => (begun, vec![node.clone()]),
-            _ => return,
-        };
+        if !is_up && !was_serving {
+            return;
+        }
+        let from = Vec::from_iter((!is_up).then(|| node.clone()));
         match owner {
             Some(at) => {
-                self.cases[at].begin_outage(id, from, Since::exactly(since));
+                self.cases[at].begin_outage(id, from, Since::exactly(begun));
                 service.down_in = Some(at);
             }
-            None => service.stopped = Some((begun, node.clone())),
+            None => {
+                service.stopped = Some(Stop {
+                    begun,
+                    ended: now,
+                    node: node.clone(),
+                    decision: self.decisions,
+                    resumed: None,
+                })
+            }
         }
     }
 
     fn on_failed_action(&mut self, event: &Event, now: i64, begun: i64) {
-        let EventData::Action { resource, interval_s, .. } = &event.data else { return };
+        let EventData::Action { resource, task, interval_s, code, .. } = &event.data else {
+            return;
+        };
         let id = base_id(resource);
+        // A recurring monitor implies a start, which the journal may lack. One that checks that the
+        // resource stays stopped fails with 0.
+        let has_run = *interval_s > 0.0 && *code != 0;
         let service = self.services.entry(id.into()).or_default();
-        // The journal may not reach back to the start, but a recurring monitor implies one.
-        let is_unknown =
-            service.up.is_none() && service.stopped.is_none() && service.down_in.is_none();
-        if is_unknown && *interval_s > 0.0 && service.provision == Provision::Started {
+        let has_run = has_run && service.provision == Provision::Started;
+        let previous_run = begun - ms(*interval_s).max(0);
+        let is_outdated = |at: &mut usize| {
+            has_run && now - self.cases[*at].last > GAP_MS && !self.cases[*at].has_failure(event)
+        };
+        if let Some(at) = service.down_in.take_if(is_outdated) {
+            self.cases[at].end_outage_unobserved(id, &event.node, previous_run);
+        }
+        if has_run && service.down_in.is_none() {
             service.serving.insert(event.node.clone());
         }
+        // The monitors of a node that hung did not run.
+        let silence = self
+            .silence
+            .as_ref()
+            .filter(|(node, _, end)| *node == event.node && previous_run <= *end);
+        let silent = self.silent.get(&event.node).or(silence.map(|(_, since, _)| since)).copied();
         // The monitor's previous run was the last sign of life.
-        let since = Since::between(begun - ms(*interval_s).max(0), now).not_before(service.up);
+        let since =
+            Since::between(previous_run, now).unobserved_from(silent).not_before(service.up);
         let is_same = |case: &Case| {
             let is_continued =
                 case.is_going_on(now) && case.concerns(id) || case.has_failure(event);
@@ -345,5 +440,42 @@ impl Tracker {
         let related = service.down_in.or_else(|| self.find(is_same));
         let at = self.enter(related, event, now);
         self.cases[at].add_action_failure(event, now, since);
+        if !has_run && task != "stop" {
+            self.apply_failed_move(at, id, &event.node, begun);
+        }
+    }
+
+    /// A failure in a move, restart or switchover makes its whole downtime part of the incident,
+    /// also that of the services that were stopped together with the failed one.
+    fn apply_failed_move(&mut self, at: usize, id: &str, node: &str, begun: i64) {
+        let Some(service) = self.services.get(id) else { return };
+        let is_part = |stop: &&Stop| match stop.resumed {
+            None => begun - stop.ended <= GAP_MS,
+            // The former primary may fail only after the promotion of the new one.
+            Some((up, _)) => {
+                service.provision == Provision::Promoted
+                    && stop.node == node
+                    && !service.serving.contains(node)
+                    && begun - up <= GAP_MS
+                    && up - stop.ended <= GAP_MS
+            }
+        };
+        let Some(own) = service.stopped.as_ref().filter(is_part).cloned() else { return };
+        for (other, service) in self.services.iter_mut().filter(|(_, it)| it.down_in.is_none()) {
+            // A demotion changes scores, so the next decision may complete the same work.
+            let is_together = |stop: &mut Stop| {
+                other == id
+                    || stop.decision == own.decision
+                        && (stop.ended - own.begun).abs() <= GAP_MS
+                        && stop.resumed.as_ref().is_none_or(|(up, _)| *up >= own.begun)
+                    || (own.begun..=own.ended + SAME_LOSS_MS).contains(&stop.begun)
+            };
+            let Some(stop) = service.stopped.take_if(is_together) else { continue };
+            self.cases[at].begin_outage(other, vec![stop.node], Since::exactly(stop.begun));
+            match stop.resumed {
+                Some((up, node)) => self.cases[at].end_outage(other, Some(&node), up),
+                None => (service.down_in, service.serving) = (Some(at), BTreeSet::new()),
+            }
+        }
     }
 }

@@ -30,6 +30,8 @@ pub struct Observed {
     pub not_survived: Vec<NotSurvived>,
     /// The nodes that an incident took away, latest first.
     pub lost: Vec<LostNode>,
+    /// The resources that ran on several nodes, and were not cleaned up since.
+    pub ran_twice: Vec<crate::incident::RanTwice>,
     /// The nodes and links that the engine has found to be sick.
     pub sick: Vec<health::Verdict<String>>,
     /// The engine's evidence of why nodes stay out.
@@ -110,13 +112,15 @@ impl Witness {
     }
 }
 
-/// A node that was lost and has not returned.
+/// A node that was lost or fenced, and has not returned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LostNode {
     pub node: String,
     /// Its last sign of life.
     pub since: crate::model::Time,
     pub is_fenced: bool,
+    /// False if it was a member until it was fenced.
+    pub was_lost: bool,
 }
 
 /// The state of votequorum.

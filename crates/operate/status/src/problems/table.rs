@@ -199,9 +199,10 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
                     .help(format!("Run crm cluster start on {node}."))
             }
-            Finding::NodeGone(LostNode { node, since, is_fenced }) => {
+            Finding::NodeGone(LostNode { node, since, is_fenced, was_lost }) => {
                 let (time, end) = (time_of_day(since.ms()), if *is_fenced { " and fenced" } else { "" });
-                let row = row(Watch, Kind::NodeOffline, on(node), format!("{node} was lost at {time:.5}{end}."));
+                let (how, end) = if *was_lost { ("lost", end) } else { ("fenced", "") };
+                let row = row(Watch, Kind::NodeOffline, on(node), format!("{node} was {how} at {time:.5}{end}."));
                 Problem { since: Some(since.s()), ..row
                     .help(format!("Find out why {node} is offline. Then power it on, and run crm cluster \
                                    start there unless the cluster starts at boot."))

@@ -330,6 +330,13 @@ fn a_resource_that_is_active_twice() {
     let text = "multiple_active:web web is active on n1 and n2 at once.";
     assert_eq!(twice("").lines(), [format!("wait {text}")]);
     assert_eq!(twice(&meta("web", "multiple-active", "block")).lines(), [format!("act {text}")]);
+    let mut over = Cluster::new("<primitive id='web' class='systemd' type='nginx'/>");
+    let (nodes, at) = (vec!["n1".into(), "n2".into()], crate::model::Time::from_s(NOW));
+    over.observed.ran_twice.push(crate::incident::RanTwice { resource: "web".into(), nodes, at });
+    assert_eq!(over.lines()[0], "act multiple_active:web web ran on n1 and n2 at once.");
+    assert!(over.problems()[0].help.contains("run systemctl disable nginx on n1 and n2"));
+    let still = Cluster { observed: over.observed, ..twice("") };
+    assert_eq!(still.lines(), [format!("wait {text}")]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use events::{ActionResult, At, Event, EventData, Step};
 use scheduler::text::base_id;
 
 use super::GAP_MS;
+use crate::incident::cause::{Evidence, Loss};
 use crate::incident::{Downtime, FailureKind, Incident, IncidentFailure, IncidentFencing, text};
 use crate::model::Time;
 
@@ -35,6 +36,11 @@ impl Since {
 
     pub fn detection(at: i64) -> Since {
         Since { is_detection: true, ..Since::exactly(at) }
+    }
+
+    /// For a node that has reported no failure since `at`.
+    pub fn unobserved_from(self, at: Option<i64>) -> Since {
+        at.map_or(self, |at| Since::between(at.min(self.earliest), self.latest))
     }
 
     pub fn not_before(self, at: Option<i64>) -> Since {
@@ -70,6 +76,13 @@ pub(super) struct Case {
     /// The resources and nodes with a start or promotion after their failure.
     recovered: BTreeSet<(String, String)>,
     pub fencing: BTreeMap<String, IncidentFencing>,
+    /// When each fencing began, unless that attempt has failed.
+    pub attempts: BTreeMap<String, i64>,
+    /// When the first attempt began.
+    pub fencing_begun: BTreeMap<String, i64>,
+    /// The scheduler's reason to fence each node, and the quoted decision.
+    pub reasons: BTreeMap<String, (String, String)>,
+    pub losses: BTreeMap<String, Loss>,
     pub steps: Vec<Step>,
     /// Whether a decision had more steps than its event holds.
     has_more_steps: bool,
@@ -96,7 +109,7 @@ impl Case {
         self.last = self.last.max(now);
     }
 
-    fn has_kind(&self, kind: FailureKind) -> bool {
+    pub fn has_kind(&self, kind: FailureKind) -> bool {
         self.record.failures.iter().any(|failure| failure.kind == kind)
     }
 
@@ -113,7 +126,7 @@ impl Case {
     }
 
     pub fn is_fencing(&self, node: &str) -> bool {
-        self.fencing.get(node).is_some_and(|it| it.at.is_none())
+        self.fencing.get(node).is_some_and(|it| it.at.is_none() && !it.abandoned)
     }
 
     /// Whether the same operation has failed on the same node before.
@@ -185,8 +198,37 @@ impl Case {
         }
     }
 
+    pub fn has_run_twice(&self, id: &str) -> bool {
+        self.record
+            .failures
+            .iter()
+            .any(|it| it.kind == FailureKind::RanTwice && it.resource.as_deref() == Some(id))
+    }
+
+    pub fn add_ran_twice(&mut self, id: &str, nodes: &[String], now: i64) {
+        self.awaits_decision = true;
+        if self.record.failures.len() < FAILURES_MAX && !self.has_run_twice(id) {
+            let since = self.time(now);
+            self.record.failures.extend(nodes.iter().map(|node| IncidentFailure {
+                kind: FailureKind::RanTwice,
+                node: node.clone(),
+                resource: Some(id.into()),
+                task: None,
+                since,
+                outcome: None,
+                watchdog: None,
+                back: false,
+            }));
+        }
+    }
+
     pub fn add_node_failure(&mut self, kind: FailureKind, event: &Event, now: i64, since: Since) {
         self.add_failure(kind, event, since.earliest);
+        self.note_node_down(event, now, since);
+    }
+
+    pub fn note_node_down(&mut self, event: &Event, now: i64, since: Since) {
+        self.awaits_decision = true;
         self.node_times.insert(event.node.clone(), now);
         self.nodes_down.insert(event.node.clone(), since);
         self.recovered.retain(|(_, node)| *node != event.node);
@@ -205,6 +247,25 @@ impl Case {
     pub fn note_return(&mut self, node: &str) {
         let own = self.record.failures.iter_mut().filter(|it| it.node == node);
         own.filter(|it| it.kind == FailureKind::Lost).for_each(|it| it.back = true);
+        if let Some(fencing) = self.fencing.get_mut(node) {
+            (fencing.back, fencing.abandoned) = (true, fencing.at.is_none());
+        }
+        self.attempts.remove(node);
+    }
+
+    /// The scheduler has nothing left to do, and no node is unclean.
+    pub fn note_settled(&mut self) {
+        self.pending.clear();
+        // After other failures, the scheduler's input may be older than the failure.
+        self.awaits_decision &= !self.has_reset();
+        for fencing in self.fencing.values_mut() {
+            fencing.abandoned = fencing.at.is_none();
+        }
+    }
+
+    /// Whether the DC has not reacted to a failure of the resource.
+    pub fn is_unanswered(&self, id: &str) -> bool {
+        self.awaits_decision && self.steps.is_empty() && self.failed.keys().any(|(it, _)| it == id)
     }
 
     pub fn note_watchdog(&mut self, node: &str, watchdog: Option<bool>) {
@@ -293,16 +354,29 @@ impl Case {
         outage.to.clear();
     }
 
-    pub fn end_outage(&mut self, id: &str, node: &str, now: i64) {
+    /// The service runs without a recorded start, so it may never have stopped.
+    pub fn end_outage_unobserved(&mut self, id: &str, node: &str, now: i64) {
+        if let Some(since) = self.outages.get_mut(id).and_then(|it| it.since.as_mut()) {
+            since.latest = now;
+        }
+        self.end_outage(id, Some(node), now);
+    }
+
+    /// `node` is `None` if the service should no longer run.
+    pub fn end_outage(&mut self, id: &str, node: Option<&str>, now: i64) {
         let Some(outage) = self.outages.get_mut(id) else { return };
         if let Some(since) = outage.since.take() {
             outage.at_most_ms += (now - since.earliest).max(0);
             outage.at_least_ms += (now - since.latest).max(0);
-            outage.to = vec![node.into()];
+            outage.to = Vec::from_iter(node.map(Into::into));
         }
     }
 
-    pub fn into_incident(self, is_service: impl Fn(&str) -> bool) -> Incident {
+    pub fn into_incident(
+        self,
+        evidence: &Evidence<'_>,
+        is_service: impl Fn(&str) -> bool,
+    ) -> Incident {
         let (since, until) = (self.time(self.first), self.time(self.last));
         let is_fencing = self.fencing.keys().any(|node| self.is_fencing(node));
         let finished =
@@ -322,7 +396,12 @@ impl Case {
         let services: Vec<Downtime> = outages.map(downtime).collect();
         let failed = self.record.failures.iter().filter(|it| it.kind != FailureKind::NoQuorum);
         let nodes = failed.map(|it| &it.node).chain(self.fencing.keys());
+        let lost = self.losses.iter().map(|(node, loss)| evidence.of_loss(node, *loss));
+        let fenced = self.fencing_begun.iter().filter(|(node, _)| !self.losses.contains_key(*node));
+        let fenced =
+            fenced.map(|(node, at)| evidence.of_fencing(node, *at, self.reasons.get(node)));
         let mut incident = Incident {
+            causes: lost.chain(fenced).collect(),
             since,
             until,
             finished,

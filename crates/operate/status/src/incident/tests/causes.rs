@@ -1,0 +1,88 @@
+//! Which records show which cause.
+
+use super::*;
+
+/// n1 is lost at 100 and fenced. It records `before` until then, and `after` afterwards.
+fn lost(before: &str, after: &str) -> Incident {
+    let lines = format!(
+        "0 n1 online n1; {before} 105 n2 token 5; 111 n2 lost n1; 111 n2 fence n1; \
+         113 n2 fenced n1; {after} 900 n2 online n3"
+    );
+    incidents(&lines).remove(0)
+}
+
+#[test]
+fn a_cause_needs_its_evidence() {
+    use CauseKind::*;
+    for (before, after, kind) in [
+        ("", "", Unknown),
+        ("", "200 n1 online n1;", Unknown),
+        ("", "200 n1 boot 100.3 false;", Halted),
+        ("", "200 n2 online n1; 201 n1 boot 99.5 true;", Halted),
+        ("100 n1 killed corosync;", "", EngineEnded),
+        ("102 n1 link n2; 105 n1 token 5;", "200 n1 boot 112 false;", Network),
+        ("105 n1 token 5;", "200 n1 boot 112 false;", Network),
+        ("", "120 n1 paused 20; 120 n1 token 5;", Frozen),
+        // Only the engine hung, or its records did not reach the disk.
+        ("", "200 n1 boot 112 false;", Unknown),
+        // The disk had stopped long before.
+        ("", "200 n1 boot 40 false;", Unknown),
+        // n3 failed first.
+        ("102 n1 link n3; 105 n1 token 5;", "200 n1 boot 105 false;", Unknown),
+        // Its clock is 12 s behind.
+        ("93 n1 token 5;", "200 n1 boot 100 false;", Unknown),
+        // Earlier and later trouble.
+        ("20 n1 paused 4; 30 n1 token 5;", "200 n1 boot 100 false; 300 n1 paused 9;", Halted),
+        ("", "200 n1 online n1; 250 n1 killed corosync; 400 n1 boot 300 false;", Unknown),
+    ] {
+        let incident = lost(before, after);
+        let [cause] = &incident.causes[..] else { panic!("{before} {after}") };
+        assert_eq!(cause.kind, kind, "{before} {after}");
+        assert_eq!(incident.summary.contains(&cause.text), kind != Unknown);
+        assert!(kind == Unknown || !cause.evidence.is_empty());
+        let report = incident.report(None, 0).join("\n");
+        assert!(cause.evidence.iter().chain([&cause.text]).all(|it| report.contains(it)));
+    }
+}
+
+#[test]
+fn the_others_are_not_lost_when_a_frozen_node_continues() {
+    let lines =
+        "105 n2 token 5; 111 n2 lost n1; 130 n1 paused 30; 130 n2 online n1; 130 n1 lost n2";
+    assert!(matches!(&incidents(lines)[..], [one] if one.nodes == ["n1"]));
+}
+
+#[test]
+fn a_node_that_is_fenced_for_a_failed_stop_is_not_lost() {
+    let all = incidents(
+        "0 n2 start web n1; 100 n2 failed stop web n1; 100 n2 decide fence::n1:web-failed \
+         recover:web:n2 web=n1; 100 n2 fence n1; 106 n2 token 5; 112 n2 lost n1; 112 n2 fenced n1; \
+         113 n2 start web n2",
+    );
+    let [one] = &all[..] else { panic!() };
+    assert!(!one.summary.contains("lost") && one.summary.contains("n1 was fenced at"));
+    assert_eq!(one.causes[0].text, "The scheduler's reason to fence n1: web-failed");
+    assert!(matches!(&lost_nodes(&all)[..], [node] if node.is_fenced && !node.was_lost));
+}
+
+#[test]
+fn fencing_ends_when_the_node_returns() {
+    let failing = "111 n2 lost n1; 111 n2 fence n1; 112 n2 unfenceable n1";
+    assert!(incidents(failing)[0].summary.contains("is not fenced yet"));
+    let all = incidents(&format!("{failing}; 130 n2 online n1; 9000 n2 fenced n1"));
+    assert!(all[0].finished && all[0].summary.contains("and was not fenced") && all.len() == 2);
+}
+
+#[test]
+fn a_service_that_ran_twice_is_an_incident_and_stays_until_its_cleanup() {
+    let lines = "0 n1 start web n1; 50 n1 twice web; 50 n1 decide restart:web:n1 web=n1,n2; \
+        51 n1 stop web n2; 52 n1 stop web n1; 54 n1 start web n1";
+    assert_eq!(
+        incidents(lines)[0].summary,
+        "web ran on n1 and n2 at once. web runs on n1; it was down for 2.0 s."
+    );
+    assert_eq!(incidents(&format!("{lines}; 900 n1 twice web")).len(), 2);
+    for (ids, left) in [("db", 1), ("db web", 0), ("", 0)] {
+        assert_eq!(ran_twice(&events(&format!("{lines}; 60 n1 cleanup {ids}"))).len(), left);
+    }
+}

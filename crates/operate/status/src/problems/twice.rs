@@ -1,0 +1,42 @@
+//! The problem of a resource that ran on several nodes. The CIB forgets that with the restart, but
+//! the data may be damaged, and the next boot may repeat it.
+
+use base::text::shell_word;
+
+use super::services::Service;
+use super::table::{names, row};
+use super::{Kind, Level, Observed, Problem, Subject};
+use crate::View;
+use crate::incident::RanTwice;
+
+/// Skips the resources that still run twice according to `found`, and those that were removed.
+pub(super) fn problems(
+    view: &View,
+    observed: &Observed,
+    services: &[Service],
+    found: &[Problem],
+) -> Vec<Problem> {
+    let problem = |RanTwice { resource, nodes, at }: &RanTwice| {
+        let xml = &view.sched.rscs[services.iter().find(|it| it.id == *resource)?.first()].xml;
+        let remedy = match (xml.get("class"), xml.get("type")) {
+            (Some("systemd" | "service"), Some(unit)) => {
+                format!("run systemctl disable {} on {}", shell_word(unit), names(nodes))
+            }
+            _ => "if a unit starts it at boot, turn that off with systemctl disable".to_owned(),
+        };
+        let text = format!("{resource} ran on {} at once.", names(nodes));
+        let problem = row(
+            Level::Act,
+            Kind::MultipleActive,
+            Subject::Resource(resource.clone()),
+            text,
+        )
+        .help(format!(
+            "Check its data. Only the cluster may start it: {remedy}. Then clean it up, as root."
+        ))
+        .command("crm resource cleanup", Some(resource));
+        Some(Problem { since: Some(at.s()), ..problem })
+    };
+    let all = observed.ran_twice.iter().filter_map(problem);
+    all.filter(|new| found.iter().all(|it| it.id != new.id)).collect()
+}
