@@ -169,6 +169,17 @@ impl Recorder {
         }
     }
 
+    /// Drops the held loss of a node that has returned. The reporter did not see that loss, so it
+    /// was this node that was away. Returns whether there was one.
+    fn cancel_held_loss(&mut self, draft: &Draft) -> bool {
+        let before = self.held.len();
+        if draft.data == (EventData::Node { state: NodeState::Online }) {
+            let lost = EventData::Node { state: NodeState::Lost };
+            self.held.retain(|(_, held)| held.data != lost || held.node != draft.node);
+        }
+        self.held.len() < before
+    }
+
     fn on_draft(&mut self, now: Time, draft: Draft) {
         if let Phase::Joining { drafts, .. } = &mut self.phase {
             drafts.extend((drafts.len() < WAITING_MAX).then_some(draft));
@@ -176,7 +187,7 @@ impl Recorder {
             // The reporter's record of this fact has already arrived.
         } else if draft.key.is_none() || self.reporter() == self.own || self.is_own_join(&draft) {
             self.record(now, draft);
-        } else {
+        } else if !self.cancel_held_loss(&draft) {
             while self.held.len() >= WAITING_MAX
                 || self.held.front().is_some_and(|(since, _)| *since + HOLD_TIME <= now)
             {

@@ -206,3 +206,14 @@ fn a_node_records_its_own_failure_while_the_dc_hangs() {
     cluster.observe(&[0], &failure);
     assert!(matches!(&cluster.timeline()[..], [one] if one.id.is_from("n1")));
 }
+
+#[test]
+fn the_view_of_a_node_that_was_away_is_not_recorded_later() {
+    let mut cluster = Cluster::new(&[0, 1]);
+    for state in [NodeState::Lost, NodeState::Online] {
+        let draft = Draft::new(EventData::Node { state }).on("n0");
+        cluster.observe(&[1], &draft.shared("node n0", format!("{state:?}")));
+    }
+    cluster.form(&[1]);
+    assert!(cluster.texts().is_empty());
+}
