@@ -56,6 +56,8 @@ pub struct Incident {
     /// The services that were down. A clone is down while no instance runs, a promotable one while
     /// none is promoted.
     pub services: Vec<Downtime>,
+    /// The services that were still down from earlier incidents, which count their downtime.
+    pub down_before: Vec<String>,
     /// `down_s` of each service.
     pub away_s: BTreeMap<String, Option<f64>>,
     /// The last configuration change, if it was made in the hour before.
@@ -104,7 +106,7 @@ pub struct IncidentFencing {
     /// When it succeeded; null if it has not.
     pub at: Option<Time>,
     pub failed_attempts: u32,
-    /// True if it has not succeeded, and is no longer needed.
+    /// True if no success is recorded, and it is no longer needed.
     pub abandoned: bool,
     /// Whether the node has joined again.
     pub back: bool,

@@ -113,7 +113,7 @@ impl Incident {
         let end = match (failure.watchdog, fencing) {
             (Some(true), _) => " and reset by its watchdog".to_owned(),
             (_, Some(fencing)) if fencing.at.is_some() => " and fenced".to_owned(),
-            (_, Some(fencing)) if fencing.abandoned => " and was not fenced".to_owned(),
+            (_, Some(fencing)) if fencing.abandoned => ", and no fencing is recorded".to_owned(),
             (_, Some(_)) => " and is not fenced yet".to_owned(),
             (_, None) => String::new(),
         };
@@ -150,7 +150,9 @@ impl Incident {
         let fenced =
             self.fencing.iter().filter(|it| !self.has_lost(&it.target)).map(|it| match it.at {
                 Some(at) => format!("{} was fenced{}", it.target, when(at)),
-                None if it.abandoned => format!("{} was to be fenced, but was not", it.target),
+                None if it.abandoned => {
+                    format!("{} was to be fenced, but no success is recorded", it.target)
+                }
                 None => format!("{} is not fenced yet", it.target),
             });
         let mut all = Vec::from_iter(failures.chain(fenced));
@@ -230,7 +232,10 @@ impl Incident {
                 last.push_str(", counted from when the loss was detected");
             }
             Some(_) => {}
-            None => lines.push("no service".into()),
+            None if self.down_before.is_empty() => lines.push("no service".into()),
+            None => {
+                lines.push(format!("{}: since an earlier incident", abbreviate(&self.down_before)))
+            }
         }
         lines
     }
@@ -243,7 +248,12 @@ pub(super) fn summary(incident: &Incident) -> String {
         grouped(incident.services.iter().map(|it| ((&it.to, it.down_s.is_some()), it))).into_iter();
     let outcomes = groups.map(|((to, _), services)| outcome(to, &services));
     sentences.extend(at_most(outcomes.collect(), 3, "groups of services"));
-    if incident.services.is_empty() && incident.finished {
+    if incident.services.is_empty() && !incident.down_before.is_empty() {
+        sentences.push(format!(
+            "{} had been down since an earlier incident",
+            names(&incident.down_before)
+        ));
+    } else if incident.services.is_empty() && incident.finished {
         sentences.push("No service was down".into());
     }
     // The failures already say why the scheduler decided.

@@ -154,7 +154,12 @@ impl Tracker {
     fn enter(&mut self, related: Option<usize>, event: &Event, now: i64) -> usize {
         let at = related.unwrap_or_else(|| {
             let change = self.change.as_ref().filter(|(at, _)| now - at <= RECENT_CHANGE_MS);
-            self.cases.push(Case::new(event, now, change.map(|(_, text)| text.clone())));
+            let down = self
+                .services
+                .iter()
+                .filter(|(_, it)| it.down_in.is_some() && it.provision != Provision::FenceDevice);
+            let down = down.map(|(id, _)| id.clone()).collect();
+            self.cases.push(Case::new(event, now, change.map(|(_, text)| text.clone()), down));
             self.cases.len() - 1
         });
         self.cases[at].count(event, now);

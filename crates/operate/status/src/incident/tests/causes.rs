@@ -70,7 +70,7 @@ fn fencing_ends_when_the_node_returns() {
     let failing = "111 n2 lost n1; 111 n2 fence n1; 112 n2 unfenceable n1";
     assert!(incidents(failing)[0].summary.contains("is not fenced yet"));
     let all = incidents(&format!("{failing}; 130 n2 online n1; 9000 n2 fenced n1"));
-    assert!(all[0].finished && all[0].summary.contains("and was not fenced") && all.len() == 2);
+    assert!(all[0].finished && all[0].summary.contains("no fencing is recorded") && all.len() == 2);
 }
 
 #[test]

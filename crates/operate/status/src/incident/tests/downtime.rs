@@ -62,3 +62,9 @@ fn the_time_under_a_silent_dc_counts() {
         assert_eq!(downtimes(&lines), ["web 1.0 s to 71.0 s"], "{end}");
     }
 }
+
+#[test]
+fn a_service_that_is_already_down_is_named() {
+    let all = incidents("0 n1 start web n1; 100 n2 lost n1; 900 n2 lost n3");
+    assert!(all[1].summary.ends_with("web had been down since an earlier incident."));
+}

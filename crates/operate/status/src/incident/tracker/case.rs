@@ -93,9 +93,9 @@ pub(super) struct Case {
 }
 
 impl Case {
-    pub fn new(event: &Event, now: i64, change: Option<String>) -> Case {
+    pub fn new(event: &Event, now: i64, change: Option<String>, down_before: Vec<String>) -> Case {
         let (id, headline) = (event.id.to_string(), event.text.clone());
-        let record = Incident { id, headline, change, ..Incident::default() };
+        let record = Incident { id, headline, change, down_before, ..Incident::default() };
         Case { record, offset: event.at.0 - now, first: now, last: now, ..Case::default() }
     }
 
