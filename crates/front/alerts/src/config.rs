@@ -7,6 +7,8 @@ use events::At;
 use status::problems::Level;
 use xml::Element;
 
+use crate::formats::Format;
+use crate::ledger::Receiver;
 use crate::mail::Mail;
 use crate::message::Message;
 use crate::settings::{Settings, key};
@@ -73,6 +75,20 @@ pub enum Target {
 }
 
 impl Target {
+    pub fn receiver(&self) -> Receiver {
+        match self {
+            Target::Webhook(Webhook {
+                format: Format::PagerDuty | Format::Alertmanager, ..
+            }) => Receiver::Pager,
+            _ => Receiver::Reader,
+        }
+    }
+
+    /// Alertmanager loses its alerts when it restarts, and expects its clients to repeat them.
+    pub fn needs_repeats(&self) -> bool {
+        matches!(self, Target::Webhook(Webhook { format: Format::Alertmanager, .. }))
+    }
+
     /// Makes one attempt. Returns the errors for single recipients, if others got the message. No
     /// error contains a secret.
     pub fn deliver(&self, message: &Message) -> Result<Vec<String>, Undelivered> {

@@ -2,14 +2,15 @@
 
 use events::At;
 use serde_json::{Value, json};
-use status::problems::Level;
+use status::problems::{Level, Problem};
 
 use crate::http::Address;
-use crate::ledger::ProblemChanges;
-use crate::message::{Content, Message, for_chat};
+use crate::ledger::{ProblemChanges, Reported, UNFINISHED};
+use crate::message::{Content, Message, OpenProblem, for_chat};
 
-/// Alertmanager resolves an alert by itself unless it has an end. A problem ends when we say so.
-const PROBLEM_LIFETIME_MS: i64 = 366 * 86_400_000;
+/// Alertmanager resolves a problem that is not repeated within this time. It exceeds the retries of
+/// a message, and a reboot of all nodes.
+const PROBLEM_LIFETIME_MS: i64 = 900_000;
 const INCIDENT_LIFETIME_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,8 +50,19 @@ struct Page {
     id: String,
     level: Level,
     text: String,
-    /// `None` if it has ended.
-    lifetime_ms: Option<i64>,
+    since: At,
+    state: State,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// A problem, which is repeated until a later message ends it.
+    Open,
+    /// An incident that a later message ends.
+    Unfinished,
+    /// No later message ends it: a test, or an incident that is over.
+    Notice,
+    Ended,
 }
 
 impl Format {
@@ -96,7 +108,7 @@ impl Format {
             }
             Format::Teams => vec![adaptive_card(&text(8000))],
             Format::PagerDuty => {
-                pages(message).iter().map(|it| pager_duty(message, it, key)).collect()
+                pages(message).iter().flat_map(|it| pager_duty(message, it, key)).collect()
             }
             Format::Alertmanager => {
                 vec![pages(message).iter().flat_map(|it| alertmanager(message, it)).collect()]
@@ -104,7 +116,7 @@ impl Format {
             Format::Ntfy => {
                 let is_urgent = pages(message)
                     .iter()
-                    .any(|it| it.level == Level::Act && it.lifetime_ms.is_some());
+                    .any(|it| it.level == Level::Act && it.state == State::Open);
                 let priority = ("Priority", if is_urgent { "urgent" } else { "default" }.into());
                 let headers = vec![("Content-Type", "text/plain; charset=utf-8".into()), priority];
                 return vec![Post { headers, body: cut(&message.text(), 4000) }];
@@ -141,28 +153,45 @@ fn adaptive_card(text: &str) -> Value {
     json!({ "type": "message", "attachments": [attachment] })
 }
 
+fn description(problem: &Problem) -> String {
+    status::problems::text(std::slice::from_ref(problem)).get(6..).unwrap_or_default().to_owned()
+}
+
 fn pages(message: &Message) -> Vec<Page> {
+    // Alertmanager rejects a start after the end, and another node's clock may be ahead.
+    let start = |seconds: i64| At(seconds.max(0).saturating_mul(1000)).min(message.at);
     let notice =
-        |id, text| Page { id, level: Level::Watch, text, lifetime_ms: Some(INCIDENT_LIFETIME_MS) };
-    let Content::ProblemChanges(ProblemChanges { begun, over, incidents, .. }) = &message.content
-    else {
-        return vec![notice(format!("test:{}", message.id()), message.headline())];
+        |id, text| Page { id, level: Level::Watch, text, since: message.at, state: State::Notice };
+    let known = |id: &str, old: &Reported, state| Page {
+        id: id.strip_prefix(UNFINISHED).unwrap_or(id).to_owned(),
+        level: old.level(),
+        text: old.text.clone(),
+        since: start(old.since),
+        state,
+    };
+    let repeated = |it: &OpenProblem| {
+        let page = known(&it.id, &it.reported, State::Open);
+        Page { text: it.current.as_ref().map_or(page.text, description), ..page }
+    };
+    let ProblemChanges { begun, over, incidents, .. } = match &message.content {
+        Content::Test => return vec![notice(format!("test:{}", message.id()), message.headline())],
+        Content::StillOpen(open) => return open.iter().map(repeated).collect(),
+        Content::ProblemChanges(changes) => changes,
     };
     let begun = begun.iter().map(|it| Page {
         id: it.id.clone(),
         level: it.level,
-        text: status::problems::text(std::slice::from_ref(it))
-            .get(6..)
-            .unwrap_or_default()
-            .to_owned(),
-        lifetime_ms: Some(PROBLEM_LIFETIME_MS),
+        text: description(it),
+        since: it.since.map_or(message.at, start),
+        state: State::Open,
     });
-    let over = over
-        .iter()
-        .map(|(id, old)| Page { lifetime_ms: None, ..notice(id.clone(), old.text.clone()) });
-    let incidents =
-        incidents.iter().map(|it| notice(format!("incident:{}", it.id), it.summary.clone()));
-    let mut pages: Vec<Page> = begun.chain(over).chain(incidents).collect();
+    let over = over.iter().map(|(id, old)| known(id, old, State::Ended));
+    let incidents = incidents.iter().map(|it| Page {
+        since: start(it.since.s()),
+        state: if it.finished { State::Notice } else { State::Unfinished },
+        ..notice(format!("incident:{}", it.id), it.summary.clone())
+    });
+    let mut pages: Vec<Page> = begun.chain(incidents).chain(over).collect();
     if pages.is_empty() {
         pages.push(notice(format!("held_back:{}", message.id()), message.headline()));
     }
@@ -179,11 +208,9 @@ fn severity(level: Level) -> &'static str {
     if level == Level::Act { "critical" } else { "warning" }
 }
 
-fn pager_duty(message: &Message, page: &Page, key: &str) -> Value {
+fn pager_duty(message: &Message, page: &Page, key: &str) -> Vec<Value> {
     let dedup_key = cut(&format!("quorate/{}/{}", message.cluster, page.id), 255);
-    if page.lifetime_ms.is_none() {
-        return json!({ "routing_key": key, "event_action": "resolve", "dedup_key": dedup_key });
-    }
+    let resolve = json!({ "routing_key": key, "event_action": "resolve", "dedup_key": dedup_key });
     let payload = json!({
         "summary": page.summary(message),
         "source": message.node,
@@ -192,20 +219,29 @@ fn pager_duty(message: &Message, page: &Page, key: &str) -> Value {
         "custom_details": { "text": page.text },
     });
     let links = Value::from_iter(message.link.iter().map(|href| json!({ "href": href })));
-    json!({ "routing_key": key, "event_action": "trigger", "dedup_key": dedup_key, "payload": payload, "links": links })
+    let trigger = json!({ "routing_key": key, "event_action": "trigger", "dedup_key": dedup_key, "payload": payload, "links": links });
+    match page.state {
+        State::Open | State::Unfinished => vec![trigger],
+        State::Notice => vec![trigger, resolve],
+        State::Ended => vec![resolve],
+    }
 }
 
 fn alertmanager(message: &Message, page: &Page) -> Vec<Value> {
     let (name, subject) = page.id.split_once(':').unwrap_or_default();
     // The labels identify an alert, and a problem may have been sent with both severities.
-    let levels =
-        if page.lifetime_ms.is_some() { vec![page.level] } else { vec![Level::Act, Level::Watch] };
+    let (levels, lifetime_ms) = match page.state {
+        State::Open => (vec![page.level], PROBLEM_LIFETIME_MS),
+        State::Unfinished | State::Notice => (vec![page.level], INCIDENT_LIFETIME_MS),
+        State::Ended => (vec![Level::Act, Level::Watch], 0),
+    };
     let alert = |level| {
         let labels = json!({ "alertname": name, "subject": subject, "cluster": message.cluster, "severity": severity(level) });
         json!({
             "labels": labels,
             "annotations": { "summary": page.summary(message), "description": page.text },
-            "endsAt": At(message.at.0 + page.lifetime_ms.unwrap_or(0)),
+            "startsAt": page.since,
+            "endsAt": At(message.at.0 + lifetime_ms),
         })
     };
     levels.into_iter().map(alert).collect()
@@ -236,6 +272,26 @@ mod tests {
                 Format::parse(format),
                 "{url}"
             );
+        }
+    }
+
+    #[test]
+    fn alertmanager_gets_the_start_and_a_short_lifetime() {
+        let alert = alertmanager(&message(), &pages(&message())[0]).remove(0);
+        assert_eq!([&alert["startsAt"], &alert["endsAt"]], [&json!(At(1000)), &json!(At(964_000))]);
+    }
+
+    #[test]
+    fn pager_duty_gets_the_end_of_a_test_and_of_an_incident_that_is_over() {
+        let incident = |finished| {
+            let incidents = vec![status::incident::Incident { finished, ..Default::default() }];
+            Content::ProblemChanges(ProblemChanges { incidents, ..ProblemChanges::default() })
+        };
+        for (content, count) in [(Content::Test, 2), (incident(true), 2), (incident(false), 1)] {
+            let message = Message { content, ..message() };
+            let events = pager_duty(&message, &pages(&message)[0], "k");
+            let actions = Vec::from_iter(events.iter().map(|it| it["event_action"].clone()));
+            assert_eq!(actions, ["trigger", "resolve"][..count]);
         }
     }
 

@@ -14,7 +14,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{DigitallySignedStruct, RootCertStore, SignatureScheme};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::net::lookup_host;
 
 /// A longer reply is not read.
 const REPLY_MAX: usize = 16 << 10;
@@ -84,7 +84,7 @@ pub async fn post(
     body: String,
 ) -> Outcome<Response<Bytes>> {
     let first = proxy.unwrap_or(to);
-    let stream = TcpStream::connect((&*first.host.to_str(), first.port)).await?;
+    let stream = crate::dial::any(lookup_host((&*first.host.to_str(), first.port)).await?).await?;
     let with_proxy_login = |request: hyper::http::request::Builder| {
         let login = proxy.and_then(|proxy| proxy.login.as_ref());
         login.into_iter().fold(request, |it, login| it.header(header::PROXY_AUTHORIZATION, login))

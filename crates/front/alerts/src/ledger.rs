@@ -12,6 +12,12 @@ use status::incident::Incident;
 use status::problems::{Kind, Level, Problem};
 
 const INCIDENT: &str = "incident:";
+/// Precedes the id of an incident that a pager got before it was over.
+pub const UNFINISHED: &str = "unfinished-";
+/// Follows the level of a problem that the receiver may or may not have open. The problem is sent
+/// again if it lasts, and otherwise ended. 0.3.0 treats an unknown level in the same way, but would
+/// drop a new field.
+const UNCERTAIN: char = '?';
 const HOUR_MS: i64 = 3_600_000;
 /// The limit on messages that are not [urgent](ProblemChanges::is_urgent).
 const MESSAGES_PER_HOUR: usize = 20;
@@ -24,6 +30,14 @@ const RESOLVED_MAX: usize = 50;
 /// entry with the greater stamp.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Stamp(i64, String);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Receiver {
+    /// Shows each message, as a chat does.
+    Reader,
+    /// Keeps a problem open until its end arrives. A needless end does no harm, but a lost one does.
+    Pager,
+}
 
 /// A problem that was reported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +53,20 @@ pub struct Reported {
     is_delivered: bool,
 }
 
+impl Reported {
+    pub fn level(&self) -> Level {
+        Level::parse(self.level.trim_end_matches(UNCERTAIN)).unwrap_or(Level::Act)
+    }
+
+    fn uncertain(self) -> Reported {
+        Reported { level: format!("{}{UNCERTAIN}", self.level().word()), ..self }
+    }
+
+    fn is_visible_to(&self, node: &str) -> bool {
+        self.local_to.as_ref().is_none_or(|only| only == node)
+    }
+}
+
 /// What was sent for one alert.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
@@ -48,6 +76,10 @@ pub struct Ledger {
     sent: BTreeSet<i64>,
     /// The number of messages that were held back because of [`MESSAGES_PER_HOUR`].
     held: (Stamp, u32),
+    /// The resolved problems whose end a node is still sending to a pager. An entry counts while it
+    /// has the same stamp as in `problems`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    ending: BTreeMap<String, (Stamp, Reported)>,
 }
 
 /// The content of a message.
@@ -67,6 +99,7 @@ pub struct ProblemChanges {
 
 /// What may be sent, besides the end of a problem.
 pub struct Due<'a> {
+    pub receiver: Receiver,
     pub is_selected: &'a dyn Fn(&Problem) -> bool,
     /// The incidents that no message has reported, as far as the journal of events shows.
     pub incidents: &'a [Incident],
@@ -88,7 +121,7 @@ impl ProblemChanges {
             !it.fencing.is_empty() || it.failures.iter().any(|it| it.resource.is_none())
         };
         self.begun.iter().any(|problem| problem.level == Level::Act)
-            || self.over.iter().any(|(_, old)| old.level == Level::Act.word())
+            || self.over.iter().any(|(_, old)| old.level() == Level::Act)
             || self.incidents.iter().any(is_about_node)
     }
 }
@@ -100,6 +133,7 @@ pub struct Claim {
     changes: ProblemChanges,
     /// The ledger before the claim, for [`Ledger::release`].
     before: Ledger,
+    receiver: Receiver,
 }
 
 #[derive(Debug)]
@@ -123,7 +157,29 @@ impl Ledger {
         }
         self.sent.extend(other.sent);
         self.held = self.held.max(other.held);
+        let ending = std::mem::take(&mut self.ending).into_iter().chain(other.ending);
+        self.ending = ending.filter(|(id, (at, _))| self.has_stamp(id, at)).collect();
         self
+    }
+
+    fn has_stamp(&self, id: &str, stamp: &Stamp) -> bool {
+        self.problems.get(id).is_some_and(|(at, _)| at == stamp)
+    }
+
+    /// Adds what only this node's disk still has, as after a restart of the whole cluster. That copy
+    /// may be outdated, so it never suppresses a message.
+    pub fn restore(self, mut saved: Ledger, receiver: Receiver) -> Ledger {
+        saved.take_over(receiver, |_| false);
+        let mut problems = saved.problems;
+        problems.retain(|id, _| !id.starts_with(INCIDENT));
+        problems.values_mut().for_each(|it| it.1 = it.1.take().map(Reported::uncertain));
+        self.merge(Ledger { problems, ..Ledger::default() })
+    }
+
+    /// The delivered problems that have not ended, as far as `node` can see them.
+    pub fn open(&self, node: &str) -> impl Iterator<Item = (&String, &Reported)> {
+        let all = self.problems.iter().filter_map(|(id, (_, it))| Some((id, it.as_ref()?)));
+        all.filter(move |(_, it)| it.is_delivered && it.is_visible_to(node))
     }
 
     /// A stamp that is greater than all in the ledger, even if this node's clock is behind.
@@ -135,6 +191,10 @@ impl Ledger {
 
     fn reported(&self, id: &str) -> Option<&Reported> {
         self.problems.get(id)?.1.as_ref()
+    }
+
+    fn certainly_reported(&self, id: &str) -> Option<&Reported> {
+        self.reported(id).filter(|it| !it.level.ends_with(UNCERTAIN))
     }
 
     /// Compares the current problems with those reported, and records the difference as a claim of
@@ -151,18 +211,18 @@ impl Ledger {
         self.problems.retain(|id, (at, _)| {
             !id.starts_with(INCIDENT) || at.0.abs_diff(now_ms) < HOUR_MS.unsigned_abs()
         });
-        let (before, stamp) = (self.clone(), self.stamp(node, now_ms));
+        let (before, stamp, receiver) = (self.clone(), self.stamp(node, now_ms), due.receiver);
         let selected = problems.iter().filter(|problem| (due.is_selected)(problem));
         let selected: Vec<Problem> = selected
             .take(PROBLEMS_MAX)
             .map(|problem| {
-                let reported = self.reported(&problem.id).map(|reported| reported.since);
+                let reported = self.certainly_reported(&problem.id).map(|reported| reported.since);
                 let since = reported.or(problem.since).or(Some(now_ms / 1000));
                 Problem { since, ..problem.clone() }
             })
             .collect();
         let is_new_or_worse = |problem: &&Problem| {
-            let level = self.reported(&problem.id).and_then(|old| Level::parse(&old.level));
+            let level = self.certainly_reported(&problem.id).map(Reported::level);
             // A worse level compares as less.
             level.is_none_or(|level| problem.level < level)
         };
@@ -170,9 +230,9 @@ impl Ledger {
         let incidents = due.incidents.iter().filter(|it| self.reported(&id_of(it)).is_none());
         let (over, incidents) = (self.resolved(problems, node), incidents.cloned().collect());
         let mut changes = ProblemChanges { begun, over, incidents, ..ProblemChanges::default() };
-        self.record(&changes, &stamp);
-        if changes.is_urgent() {
-            return Decision::Send(Box::new(Claim { stamp, changes, before }));
+        self.record(&changes, &stamp, receiver);
+        if changes.is_urgent() || receiver == Receiver::Pager && !changes.over.is_empty() {
+            return Decision::Send(Box::new(Claim { stamp, changes, before, receiver }));
         }
         if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
             if !changes.is_empty() {
@@ -183,7 +243,7 @@ impl Ledger {
         }
         if self.held.1 > 0 {
             changes = ProblemChanges { begun: selected, held: self.held.1, ..changes };
-            self.record(&changes, &stamp);
+            self.record(&changes, &stamp, receiver);
             self.held = (stamp.clone(), 0);
         }
         if changes.is_empty() {
@@ -192,7 +252,7 @@ impl Ledger {
         let after_last = self.sent.last().map_or(now_ms, |last| last.saturating_add(1));
         self.sent.insert(now_ms.max(after_last));
         changes.is_last = self.sent.len() >= MESSAGES_PER_HOUR;
-        Decision::Send(Box::new(Claim { stamp, changes, before }))
+        Decision::Send(Box::new(Claim { stamp, changes, before, receiver }))
     }
 
     /// The reported problems that have ended. A resource's problem has not ended while another
@@ -207,17 +267,18 @@ impl Ledger {
         let ids: HashSet<&String> = problems.iter().map(|problem| &problem.id).collect();
         let unavailable: HashSet<&String> =
             problems.iter().flat_map(|problem| &problem.unavailable).collect();
+        let has_recovered = problems.iter().all(|problem| problem.level == Level::Watch);
         let open = self.problems.iter().filter_map(|(id, (_, old))| Some((id, old.as_ref()?)));
         open.filter(|(id, old)| {
             !hides_others && !ids.contains(id) && !unavailable.contains(&old.subject)
         })
-        .filter(|(_, old)| old.local_to.as_ref().is_none_or(|only| only == node))
+        .filter(|(id, old)| old.is_visible_to(node) || has_recovered && id.starts_with(UNFINISHED))
         .map(|(id, old)| (id.clone(), old.clone()))
         .collect()
     }
 
     /// Enters the changes under `stamp`, and drops the oldest resolved problems.
-    fn record(&mut self, changes: &ProblemChanges, stamp: &Stamp) {
+    fn record(&mut self, changes: &ProblemChanges, stamp: &Stamp, receiver: Receiver) {
         for problem in &changes.begun {
             let is_local =
                 matches!(problem.kind, Kind::LinkDown | Kind::DaemonDown | Kind::NoQuorum);
@@ -241,9 +302,17 @@ impl Ledger {
                 local_to: Some(String::new()),
                 is_delivered: false,
             };
+            if receiver == Receiver::Pager && !incident.finished {
+                let page = Reported { text: incident.headline.clone(), ..reported.clone() };
+                let id = format!("{UNFINISHED}{}", id_of(incident));
+                self.problems.insert(id, (stamp.clone(), Some(page)));
+            }
             self.problems.insert(id_of(incident), (stamp.clone(), Some(reported)));
         }
-        for (id, _) in &changes.over {
+        for (id, old) in &changes.over {
+            if receiver == Receiver::Pager {
+                self.ending.insert(id.clone(), (stamp.clone(), old.clone()));
+            }
             self.problems.insert(id.clone(), (stamp.clone(), None));
         }
         // Keep about `RESOLVED_MAX` resolved problems. Those resolved at the same time are kept or
@@ -262,7 +331,7 @@ impl Ledger {
     /// The parts of a claim that no later claim has replaced, and that this node must therefore
     /// send. Call it on the merged copies of all nodes.
     pub fn confirm(&self, claim: &Claim) -> ProblemChanges {
-        let is_won = |id: &String| self.problems.get(id).is_some_and(|(at, _)| *at == claim.stamp);
+        let is_won = |id: &String| self.has_stamp(id, &claim.stamp);
         let mut changes = claim.changes.clone();
         changes.begun.retain(|problem| is_won(&problem.id));
         changes.over.retain(|(id, _)| is_won(id));
@@ -277,17 +346,25 @@ impl Ledger {
     pub fn complete(&mut self, claim: &Claim, now_ms: i64) {
         let stamp = self.stamp(&claim.stamp.1, now_ms);
         for (at, reported) in self.problems.values_mut().filter(|(at, _)| *at == claim.stamp) {
+            *at = stamp.clone();
             if let Some(reported) = reported {
-                (*at, reported.is_delivered) = (stamp.clone(), true);
+                reported.is_delivered = true;
             }
         }
     }
 
-    /// Drops the undelivered claims of nodes that have left, so that this node sends them instead.
+    /// Cancels the undelivered claims of nodes that have left, so that this node sends them instead.
     /// This is a common case: a node that cannot reach the receiver is often about to be fenced.
-    pub fn take_over(&mut self, is_online: impl Fn(&str) -> bool) {
-        for (at, reported) in self.problems.values_mut() {
-            reported.take_if(|reported| !reported.is_delivered && !is_online(&at.1));
+    pub fn take_over(&mut self, receiver: Receiver, is_online: impl Fn(&str) -> bool) {
+        for (id, (at, reported)) in self.problems.iter_mut().filter(|it| !is_online(&it.1.0.1)) {
+            let begun = reported.take_if(|it| !it.is_delivered);
+            let ended = self.ending.remove(id).filter(|it| it.0 == *at).map(|it| it.1);
+            if let Some(old) = begun.or(ended)
+                && receiver == Receiver::Pager
+                && !id.starts_with(INCIDENT)
+            {
+                *reported = Some(old.uncertain());
+            }
         }
     }
 
@@ -295,7 +372,12 @@ impl Ledger {
     pub fn release(&mut self, claim: &Claim, now_ms: i64) {
         let stamp = self.stamp(&claim.stamp.1, now_ms);
         for (id, entry) in self.problems.iter_mut().filter(|(_, entry)| entry.0 == claim.stamp) {
-            *entry = (stamp.clone(), claim.before.reported(id).cloned());
+            let mut old = claim.before.reported(id).cloned();
+            // A part of the message may have arrived, or only the reply was lost.
+            if claim.receiver == Receiver::Pager && !id.starts_with(INCIDENT) {
+                old = old.or(entry.1.take()).map(Reported::uncertain);
+            }
+            *entry = (stamp.clone(), old);
         }
         if self.held.0 == claim.stamp {
             self.held = (stamp, claim.changes.held);
@@ -318,7 +400,11 @@ mod tests {
             node: &str,
             now_ms: i64,
         ) -> Decision {
-            let due = Due { is_selected: &|it| levels.contains(&it.level), incidents: &[] };
+            let due = Due {
+                receiver: Receiver::Reader,
+                is_selected: &|it| levels.contains(&it.level),
+                incidents: &[],
+            };
             self.decide(problems, &due, node, now_ms)
         }
     }
@@ -423,7 +509,7 @@ mod tests {
                 ledger.complete(&claim, 2000);
             }
             let mut merged = published.merge(ledger);
-            merged.take_over(|_| is_online);
+            merged.take_over(Receiver::Reader, |_| is_online);
             assert_eq!(step(&mut merged, &web, ACT, "n2"), expected);
         }
     }
@@ -459,11 +545,85 @@ mod tests {
     #[test]
     fn an_incident_is_sent_once_and_never_resolved() {
         let incidents = [Incident { id: "7".into(), ..Incident::default() }];
-        let (mut ledger, due) =
-            (Ledger::default(), Due { is_selected: &|_| true, incidents: &incidents });
+        let (mut ledger, due) = (
+            Ledger::default(),
+            Due { receiver: Receiver::Reader, is_selected: &|_| true, incidents: &incidents },
+        );
         let Decision::Send(claim) = ledger.decide(&[], &due, "n1", 1000) else { panic!() };
         assert_eq!(ledger.confirm(&claim).incidents, incidents);
         assert!(matches!(ledger.decide(&[], &due, "n2", 2000), Decision::Nothing));
+    }
+
+    fn claim(
+        ledger: &mut Ledger,
+        problems: &[Problem],
+        incidents: &[Incident],
+    ) -> Option<Box<Claim>> {
+        let due = Due { receiver: Receiver::Pager, is_selected: &|_| true, incidents };
+        match ledger.decide(problems, &due, "n1", 1000) {
+            Decision::Send(claim) => Some(claim),
+            _ => None,
+        }
+    }
+
+    /// Delivers what is due to a pager.
+    fn page(ledger: &mut Ledger, problems: &[Problem]) -> String {
+        let Some(claim) = claim(ledger, problems, &[]) else { return String::new() };
+        ledger.complete(&claim, 1000);
+        describe(&claim.changes)
+    }
+
+    #[test]
+    fn after_a_restart_of_the_cluster_a_problem_is_ended_or_sent_again() {
+        let (mut saved, both) =
+            (Ledger::default(), ["web", "db"].map(|it| stopped(Level::Act, it)));
+        page(&mut saved, &both);
+        let restored = |shared: Ledger| shared.restore(saved.clone(), Receiver::Pager);
+        assert_eq!(page(&mut restored(saved.clone()), &both), "", "only this node restarted");
+        let mut shared = restored(Ledger::default());
+        assert_eq!(page(&mut shared, &both[..1]), "+web -db");
+        assert_eq!(Vec::from_iter(shared.open("n2").map(|it| it.0)), ["resource_stopped:web"]);
+        assert_eq!(page(&mut restored(shared), &both[..1]), "", "a second node starts");
+    }
+
+    #[test]
+    fn a_pager_gets_the_true_state_after_any_interrupted_message() {
+        let web = [stopped(Level::Act, "web")];
+        let interruptions: [fn(&mut Ledger, &Claim); 3] = [
+            |it, claim| it.release(claim, 1000),
+            |it, _| it.take_over(Receiver::Pager, |_| false),
+            |it, _| *it = Ledger::default().restore(it.clone(), Receiver::Pager),
+        ];
+        for interrupt in interruptions {
+            for open in 0..=1 {
+                let mut ledger = Ledger::default();
+                page(&mut ledger, &web[..open]);
+                let claim = claim(&mut ledger, &web[open..], &[]).unwrap();
+                interrupt(&mut ledger, &claim);
+                assert_eq!(page(&mut ledger.clone(), &web), "+web");
+                assert_eq!(page(&mut ledger, &[]), "-web");
+                ledger.take_over(Receiver::Pager, |_| false);
+                assert_eq!(page(&mut ledger, &[]), "");
+            }
+        }
+    }
+
+    #[test]
+    fn the_hourly_limit_holds_back_no_end_for_a_pager() {
+        let mut ledger = Ledger::default();
+        for _ in 0..30 {
+            page(&mut ledger, &[stopped(Level::Wait, "web")]);
+            assert_eq!(page(&mut ledger, &[]), "-web");
+        }
+    }
+
+    #[test]
+    fn the_page_of_an_unfinished_incident_ends_with_the_recovery() {
+        let (mut ledger, web) = (Ledger::default(), [stopped(Level::Wait, "web")]);
+        claim(&mut ledger, &web, &[Incident { id: "7".into(), ..Incident::default() }]);
+        assert_eq!(page(&mut ledger, &web), "");
+        let over = claim(&mut ledger, &[], &[]).unwrap().changes.over;
+        assert_eq!(over[1].0, "unfinished-incident:7");
     }
 
     #[test]

@@ -7,6 +7,7 @@
 
 mod command;
 mod config;
+mod dial;
 mod formats;
 mod http;
 mod jobs;
@@ -15,6 +16,7 @@ mod mail;
 mod message;
 #[cfg(test)]
 mod mocks;
+mod saved;
 mod sender;
 mod settings;
 mod trigger;

@@ -23,6 +23,15 @@ pub struct Message {
 pub enum Content {
     Test,
     ProblemChanges(ProblemChanges),
+    /// Repeats the open problems to Alertmanager.
+    StillOpen(Vec<OpenProblem>),
+}
+
+pub struct OpenProblem {
+    pub id: String,
+    pub reported: Reported,
+    /// `None` while another problem hides it.
+    pub current: Option<Problem>,
 }
 
 impl Message {
@@ -30,6 +39,7 @@ impl Message {
     pub fn headline(&self) -> String {
         let text = match &self.content {
             Content::Test => "This is a test of an alert.".to_owned(),
+            Content::StillOpen(_) => "The open problems are repeated.".to_owned(),
             Content::ProblemChanges(changes) if changes.held > 0 => {
                 format!("{} {}", held_text(changes), problems::headline(&changes.begun))
             }
@@ -111,6 +121,7 @@ impl Message {
     /// repeated at the top level, except that `text` there is the whole message.
     pub fn json(&self) -> Value {
         let events: Vec<Value> = match &self.content {
+            Content::StillOpen(_) => Vec::new(),
             Content::Test => vec![json!({ "kind": "test", "text": self.headline() })],
             Content::ProblemChanges(changes) => {
                 let held = (changes.held > 0).then(

@@ -17,7 +17,8 @@ use status::problems::{Kind, Level, Problem};
 
 use crate::config::{Alert, Entry, Name};
 use crate::ledger::{Claim, Decision, Due, Ledger};
-use crate::message::{Content, Message};
+use crate::message::{Content, Message, OpenProblem};
+use crate::saved::Saved;
 use crate::trigger::Trigger;
 use crate::undelivered::{Retry, Undelivered};
 
@@ -32,6 +33,8 @@ const RECHECKS_MAX: u32 = 3;
 /// The wait without an event, and after a message that could not be delivered.
 const IDLE: Duration = Duration::from_secs(60);
 const AFTER_FAILURE: Duration = Duration::from_secs(900);
+/// The least time between two repeats of the open problems. Each idle round has one.
+const REPEAT: Duration = Duration::from_secs(45);
 /// A problem that the cluster is solving is sent only if it lasts this long.
 const WAIT_LASTED: Duration = Duration::from_secs(60);
 /// An incident is sent this long after its last event, even if the cluster is still recovering.
@@ -54,10 +57,27 @@ struct Sender {
     rechecks: u32,
     /// Whether the journals had no incident to send when they were last read, and no event followed.
     is_journal_done: bool,
+    /// When a message could not be delivered, unless an event followed.
+    failed_at: Option<Instant>,
+    /// When the open problems were last repeated, and whether that succeeded.
+    repeated: Option<(Instant, bool)>,
 }
 
 /// Reads the problems and sends messages, until the alert is removed or the cluster stops here.
 pub fn run(name: &Name, trigger: &Trigger) {
+    let path = base::paths::PACEMAKER_STATE.path().join(format!("alert-{name}.json"));
+    let on_error = |error| {
+        let why = format!(
+            "cannot write {}: {error}; the end of a problem may not be sent after a restart of \
+             the cluster. Check the free space",
+            path.display()
+        );
+        record(name, &Err(why), &[]);
+    };
+    std::thread::scope(|scope| serve(name, trigger, &mut Saved::open(&path, scope, on_error)));
+}
+
+fn serve(name: &Name, trigger: &Trigger, saved: &mut Saved) {
     let (mut sender, mut due) = (Sender::default(), Instant::now() + DELAY);
     let mut follower = Journal::local().follow(None).ok();
     let has_controller = || base::paths::EVENTS_SOCKET.path().exists();
@@ -78,9 +98,10 @@ pub fn run(name: &Name, trigger: &Trigger) {
         if has_event || trigger.is_set() {
             trigger.clear();
             (due, sender.is_journal_done) = (due.min(Instant::now() + DELAY), false);
+            sender.failed_at = None;
         }
         if Instant::now() >= due {
-            let next = sender.round(name).unwrap_or_else(|why| {
+            let next = sender.round(name, saved).unwrap_or_else(|why| {
                 record(name, &Err(why), &[]);
                 Some(AFTER_FAILURE)
             });
@@ -93,13 +114,15 @@ pub fn run(name: &Name, trigger: &Trigger) {
 
 impl Sender {
     /// Sends a message if one is due. Returns the time until the next round; `None` ends the sender.
-    fn round(&mut self, name: &Name) -> Result<Option<Duration>, String> {
+    fn round(&mut self, name: &Name, saved: &mut Saved) -> Result<Option<Duration>, String> {
         // Reading fails while this node shuts down. That is not an error.
         let Ok((view, problems)) = admin::problems::read(&CibLocation::local(), TOOL) else {
-            return Ok(None);
+            // It also fails while a daemon restarts, and the repeats must continue after that.
+            return Ok(self.repeated.filter(|it| it.0.elapsed() < AFTER_FAILURE).map(|_| DELAY));
         };
         let entries = Entry::all(&view.cib);
         let Some(entry) = entries.iter().find(|entry| entry.name().as_ref() == Ok(name)) else {
+            saved.set(&Ledger::default());
             return Ok(None);
         };
         let alert = entry.parse()?;
@@ -131,9 +154,10 @@ impl Sender {
         let store = Store { attribute: format!("quorate-alert-{name}"), view: &view };
         // The attribute manager may be restarting, so retry.
         let Ok(before) = store.read() else { return Ok(Some(DELAY)) };
-        let (mut ledger, node) = (before.clone(), local_node(&view));
-        ledger.take_over(|other| other == node || view.has_joined(other));
-        let due = Due { is_selected: &is_selected, incidents: &incidents };
+        let (receiver, node) = (alert.target.receiver(), local_node(&view));
+        let mut ledger = before.clone().restore(saved.get(), receiver);
+        ledger.take_over(receiver, |other| other == node || view.has_joined(other));
+        let due = Due { receiver, is_selected: &is_selected, incidents: &incidents };
         let next = if is_waiting {
             RECHECK
         } else if is_busy {
@@ -141,10 +165,16 @@ impl Sender {
         } else {
             IDLE
         };
-        match ledger.decide(&problems, &due, &node, At::now().0) {
+        self.failed_at.take_if(|at| at.elapsed() >= AFTER_FAILURE);
+        let decision = match self.failed_at {
+            Some(_) => Decision::Nothing,
+            None => ledger.decide(&problems, &due, &node, At::now().0),
+        };
+        saved.set(&ledger);
+        match decision {
             Decision::Send(claim) => {
-                let is_sent = send(name, &alert, &store, ledger, &claim)?;
-                return Ok(Some(if is_sent { next } else { AFTER_FAILURE }));
+                let is_sent = send(name, &alert, &store, saved, ledger, &claim)?;
+                self.failed_at = (!is_sent).then(Instant::now);
             }
             Decision::Hold { until_ms } if ledger != before => {
                 store.write(&ledger)?;
@@ -157,7 +187,37 @@ impl Sender {
             }
             Decision::Hold { .. } | Decision::Nothing => {}
         }
-        Ok(Some(next))
+        if alert.target.needs_repeats() {
+            self.repeat(name, &alert, &view, &saved.get(), &problems);
+        }
+        Ok(Some(if self.failed_at.is_some() { IDLE } else { next }))
+    }
+
+    /// Repeats the open problems. Every node does so without a claim: the receiver merges them.
+    fn repeat(
+        &mut self,
+        name: &Name,
+        alert: &Alert,
+        view: &View,
+        ledger: &Ledger,
+        problems: &[Problem],
+    ) {
+        let open = Vec::from_iter(ledger.open(&local_node(view)).map(|(id, reported)| {
+            let current = problems.iter().find(|it| it.id == *id).cloned();
+            OpenProblem { id: id.clone(), reported: reported.clone(), current }
+        }));
+        if open.is_empty() || self.repeated.is_some_and(|it| it.0.elapsed() < REPEAT) {
+            return;
+        }
+        let message = message(view, alert, Content::StillOpen(open));
+        let result =
+            alert.target.deliver(&message).map(|_| message.headline()).map_err(|it| it.why);
+        let before = self.repeated.replace((Instant::now(), result.is_ok()));
+        // One event a minute would fill the journal.
+        if before.is_none_or(|it| it.1) != result.is_ok() {
+            record(name, &result, &[]);
+            self.failed_at.take_if(|_| result.is_ok());
+        }
     }
 
     /// Returns whether to read the problems again before sending any: one may last only a moment.
@@ -217,6 +277,7 @@ fn send(
     name: &Name,
     alert: &Alert,
     store: &Store<'_>,
+    saved: &mut Saved,
     ledger: Ledger,
     claim: &Claim,
 ) -> Result<bool, String> {
@@ -224,7 +285,8 @@ fn send(
     sleep(CLAIM_TIME);
     // If the other nodes' claims cannot be read, send anyway: a duplicate is better than no
     // message.
-    let changes = store.read().unwrap_or(ledger).confirm(claim);
+    let ledger = store.read().unwrap_or(ledger);
+    let changes = ledger.confirm(claim);
     if changes.is_empty() {
         return Ok(true);
     }
@@ -241,9 +303,13 @@ fn send(
     };
     let is_sent = retry(attempt, sleep);
     // The cluster may have stopped on this node in the meantime.
-    if let Ok(mut ledger) = store.read() {
-        let conclude = if is_sent { Ledger::complete } else { Ledger::release };
-        conclude(&mut ledger, claim, At::now().0);
+    let shared = store.read();
+    let is_running = shared.is_ok();
+    let mut ledger = shared.unwrap_or_default().merge(ledger);
+    let conclude = if is_sent { Ledger::complete } else { Ledger::release };
+    conclude(&mut ledger, claim, At::now().0);
+    saved.set(&ledger);
+    if is_running {
         store.write(&ledger)?;
     }
     Ok(is_sent)
