@@ -3,6 +3,8 @@
 //! All of them accept the same requests, modeled on the CIB manager's IPC.
 //! Source: `spec/cli-pacemaker.md` §4, `spec/pacemaker-ipc.md` §4.
 
+mod quorum;
+
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -294,6 +296,7 @@ impl Source {
     /// The request could not be processed at all. The result of the operation itself is in the
     /// [`Reply`].
     pub fn call(&mut self, call: &Call<'_>) -> Result<Reply, ResultCode> {
+        let is_local = self.is_local();
         match &mut self.inner {
             Inner::File(file) => file.call(call, self.user.as_deref()),
             Inner::Live(live) | Inner::Remote(live) => {
@@ -306,7 +309,13 @@ impl Source {
                     host: call.host,
                 };
                 Ok(match live.call(op, &request, self.timeout) {
-                    Ok(output) => Reply { rc: ResultCode::OK, output },
+                    Ok(output) => {
+                        // Agents write often, and some parse the tools' error output.
+                        if env_var("OCF_RESOURCE_INSTANCE").is_none() {
+                            quorum::warn_if_missing(live, is_local, op, &request);
+                        }
+                        Reply { rc: ResultCode::OK, output }
+                    }
                     Err(failure) => {
                         if failure.rc == ResultCode::EMSGSIZE {
                             print_error(&too_long_message(call));

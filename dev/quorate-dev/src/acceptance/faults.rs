@@ -121,6 +121,10 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner
+        .step("cut off: a change prints a warning", isolated, "crm_attribute -n cut-off -v 1 2>&1")
+        .has(&["warning: this node has no quorum"])
+        .check();
+    runner
         .step("cut off: nothing is left running there", isolated, &format!("test -z \"{STATE}\""))
         .eventually()
         .check();
