@@ -218,8 +218,9 @@ impl Nozzle {
 fn start(lp: &Loop, hook: Hook, path: &std::path::Path) -> io::Result<Option<Script>> {
     let output = File::from(rustix::fs::memfd_create(c"nozzle", rustix::fs::MemfdFlags::CLOEXEC)?);
     let mut command = Command::new("/bin/sh");
-    // Use the shell so that scripts without a `#!` line work.
-    command.arg("-c").arg("\"$0\"").arg(path);
+    // Use the shell so that scripts without a `#!` line work. It drops the engine's protection from
+    // the out-of-memory killer.
+    command.arg("-c").arg("echo 0 2>/dev/null >/proc/self/oom_score_adj; \"$0\"").arg(path);
     command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
     let mut child = command.spawn()?;
     process::reset_scheduling(child.id());
