@@ -43,6 +43,7 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]
         (Cmd::WaitForStartup, [] | [_]) => wait_for_startup(location, words.first()),
         (Cmd::Run, [line, named @ ..]) => run_line(location, line, named),
         (Cmd::Health, []) => health(location),
+        (Cmd::Health, [topic, options @ ..]) if topic == "sbd" => sbd_health(location, options),
         (Cmd::Copy, [file, named @ ..]) => copy(location, file, named),
         (Cmd::Diff, [_, ..]) => compare::run(location, words),
         (Cmd::Init, _) => {
@@ -187,6 +188,23 @@ fn run_line(location: &CibLocation, line: &str, named: &[String]) -> Result<bool
         }
     }
     Ok(ok)
+}
+
+/// The doctor checks sbd only in a cluster that uses it, so its silence alone proves nothing.
+fn sbd_health(location: &CibLocation, options: &[String]) -> Result<bool, String> {
+    if let Some(option) = options.first() {
+        return Err(format!(
+            "{option} is not supported; `quorate doctor --apply` adapts sbd's timeouts"
+        ));
+    }
+    if !setup::sbd::is_used() {
+        return Err(
+            "sbd runs neither here nor on the DC; start the cluster, or set sbd up with `crm \
+                    cluster init sbd`"
+                .into(),
+        );
+    }
+    health(location)
 }
 
 /// Runs `quorate doctor` on every node: through its node service, or else over ssh.

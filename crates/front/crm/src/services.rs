@@ -48,6 +48,14 @@ if systemctl is-enabled --quiet corosync-qdevice.service 2>/dev/null; \
 then systemctl disable corosync-qdevice.service; fi";
 
 pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
+    if matches!(cmd, Cmd::Enable | Cmd::Disable) && args.iter().any(|arg| arg == "--now") {
+        let nodes = Vec::from_iter(args.iter().filter(|arg| *arg != "--now").cloned());
+        let now = if cmd == Cmd::Enable { Cmd::Start } else { Cmd::Stop };
+        return match run(location, cmd, name, &nodes) {
+            Outcome::Done => run(location, now, name, &nodes),
+            failed => failed,
+        };
+    }
     let cluster = Nodes::new(location);
     let wanted = match target_nodes(&cluster, args) {
         Ok(wanted) => wanted,

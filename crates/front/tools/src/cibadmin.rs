@@ -33,11 +33,11 @@ const SCOPES: &[&str] = &[
 pub(crate) const TABLE: Table = Table {
     tool: "cibadmin",
     summary: "query and edit the Pacemaker configuration",
-    usage: "<command> [OPTION…]",
+    usage: "[<command>] [OPTION…]",
     groups: &[("commands", "Commands:"), ("data", "Data:"), ("additional", "Additional Options:")],
     options: &[
         flag("upgrade", 'u', "commands", "Upgrade the configuration to the latest syntax"),
-        flag("query", 'Q', "commands", "Query the contents of the CIB"),
+        flag("query", 'Q', "commands", "Query the contents of the CIB (the default)"),
         flag("erase", 'E', "commands", "Erase the contents of the whole CIB"),
         flag("bump", 'B', "commands", "Increase the CIB's epoch value by 1"),
         flag("create", 'C', "commands", "Create an object in the CIB (fails if it exists already)"),
@@ -118,9 +118,11 @@ const COMMANDS: &[&str] = &[
 ];
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let Some(command) =
-        parsed.items.iter().rev().map(|item| item.name).find(|name| COMMANDS.contains(name))
-    else {
+    let has_input = ["xml-text", "xml-file", "xml-pipe"].into_iter().any(|it| parsed.has(it));
+    let named =
+        parsed.items.iter().rev().map(|item| item.name).find(|name| COMMANDS.contains(name));
+    // With input, a query would hide that the intended change was not made.
+    let Some(command) = named.or((!has_input).then_some("query")) else {
         return Err(Fail::usage("Must specify a command option"));
     };
     if !parsed.rest.is_empty() {
@@ -155,12 +157,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "create" | "modify" | "patch" | "replace" | "md5-sum" | "md5-sum-versioned"
     ) || matches!(command, "delete" | "delete-all") && !deletes_by_xpath;
     let mut input =
-        if needs_data || parsed.has("xml-text") || parsed.has("xml-file") || parsed.has("xml-pipe")
-        {
-            data::read(parsed, &long_option(command))?
-        } else {
-            None
-        };
+        if needs_data || has_input { data::read(parsed, &long_option(command))? } else { None };
     if needs_data && input.is_none() {
         return Err(Fail::usage("Please supply XML to process with -X, -x, or -p"));
     }

@@ -9,8 +9,8 @@ mod change;
 pub(crate) mod local;
 pub(crate) mod restart;
 
-pub use change::{Progress, change, enable, prepare, purge, reports, write};
-pub(crate) use change::{for_token, is_used};
+pub(crate) use change::for_token;
+pub use change::{Progress, change, enable, is_used, prepare, purge, reports, write};
 pub use local::dump_headers;
 pub use member::sbd::options::{OPTIONS, devices};
 pub(crate) use member::sbd::with_node;

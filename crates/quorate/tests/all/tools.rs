@@ -34,12 +34,14 @@ fn options_of_pacemaker_3_are_accepted() {
     let file = cib("options", "3.16.1", "", "");
     for (line, expected) in [
         ("cibadmin -h", "Usage:"),
+        ("cibadmin", "<configuration>"),
         ("crm_rule --help-data", "--xml-text"),
         ("crm_ticket --help-deprecated", "--set-name"),
     ] {
         let (status, text) = run(&file, line);
         assert!(status == 0 && text.contains(expected), "{line}: {text}");
     }
+    assert_eq!(run(&file, "cibadmin -x FILE").0, 64);
     assert_eq!(run(&file, "crm_verify -q -x FILE"), (78, String::new()));
     assert_eq!(run(&file, "crm_verify -Q -x FILE").0, 78);
 }

@@ -59,8 +59,8 @@ fn services(runner: &mut Runner) {
         .has(&["Name: modern", "corosync *disabled/active", "nodeid: *3:*connected"])
         .check();
     runner
-        .step("crm cluster enable --all", 1, &crm("cluster enable --all"))
-        .has(&["INFO: Cluster services enabled on pacemaker03"])
+        .step("crm cluster enable --all", 1, &crm("cluster enable --now --all"))
+        .has(&["INFO: Cluster services enabled on pacemaker03", "already started on pacemaker03"])
         .check();
     runner
         .step("  the service is enabled on that node", 3, "ls /run/lab/enabled-pacemakerd")

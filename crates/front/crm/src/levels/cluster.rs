@@ -4,11 +4,13 @@ use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
 use crate::commands::{Action, ClusterCmd, ServicesCmd};
 
-const NODES: &str = "[--all | NODE...]";
-
 /// A command that controls the cluster's systemd units on the given nodes.
 const fn services(name: &'static str, cmd: ServicesCmd, help: &'static str) -> Command {
-    command(name, Action::Services(cmd), NODES, help, &[Node])
+    let usage = match cmd {
+        ServicesCmd::Enable | ServicesCmd::Disable => "[--now] [--all | NODE...]",
+        _ => "[--all | NODE...]",
+    };
+    command(name, Action::Services(cmd), usage, help, &[Node])
 }
 
 #[rustfmt::skip]
@@ -33,8 +35,8 @@ pub(crate) const CLUSTER: Level = Level {
             ])],
         ),
         command("diff", Action::Cluster(ClusterCmd::Diff), "FILE [--checksum] [NODE...]", "Diff file across cluster", &[Nothing, Node]),
-        services("disable", ServicesCmd::Disable, "Disable cluster services (at boot)"),
-        services("enable", ServicesCmd::Enable, "Enable cluster services (at boot)"),
+        services("disable", ServicesCmd::Disable, "Disable cluster services (at boot); --now also stops them"),
+        services("enable", ServicesCmd::Enable, "Enable cluster services (at boot); --now also starts them"),
         command(
             "geo_init",
             Action::Cluster(ClusterCmd::GeoInit),
@@ -57,7 +59,7 @@ pub(crate) const CLUSTER: Level = Level {
             "Add this cluster to a geo cluster (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--clusters", "--yes"])],
         ),
-        command("health", Action::Cluster(ClusterCmd::Health), "", "Cluster health check: `quorate doctor` on all nodes", &[]),
+        command("health", Action::Cluster(ClusterCmd::Health), "[sbd]", "Cluster health check: `quorate doctor` on all nodes; `sbd` also requires that sbd runs", &[Words(&["sbd"])]),
         command(
             "init",
             Action::Cluster(ClusterCmd::Init),

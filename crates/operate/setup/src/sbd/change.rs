@@ -97,7 +97,7 @@ pub fn change(request: &Request, progress: Progress) -> Result<(), Error> {
 }
 
 /// Whether this node or the DC runs sbd.
-pub(crate) fn is_used() -> bool {
+pub fn is_used() -> bool {
     pacemaker_client::sbd::pid().is_some()
         || read_cib().is_ok_and(|cib| Values::without_rules(&cib).get(&HAVE_WATCHDOG))
 }
