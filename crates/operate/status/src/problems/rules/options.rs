@@ -10,6 +10,7 @@ use crate::problems::Level::{Act, Watch};
 use crate::problems::Severity::{Error, Note, Warning};
 use crate::problems::table::row;
 use crate::problems::{Kind, Problem, Subject};
+use crate::secrets::Secrets;
 
 /// The [`Problem::check`] of a value that does not parse.
 pub const INVALID_VALUE: &str = "check_values";
@@ -45,7 +46,7 @@ pub(super) fn errors(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {
             Problem { check: Kind::Fencing.check().into(), ..error }
         }
         _ => Problem {
-            reason: Some(error.text),
+            reason: Some(Secrets::new(&setup.view.cib, Default::default()).redact(&error.text)),
             ..row(Watch, error.kind, Subject::Cluster, "The configuration has errors.")
                 .help("List the errors and fix them.")
                 .command("crm_verify --live-check --verbose", None)
