@@ -63,8 +63,7 @@ pub(super) struct Daemon {
     pub(super) transport: Transport,
     pub(super) engine: Engine,
     pub(super) monitor: health::Monitor,
-    pub(super) obstacles: health::obstacle::Obstacles,
-    pub(super) obstacles_checked_at: Time,
+    pub(super) obstacles: super::obstacles::Collector,
     pub(super) disk: Disk,
     pub(super) resolver: Resolver,
     /// The quorum that was last recorded.
@@ -172,7 +171,6 @@ impl Daemon {
             engine,
             monitor: health::Monitor::default(),
             obstacles: Default::default(),
-            obstacles_checked_at: now,
             disk: Disk::new(&state_dir, config.node_id, stored_ring_seq),
             resolver,
             was_quorate: None,

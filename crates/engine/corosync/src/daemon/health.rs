@@ -21,7 +21,7 @@ impl Daemon {
                 self.state_dir.display()
             ));
         }
-        self.check_obstacles(now);
+        self.record_obstacles(now);
         let host =
             Host { acts: self.config.timing.exclude_sick_nodes, disk_hangs: self.disk.hangs(now) };
         let links = self.transport.knet().map(|knet| knet.core());
@@ -29,6 +29,17 @@ impl Daemon {
             check(now, &mut self.monitor, &mut self.engine, &mut self.srp, links, host)
         {
             self.record_verdicts(&before);
+        }
+    }
+
+    fn record_obstacles(&mut self, now: Time) {
+        for obstacle in self.obstacles.check(now, &self.config, &self.transport, &mut self.engine) {
+            let obstacle = obstacle.named(|id| self.name_of(NodeId(id)));
+            let text = obstacle.sentence(&self.name_of(self.config.node_id));
+            base::warning!(sub: "HEALTH", "{text}");
+            let data =
+                EventData::Obstacle { peer: obstacle.node, cause: obstacle.cause.name().into() };
+            self.record(Draft::new(data).with_text(text));
         }
     }
 
@@ -65,7 +76,7 @@ impl Daemon {
     }
 
     /// The name in the node list, or else the id.
-    pub(super) fn name_of(&self, node: NodeId) -> String {
+    fn name_of(&self, node: NodeId) -> String {
         let map = self.engine.map();
         let mut entries =
             map.iter("nodelist.node.").filter_map(|(key, _)| key.strip_suffix("nodeid"));

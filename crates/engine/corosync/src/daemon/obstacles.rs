@@ -1,63 +1,74 @@
-//! Collects the evidence of why a node stays out, and publishes it in cmap, the log and the journal.
+//! Collects the evidence of why a node stays out, and publishes it in cmap.
 
 use std::time::Duration;
 
 use base::{NodeId, Time};
 use corosync_conf::host::Host as _;
 use corosync_conf::machine::Machine;
-use events::{Draft, EventData};
-use health::obstacle::{Cause, KEY};
+use health::obstacle::{Cause, KEY, Obstacle, Obstacles};
 
-use super::event_loop::Daemon;
-use crate::engine::Input;
+use crate::cmap::Map;
+use crate::config::totem::TotemConfig;
+use crate::engine::{Engine, Input};
+use crate::transport::Transport;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-impl Daemon {
-    pub(super) fn note_joins_and_leaves(&mut self, now: Time, change: &totem::ConfigChange) {
+#[derive(Default)]
+pub(super) struct Collector {
+    obstacles: Obstacles,
+    next_check: Time,
+    has_peers: bool,
+}
+
+impl Collector {
+    pub(super) fn note_membership(
+        &mut self,
+        now: Time,
+        change: &totem::ConfigChange,
+        config: &TotemConfig,
+        map: &Map,
+    ) {
         let version = |node: &NodeId| {
-            self.engine
-                .map()
-                .get_u64(&format!("runtime.members.{node}.config_version"))
-                .unwrap_or(0)
+            map.get_u64(&format!("runtime.members.{node}.config_version")).unwrap_or(0)
         };
         let highest = change.members.iter().map(version).max().unwrap_or(0);
         // Its leave message may be lost.
-        let notice_time = Duration::from_millis(self.config.timing.token.into()) * 3;
+        let notice_time = Duration::from_millis(config.timing.token.into()) * 3;
         for node in &change.left {
             self.obstacles.left(now, node.0, version(node), highest, notice_time);
         }
         change.joined.iter().for_each(|node| self.obstacles.joined(now, node.0));
+        (self.next_check, self.has_peers) = (now, change.members.len() > 1);
     }
 
-    pub(super) fn check_obstacles(&mut self, now: Time) {
-        if now.since(self.obstacles_checked_at) < INTERVAL {
-            return;
+    /// Returns the obstacles to record.
+    pub(super) fn check(
+        &mut self,
+        now: Time,
+        config: &TotemConfig,
+        transport: &Transport,
+        engine: &mut Engine,
+    ) -> Vec<Obstacle> {
+        if now < self.next_check {
+            return Vec::new();
         }
-        self.obstacles_checked_at = now;
-        let me = self.config.node_id;
-        let signs = self.transport.signs(now).into_iter().map(|(node, sign)| (node.0, sign.into()));
-        let observed = signs.chain(self.missing_address().map(|cause| (me.0, cause)));
-        let Some(new) = self.obstacles.update(now, observed) else { return };
+        self.next_check = now + INTERVAL;
+        let signs = transport.signs(now).into_iter().map(|(node, sign)| (node.0, sign.into()));
+        let own = self.missing_address(config).map(|cause| (config.node_id.0, cause));
+        let Some(new) = self.obstacles.update(now, signs.chain(own)) else { return Vec::new() };
         match self.obstacles.value() {
-            Some(value) => self.engine.map_mut().put(KEY, value.as_str().into()),
-            None => _ = self.engine.map_mut().delete(KEY),
+            Some(value) => engine.map_mut().put(KEY, value.as_str().into()),
+            None => _ = engine.map_mut().delete(KEY),
         }
-        self.engine.handle_input(now, Input::MapChanged);
-        for obstacle in new {
-            let obstacle = obstacle.named(|id| self.name_of(NodeId(id)));
-            let text = obstacle.sentence(&self.name_of(me));
-            base::warning!(sub: "HEALTH", "{text}");
-            let data =
-                EventData::Obstacle { peer: obstacle.node, cause: obstacle.cause.name().into() };
-            self.record(Draft::new(data).with_text(text));
-        }
+        engine.handle_input(now, Input::MapChanged);
+        new
     }
 
     /// Only knet starts without its address. The engine finds its node by the host name first.
-    fn missing_address(&self) -> Option<Cause> {
-        let is_cut_off = self.is_alone && self.config.nodes.len() > 1;
-        let links = &self.config.knet.as_ref().filter(|_| is_cut_off)?.links;
+    fn missing_address(&self, config: &TotemConfig) -> Option<Cause> {
+        let is_cut_off = !self.has_peers && config.nodes.len() > 1;
+        let links = &config.knet.as_ref().filter(|_| is_cut_off)?.links;
         let present = Machine.addresses();
         let has_any = links
             .iter()

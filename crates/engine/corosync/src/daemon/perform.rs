@@ -130,7 +130,7 @@ impl Daemon {
     }
 
     fn membership(&mut self, now: Time, change: totem::ConfigChange) {
-        self.note_joins_and_leaves(now, &change);
+        self.obstacles.note_membership(now, &change, &self.config, self.engine.map());
         let change = Membership {
             ring: change.ring_id,
             members: change.members,
