@@ -57,7 +57,9 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                 reports.push(Value::from_iter([("resource", &report)]));
             }
             Subject::Node(node) => {
-                let report = scheduler::explain::explain_node(&plan, node);
+                let mut report = scheduler::explain::explain_node(&plan, node);
+                let observed = state.observed(location);
+                report.summary.extend(status::problems::evidence::about(&report.name, &observed));
                 texts.push(text::node(&report));
                 reports.push(Value::from_iter([("node", &report)]));
             }

@@ -10,7 +10,7 @@ const FAIL_BELOW: u64 = 16 << 20;
 /// Less free space causes a warning. A busy log can grow by this many bytes in a day.
 const WARN_BELOW: u64 = 128 << 20;
 /// The same two limits for `/dev/shm`, which has 64 MB in a container. A connection needs 3 MB.
-const SHARED_MEMORY_LIMITS: (u64, u64) = (4 << 20, 12 << 20);
+const SHARED_MEMORY_LIMITS: (u64, u64) = (4 << 20, 16 << 20);
 
 fn limits(path: &str) -> (u64, u64) {
     if path == &*base::paths::SHARED_MEMORY {

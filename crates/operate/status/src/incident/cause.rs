@@ -65,6 +65,9 @@ pub(super) fn quote(event: &Event) -> String {
             time_of_day(last_alive.0),
             event.node
         ),
+        EventData::EngineExit { says: Some(ref says), .. } => {
+            format!("{} {} {says}", time_of_day(event.at.0), event.text)
+        }
         _ => format!("{} {}", time_of_day(event.at.0), event.text),
     }
 }
@@ -87,6 +90,7 @@ impl<'a> Evidence<'a> {
             | EventData::TokenLost { .. }
             | EventData::Paused { .. }
             | EventData::DaemonEnded { .. }
+            | EventData::EngineExit { .. }
             | EventData::Unresponsive { .. }
             | EventData::Responsive {}
             | EventData::UncleanStart { .. } => {
@@ -193,11 +197,12 @@ impl<'a> Failure<'a> {
         let near = self.between(self.since - SLACK_MS, self.since + SLACK_MS);
         let ends = near.filter_map(|it| match &it.1.data {
             EventData::DaemonEnded { daemon, signal, status, .. } if daemon == ENGINE => {
-                Some((signal.is_some() || status.is_some(), it))
+                Some((u8::from(signal.is_some() || status.is_some()), it))
             }
+            EventData::EngineExit { .. } => Some((2, it)),
             _ => None,
         });
-        let (_, record) = ends.max_by_key(|(has_details, _)| *has_details)?;
+        let (_, record) = ends.max_by_key(|(detail, _)| *detail)?;
         let text = format!("The engine of {} had ended, while the host kept running", self.node);
         Some(cause(self.node, CauseKind::EngineEnded, text, &[record]))
     }

@@ -30,8 +30,8 @@ fn advice(Obstacle { node, cause }: &Obstacle<String>, own: &str) -> String {
              the node list in corosync.conf the same on all nodes."
         ),
         Cause::OneWay => format!(
-            "Check that the firewall of {node} accepts the ring's UDP ports from {own}, and the \
-             route to it. quorate status on {node} shows whether it rejects the packets."
+            "Check that the firewall of {node} accepts the ring's UDP ports from {own}, and that \
+             {own} can send there. quorate status on {node} shows whether it rejects the packets."
         ),
         Cause::TwoSenders => format!(
             "Power off the copy of {node}, such as a cloned or restored machine. Services may run \
@@ -122,6 +122,11 @@ pub(super) fn add(problems: &mut Vec<Problem>, observed: &Observed) {
 
 fn involves(verdict: &health::Verdict<String>, node: &str) -> bool {
     verdict.place.node == node || verdict.place.peer.as_deref() == Some(node)
+}
+
+/// What the local engine has seen of a node that stays out.
+pub fn about(node: &str, observed: &Observed) -> Option<String> {
+    Some(observed.obstacles.iter().find(|it| it.node == node)?.sentence(own_name(observed)))
 }
 
 /// The engine's evidence by itself, for the doctor.
