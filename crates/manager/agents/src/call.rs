@@ -12,10 +12,10 @@ use base::paths;
 
 use crate::class::{AgentName, Class};
 use crate::exit_status::{
-    COMMAND_FAILED, EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of, quote,
+    COMMAND_FAILED, EXIT_REASON_PREFIX, Ended, ExecStatus, Finished, Outcome, Rules, ocf,
+    outcome_of, quote,
 };
 use crate::find::AgentDirs;
-use crate::process::Finished;
 use crate::systemd;
 
 /// A request to run one action of an agent.

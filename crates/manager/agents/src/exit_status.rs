@@ -55,6 +55,15 @@ pub enum Ended {
     NoSecrets(String),
 }
 
+/// The exit status and output of a process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finished {
+    pub ended: Ended,
+    /// Bytes that are not valid UTF-8 are escaped in octal.
+    pub stdout: String,
+    pub stderr: String,
+}
+
 /// How to interpret an exit code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Rules {

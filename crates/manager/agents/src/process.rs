@@ -17,6 +17,7 @@ use rustix::process::{
 
 use crate::call::Command;
 use crate::exit_status::Ended;
+pub use crate::exit_status::Finished;
 use crate::spawn::{self, Started};
 use crate::stall::Stall;
 
@@ -38,15 +39,6 @@ pub struct Process {
     /// The last `RECENT_MAX` bytes of both outputs. Still updated when `out` and `err` are full.
     recent: Vec<u8>,
     killed: bool,
-}
-
-/// The exit status and output of a process.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finished {
-    pub ended: Ended,
-    /// Bytes that are not valid UTF-8 are escaped in octal.
-    pub stdout: String,
-    pub stderr: String,
 }
 
 impl Process {
