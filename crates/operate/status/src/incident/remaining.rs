@@ -22,7 +22,10 @@ pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
     wrong.extend(missing_instances(view));
     let placement = sched.placement().0.into_iter();
     let stopped = placement.filter(|(id, places)| places.is_empty() && sched.should_run(id));
-    let stopped: Vec<_> = stopped.map(|(id, _)| id).collect();
+    // The earlier incident has reported the reason.
+    let (earlier, stopped): (Vec<_>, Vec<_>) =
+        stopped.map(|(id, _)| id).partition(|id| incident.down_before.iter().any(|it| *id == **it));
+    wrong.extend(earlier.iter().map(|id| format!("{id} is still down from an earlier incident")));
     if !stopped.is_empty() {
         let reasons =
             scheduler::survive::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
