@@ -8,6 +8,17 @@ use events::{Event, EventData};
 /// that was set back without a record, as during a boot.
 const DELAY_MAX_MS: i64 = 120_000;
 
+/// The limit keeps sums of times from overflowing, whatever a journal contains.
+pub(super) fn ms(seconds: f64) -> i64 {
+    (seconds.clamp(-1e11, 1e11) * 1000.0).round() as i64
+}
+
+/// The last sign of life that an unclean start at `now` reports.
+pub(super) fn last_alive_on_axis(event: &Event, now: i64) -> Option<i64> {
+    let EventData::UncleanStart { last_alive, .. } = event.data else { return None };
+    Some(now - event.at.0.saturating_sub(last_alive.0).max(0))
+}
+
 #[derive(Default)]
 pub(super) struct Axis {
     /// How far each recorder's clock is ahead of the axis, in milliseconds.
@@ -23,7 +34,7 @@ impl Axis {
         let (last, other) = self.previous.unwrap_or((at, 0));
         let offset = self.offsets.entry(event.id.recorder()).or_default();
         if let EventData::ClockStep { by_s } = event.data {
-            *offset = offset.saturating_add(super::tracker::ms(by_s));
+            *offset = offset.saturating_add(ms(by_s));
         }
         // A step can also bring a clock into line with the others. Then their offset applies.
         let gaps = [*offset, other].map(|it| at.saturating_sub(it).saturating_sub(last));

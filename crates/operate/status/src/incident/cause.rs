@@ -7,7 +7,7 @@ use events::{Event, EventData, NodeState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::tracker::{last_alive_on_axis, ms};
+use super::axis::{last_alive_on_axis, ms};
 use super::{span, time_of_day};
 use crate::words;
 

@@ -51,7 +51,7 @@ fn is_minority(events: &[Event], index: usize) -> bool {
         let EventData::Paused { for_s } = it.data else { return false };
         it.node == counterpart.node
             && it.at.0.abs_diff(loss.at.0) <= THAW_MS
-            && (it.at.0.saturating_sub(super::tracker::ms(for_s))..=it.at.0)
+            && (it.at.0.saturating_sub(super::axis::ms(for_s))..=it.at.0)
                 .contains(&counterpart.at.0)
     });
     if has_thawed {

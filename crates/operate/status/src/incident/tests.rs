@@ -16,7 +16,7 @@ fn events(lines: &str) -> Vec<Event> {
     let mut latest = events::EventId::default();
     let event = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let at = |word: &str| At(START_MS + tracker::ms(word.parse().unwrap()));
+        let at = |word: &str| At(START_MS + axis::ms(word.parse().unwrap()));
         let action = |resource: &str, task: &str, result, interval_s| EventData::Action {
             resource: resource.into(),
             task: task.into(),

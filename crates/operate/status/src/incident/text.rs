@@ -96,7 +96,7 @@ pub(super) fn decisions(steps: &[Step]) -> Vec<String> {
 impl Downtime {
     /// Such as `26.0 s`, `2.1 s to 12.1 s` or `at least 3.5 s`. `None` while the service is down.
     pub fn length(&self) -> Option<String> {
-        let [most, least] = [self.down_s?, self.at_least_s?].map(|it| span(super::tracker::ms(it)));
+        let [most, least] = [self.down_s?, self.at_least_s?].map(|it| span(super::axis::ms(it)));
         Some(match (self.from_detection, most == least) {
             (true, _) => format!("at least {least}"),
             (false, true) => most,
@@ -283,7 +283,7 @@ fn outcome(to: &[String], services: &[&Downtime]) -> String {
         }
         _ => {
             let longest = services.iter().filter_map(|it| it.down_s).fold(0.0, f64::max);
-            let longest = span(super::tracker::ms(longest));
+            let longest = span(super::axis::ms(longest));
             format!("{ids} run on {to}; they were down for up to {longest}")
         }
     }

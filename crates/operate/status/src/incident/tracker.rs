@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use events::{ActionResult, Event, EventData, NodeState, Provision, Ran, Step};
 use scheduler::text::base_id;
 
+use super::axis::{last_alive_on_axis, ms};
 use super::cause::{self, Evidence};
 use super::{FailureKind, Incident};
 use case::{Case, Since};
@@ -21,17 +22,6 @@ const SAME_LOSS_MS: i64 = 3000;
 const RECENT_CHANGE_MS: i64 = 3_600_000;
 /// A new failure is compared with this many incidents.
 const RELATED_MAX: usize = 16;
-
-/// The limit keeps sums of times from overflowing, whatever a journal contains.
-pub(super) fn ms(seconds: f64) -> i64 {
-    (seconds.clamp(-1e11, 1e11) * 1000.0).round() as i64
-}
-
-/// The last sign of life that an unclean start at `now` reports.
-pub(super) fn last_alive_on_axis(event: &Event, now: i64) -> Option<i64> {
-    let EventData::UncleanStart { last_alive, .. } = event.data else { return None };
-    Some(now - event.at.0.saturating_sub(last_alive.0).max(0))
-}
 
 /// A routine stop or demotion that ended a service.
 #[derive(Clone)]
