@@ -19,7 +19,7 @@ fn action(cluster: &Cluster, at_s: i64, resource: &str, task: &str, result: Acti
         task: task.into(),
         interval_s: if task == "monitor" { 2.0 } else { 0.0 },
         result,
-        code: 0,
+        code: if result == ActionResult::Ok { 0 } else { 7 },
         says: Some("the password hunter2-db is wrong".into()),
         took_s: None,
         transition: None,
