@@ -121,10 +121,6 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner
-        .step("cut off: a change prints a warning", isolated, "crm_attribute -n cut-off -v 1 2>&1")
-        .has(&["warning: this node has no quorum"])
-        .check();
-    runner
         .step("cut off: nothing is left running there", isolated, &format!("test -z \"{STATE}\""))
         .eventually()
         .check();
@@ -156,6 +152,32 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         if copies == 1 { Ok(()) } else { Err(format!("d runs on {copies} nodes")) },
     );
     same_cib(runner);
+    change_without_quorum(runner, isolated)
+}
+
+/// It has its own partition: the node stamps the CIB that replaces its change, so the copies are no
+/// longer equal byte for byte.
+fn change_without_quorum(runner: &mut Runner, isolated: usize) -> io::Result<()> {
+    runner.lab.partition(&[isolated])?;
+    runner
+        .step("cut off again", isolated, "crm_mon -1")
+        .has(&["partition WITHOUT quorum"])
+        .lacks(&["Started pacemaker0"])
+        .any_status()
+        .eventually()
+        .check();
+    runner
+        .step("  a change prints a warning", isolated, "crm_attribute -n cut-off -v 1 2>&1")
+        .has(&["warning: this node has no quorum"])
+        .check();
+    runner.lab.heal()?;
+    runner
+        .step("  and is discarded", isolated, "crm_mon -1 && cibadmin -Q -o crm_config")
+        .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
+        .lacks(&["cut-off"])
+        .eventually()
+        .check();
+    runner.step("  the cluster settles", isolated, "crm_resource --wait").check();
     Ok(())
 }
 
