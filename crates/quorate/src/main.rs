@@ -35,6 +35,7 @@ fn applets() -> Vec<Applet> {
         dev::applets(),
         setup::applets(),
         import::applets(),
+        readiness::applets(),
         web::applets(),
         alerts::applets(),
         ais_daemon::applets(),

@@ -40,7 +40,6 @@ const KNOWN: &[(&str, &[&str])] = &[
     ("pacemaker", &["fenced/plan", "fenced/query"]),
     ("pacemaker", &["schedulerd/shell", "schedulerd/worker"]),
     ("qb", &["ipc/conn", "ipc/datagram", "ipc/peer", "ipc/ring", "ipc/server", "ipc/shm"]),
-    ("scheduler", &["survive", "whatif"]),
     ("sim", &["stack/attrd", "stack/controld", "stack/fenced", "stack/host"]),
     ("xml", &["attrs", "plain"]),
     ("xml", &["xpath/eval", "xpath/functions"]),

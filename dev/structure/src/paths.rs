@@ -9,6 +9,9 @@ const OTHERS: &[(&str, &str)] = &[
     ("admin/src/source.rs", "the user's folder for temporary files"),
     ("crm/src/script/model.rs", "the machine's distribution"),
     ("quorate/src/pages.rs", "texts"),
+    ("agents/src/unit/definition.rs", "systemd's folders for services"),
+    ("readiness/src/files.rs", "the paths of services"),
+    ("readiness/src/units.rs", "the paths of services"),
     ("scheduler/src/bundle.rs", "paths in containers"),
     ("tools/src/crm_report/collect.rs", "the machine's distribution"),
 ];

@@ -12,6 +12,7 @@ pub mod accepted;
 pub mod cmap;
 pub mod dscp;
 pub mod file;
+pub mod fingerprint;
 pub mod host;
 pub mod identity;
 pub mod interfaces;

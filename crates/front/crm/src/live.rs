@@ -168,6 +168,10 @@ pub(crate) fn consent(location: &CibLocation, force: Force) -> Consent {
 /// written and the session is unchanged.
 pub fn commit(location: &CibLocation, session: &mut Session, force: Force) -> Result<(), String> {
     let mut store = open(location, OpenMode::ReadWrite)?;
+    if location.is_local() {
+        let risks = readiness::of_change(session.original(), session.cib());
+        risks.iter().for_each(|it| console::warning(&it.text));
+    }
     let review = change::commit_reviewed(
         &mut store,
         session.original(),

@@ -93,6 +93,12 @@ impl State {
         is_local.then(admin::daemons::observe_engine).unwrap_or_default()
     }
 
+    /// The nodes' reports on the resources that the user may read.
+    pub fn readiness(&self, location: &CibLocation) -> status::readiness::Readiness {
+        let all = if self.live { admin::readiness::read(location) } else { Default::default() };
+        all.valid_for(&self.cib, &self.cib)
+    }
+
     pub fn input(&self) -> Input {
         Input {
             now: self.now,

@@ -1,6 +1,7 @@
 //! `quorate status`: is everything running, what is wrong, and what to do. It reads the same daemons
 //! into the same model as the API.
 
+mod readiness;
 mod screen;
 
 use std::io::IsTerminal;
@@ -36,7 +37,7 @@ const RECHECK_INTERVALS: u32 = 60;
 pub fn command() -> Command {
     cli::command("status", "show whether everything runs, what is wrong, and what to do")
         .args([
-            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources", "moves"]),
+            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources", "moves", "readiness"]),
             flag("watch", 'w', "keep showing the current status; end with Ctrl-C"),
             cli::json().help("print JSON, as the API's /status or /PART does"),
         ])
@@ -77,6 +78,7 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 }
                 (true, Some("nodes")) => items(json!(model.nodes)),
                 (true, Some("moves")) => items(moves.iter().map(move_json).collect()),
+                (true, Some("readiness")) => items(readiness::json(&model, &readings.readiness)),
                 (true, Some(_)) => items(json!(model.resources)),
                 (false, _) => screen::Screen {
                     model: &model,
@@ -164,7 +166,9 @@ fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Prob
     readings.observed.not_survived.clear();
     let (model, problems) = readings.evaluate(cib.as_deref(), &secrets, mask);
     let idle = cib.as_ref().filter(|_| model.status.live && model.status.at_rest);
-    match idle.and_then(|cib| Survival::simulate(cib, readings.quorum_after_a_loss(), || false)) {
+    match idle.and_then(|cib| {
+        Survival::simulate(cib, readings.quorum_after_a_loss(), &readings.readiness, || false)
+    }) {
         Some(survival) if !survival.not_survived.is_empty() => {
             readings.observed.not_survived = survival.not_survived;
             readings.evaluate(cib.as_deref(), &secrets, mask)

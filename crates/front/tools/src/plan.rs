@@ -142,7 +142,7 @@ pub(crate) fn preview(
             match proposed.transpose() {
                 Ok(proposal) => {
                     let effects = proposal.map(|it| it.effects).unwrap_or_default();
-                    crate::output::print_escaped(&report(outcome, &ops, &effects));
+                    crate::output::print_escaped(&report(&location, outcome, &ops, &effects));
                     0
                 }
                 Err(error) => {
@@ -161,7 +161,7 @@ pub(crate) fn preview(
     }
 }
 
-fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
+fn report(location: &CibLocation, outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     let Outcome { before, after, is_live } = outcome;
     let secrets = admin::secrets::of(&[&before, &after]);
     let changes = describe::lines(&before, &after, &secrets, Detail::Whole);
@@ -171,6 +171,11 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
     let review = Review::of(&before, &after, None);
     let state = State::new(before, is_live);
     let predicted = Prediction::new((&state.cib, &after), ops, effects, state.input(), &secrets);
+    let arrivals = plans::arrivals::check(
+        state.readiness(location),
+        (&state.cib, &after),
+        &predicted.report.placement,
+    );
     let is_requested =
         |step: &&String| ["clear ", "restart ", "fence "].iter().any(|it| step.starts_with(it));
     let requests =
@@ -183,7 +188,7 @@ fn report(outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
         ("This would be done (nothing was done now)", requests.cloned().collect()),
         ("Dangers", review.obstacles().iter().map(|text| secrets.redact(text)).collect()),
         ("Not achieved", texts(&predicted.unmet)),
-        ("Warnings", [review.warnings(), texts(&predicted.warnings)].concat()),
+        ("Warnings", [review.warnings(), texts(&predicted.warnings), texts(&arrivals)].concat()),
         ("Fencing", review.fencing()),
         (
             "Expected downtime",

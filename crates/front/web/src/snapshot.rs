@@ -39,6 +39,7 @@ pub struct Visible {
     pub is_complete: bool,
     /// Contains secrets.
     pub(crate) cib: Option<Arc<Element>>,
+    pub(crate) readiness: Arc<status::readiness::Readiness>,
     pub secrets: Arc<Secrets>,
 }
 
@@ -112,6 +113,7 @@ impl Snapshot {
             model: self.model.clone(),
             is_complete: true,
             cib: self.readings.cib.clone(),
+            readiness: self.readings.readiness.clone(),
             secrets: self.secrets.clone(),
         }
     }
@@ -144,7 +146,8 @@ impl Snapshot {
             None => "There is no problem in the part of the cluster that you may see.".into(),
         };
         model.status.at_rest = self.model.status.at_rest;
+        let readiness = self.readings.readiness_of(&cib);
         let (cib, secrets) = (Some(Arc::new(cib)), self.secrets.clone());
-        Visible { model: Arc::new(model), is_complete: false, cib, secrets }
+        Visible { model: Arc::new(model), is_complete: false, cib, readiness, secrets }
     }
 }

@@ -20,6 +20,7 @@ pub mod netlink;
 pub mod plugin;
 pub mod process;
 pub mod run;
+pub mod secrets;
 mod spawn;
 pub mod stall;
 pub mod start;

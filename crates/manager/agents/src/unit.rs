@@ -14,6 +14,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4.
 
+mod definition;
 mod log;
 mod service;
 mod shutdown;
@@ -26,6 +27,7 @@ use std::time::{Duration, Instant};
 
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
+pub use definition::{Definition, Definitions};
 use service::{Properties, Service, elements, number};
 
 /// The exit status for a unit that is being started or stopped.

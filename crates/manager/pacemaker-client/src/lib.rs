@@ -18,6 +18,7 @@ pub mod execd;
 pub mod fenced;
 pub mod frame;
 pub mod pacemakerd;
+pub mod readiness;
 mod release;
 pub mod remote;
 pub mod retry_delay;

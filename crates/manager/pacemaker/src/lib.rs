@@ -12,6 +12,7 @@ mod flight;
 mod journal;
 mod logging;
 pub mod pacemakerd;
+mod readiness;
 pub mod remoted;
 pub mod schedulerd;
 pub mod service;

@@ -17,8 +17,8 @@ use xml::Element;
 
 use crate::ids::NodeIx;
 use crate::model::{NodeKind, Role};
+use crate::not_running::exemption;
 use crate::options::NoQuorum;
-use crate::survive::exemption;
 use crate::whatif::{SettleOptions, set_standby, settle};
 use crate::{Cluster, Input, status};
 

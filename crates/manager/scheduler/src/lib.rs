@@ -19,6 +19,7 @@
 //! are part of the result.
 
 pub mod action;
+pub mod candidates;
 pub mod constraints;
 pub mod decision;
 pub mod digest;
@@ -36,6 +37,7 @@ pub mod status_text;
 pub mod survive;
 pub mod text;
 pub mod trace;
+pub mod unready;
 pub mod upgrade;
 pub mod whatif;
 
@@ -54,6 +56,7 @@ mod graph;
 mod history;
 mod new_action;
 mod node_state;
+mod not_running;
 mod operation;
 mod orderings;
 mod placement;

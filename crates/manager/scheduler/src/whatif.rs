@@ -11,9 +11,9 @@ use xml::Element;
 
 use crate::ids::RscIx;
 use crate::model::{Role, Variant};
+use crate::not_running::exemption;
 use crate::simulate::{History, Injections, OpSpec, Step, execute_with_fencing, inject};
 use crate::status_text::Line;
-use crate::survive::exemption;
 use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// A cluster that has not settled after this many transitions is considered unstable.
@@ -261,7 +261,7 @@ impl Settled {
     pub fn reasons(&self, units: &[EcoString]) -> BTreeMap<EcoString, String> {
         let input =
             Input { now: self.state.now, local_offset: self.state.local_offset, ..self.input };
-        crate::survive::reasons(&self.cib, input, units)
+        crate::not_running::reasons(&self.cib, input, units)
     }
 }
 

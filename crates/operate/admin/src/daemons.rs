@@ -40,8 +40,8 @@ const OTHERS: [(&str, &str); 4] = [
     ("pacemaker-schedulerd", "pengine"),
     ("pacemaker-controld", "crmd"),
 ];
-/// How often to poll the attribute in which the DC announces a retry delay. It is a private
-/// attribute, so its changes cause no notification.
+/// How often to poll the DC's notice of a retry delay, and the nodes' readiness. These are private
+/// attributes, so their changes cause no notification.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(3);
 /// A constant stream of changes must not keep the thread from publishing.
 const EVENTS_PER_READ_MAX: usize = 10_000;
@@ -67,7 +67,7 @@ impl Daemons {
         is_changed |= self.read_cib(readings);
         is_changed |= self.read_corosync(readings, is_poll_due);
         is_changed |= self.read_fencing(readings);
-        is_changed |= self.read_notice(readings);
+        is_changed |= self.read_attributes(readings);
         if is_poll_due {
             is_changed |= replace(&mut readings.observed.node_job, crate::node_job::current());
         }
@@ -182,7 +182,7 @@ impl Daemons {
         true
     }
 
-    fn read_notice(&mut self, readings: &mut Readings) -> bool {
+    fn read_attributes(&mut self, readings: &mut Readings) -> bool {
         if self.notice_read.is_some_and(|at| at.elapsed() < NOTICE_INTERVAL) {
             return false;
         }
@@ -194,7 +194,10 @@ impl Daemons {
             let values = self.attribute(retry_delay::REASON_ATTRIBUTE);
             values.iter().find_map(|value| notice.decode_reason(value).map(str::to_owned))
         });
-        replace(&mut readings.retry_notice, notice) | replace(&mut readings.retry_reason, reason)
+        let readiness = self.attrd.as_mut().map(crate::readiness::read_from).unwrap_or_default();
+        replace(&mut readings.readiness, readiness.into())
+            | replace(&mut readings.retry_notice, notice)
+            | replace(&mut readings.retry_reason, reason)
     }
 
     /// The values of a node attribute on all nodes.

@@ -11,8 +11,10 @@ use scheduler::survive::{Baseline, Verdict};
 use scheduler::whatif::{
     Change, Locations, Placement, SettleOptions, Settled, Unfenceable, settle, settle_with_fencing,
 };
-use scheduler::{ClusterState, Input};
+use scheduler::{ClusterState, Input, unready};
 use serde_json::{Value, json};
+use status::model::ReadyState;
+use status::readiness::Readiness;
 use status::survival;
 use xml::Element;
 
@@ -41,6 +43,8 @@ pub struct Report {
     pub changes: Vec<Change>,
     /// The resources that ran and should still run, but do not, with the reason.
     pub stopped: Vec<(EcoString, String)>,
+    /// Sentences on the nodes that are not known to be ready for a resource that moves.
+    pub readiness: Vec<String>,
     /// Where the resources run at the end.
     pub placement: Placement,
     /// The simulated transitions and the final state.
@@ -62,20 +66,44 @@ impl Report {
     }
 
     /// Like [`Report::new`], but for the whole cluster instead of one change: fencing fails if nothing
-    /// can fence the node, and `stopped` includes the services that were down before.
+    /// can fence the node, a start fails on a node that is not ready, and `stopped` includes the
+    /// services that were down before.
     pub fn whatif(
         events: Vec<String>,
         before: &ClusterState,
         cib: &Arc<Element>,
         input: Input,
         op_fail: &[OpSpec],
+        readiness: Readiness,
     ) -> Report {
+        let (was, readiness) =
+            (before.placement(), Arc::new(readiness.valid_for(&before.cib, cib)));
+        let judge = readiness.judge(&was, input.now);
+        let unready = judge.unready();
+        let cib = &unready::with_bans(cib, before, &unready);
         let options = SettleOptions { input, op_fail, stop_when_placed: false };
-        let end = settle_with_fencing(cib, options, &survival::unfenceable(cib, input));
+        let end = settle_with_fencing(cib, options, &survival::unfenceable(cib, input, &readiness));
         let mut report = Report::of(events, before, end);
         let down = survival::unavailable(&report.end.cib, input).into_iter().map(EcoString::from);
         let down: Vec<EcoString> = down.filter(|id| report.placement.of(id).is_empty()).collect();
         report.stopped.extend(report.end.reasons(&down));
+        report.stopped.iter_mut().for_each(|(id, why)| unready::explain(&unready, id, why));
+        for it in &unready {
+            if it.is_used(&was, &report.placement) {
+                report.stopped.push((it.resource.clone(), it.to_string()));
+            } else if report
+                .changes
+                .iter()
+                .any(|to| to.resource == it.resource && !to.to.is_empty())
+            {
+                report.readiness.push(format!("{it} The cluster may try that node first."));
+            }
+        }
+        let unknown = judge
+            .arrivals(&report.placement)
+            .into_iter()
+            .filter(|it| it.1.state == ReadyState::Unknown);
+        report.readiness.extend(unknown.map(|(id, it)| it.sentence(id)));
         report.stopped.sort();
         report.stopped.dedup();
         report
@@ -87,6 +115,7 @@ impl Report {
             events,
             changes: old_placement.changes(&new_placement),
             stopped: stopped_resources(before, &old_placement, &end, &new_placement),
+            readiness: Vec::new(),
             placement: new_placement,
             end,
         }
@@ -113,6 +142,7 @@ impl Report {
             .map(|(rsc, why)| json!({ "resource": rsc.as_str(), "why": why.as_str() }));
         let mut notes = self.end.state.cluster_notes();
         notes.extend(self.end.not_fenced.iter().map(Unfenceable::to_string));
+        notes.extend(self.readiness.iter().cloned());
         json::document(
             "whatif",
             notes,
@@ -140,6 +170,15 @@ fn places_json(places: &[(EcoString, Role)]) -> Value {
 fn placement_json(placement: &Placement) -> Value {
     let resource = |(rsc, places): (&EcoString, &Locations)| json!({ "resource": rsc.as_str(), "on": places_json(places) });
     Value::from_iter(placement.0.iter().map(resource))
+}
+
+/// Sentences on the nodes that are not known to be ready.
+pub fn readiness_notes(baseline: &Baseline) -> Vec<String> {
+    let unknown = (!baseline.unchecked.is_empty()).then(|| {
+        let names = status::problems::names(&baseline.unchecked);
+        format!("It is unknown whether every node can run {names}. See `quorate status readiness`.")
+    });
+    baseline.unready.iter().map(ToString::to_string).chain(unknown).collect()
 }
 
 /// The output of `quorate survive --json`. `failures` is the value of `--failures`, and `verdicts`
@@ -178,7 +217,7 @@ pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict])
     };
     json::document(
         "survive",
-        baseline.notes.clone(),
+        [baseline.notes.clone(), readiness_notes(baseline)].concat(),
         json!({
             "failures": failures,
             "survived": baseline.survives(verdicts),

@@ -30,6 +30,7 @@ pub mod plan;
 pub mod problems;
 pub mod progress;
 pub mod query;
+pub mod readiness;
 pub mod remote_key;
 pub mod restart;
 pub mod review;

@@ -52,7 +52,8 @@ pub fn with_node_losses(view: &View) -> Vec<Problem> {
     if found.iter().any(|it| it.level == Level::Wait || it.kind == Kind::NoQuorum) {
         return found;
     }
-    let survival = Survival::simulate(&view.cib, readings.quorum_after_a_loss(), || false);
+    let survival =
+        Survival::simulate(&view.cib, readings.quorum_after_a_loss(), &view.readiness, || false);
     readings.observed.not_survived = survival.unwrap_or_default().not_survived;
     list(view, &readings.observed)
 }

@@ -21,7 +21,8 @@ pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View,
     }
     let live = query_daemons(tool, None)?;
     let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
-    Ok(View::new(document, now(), Some(live)))
+    let readiness = crate::readiness::read(location).into();
+    Ok(View { readiness, ..View::new(document, now(), Some(live)) })
 }
 
 /// Queries the local daemons for state that is not in the CIB. `node` is the local node's name, if

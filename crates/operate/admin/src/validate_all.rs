@@ -42,8 +42,10 @@ pub fn run(
     params.insert("crm_feature_set".into(), crate::source::FEATURE_SET.into());
     let (agent, resource) = (agent.clone(), resource.to_owned());
     let call = Call { agent, resource, action: "validate-all".into(), params, timeout };
-    // Agents log to syslog unless this variable switches that off.
-    let result = agents::run::call_with(&call, installed, &[("HA_LOGFACILITY", "none")]);
+    // Agents log to syslog and the cluster's log unless these variables switch that off.
+    let quiet =
+        [("HA_LOGFACILITY", "none"), ("HA_LOGFILE", ""), ("HA_logfile", ""), ("HA_DEBUGLOG", "")];
+    let result = agents::run::call_with(&call, installed, &quiet);
     let outcome = result.outcome;
     let status = (outcome.status == ExecStatus::Done).then_some(outcome.rc);
     if status == Some(0) {

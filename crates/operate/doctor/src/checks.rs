@@ -3,7 +3,7 @@
 
 mod clock;
 mod configuration;
-mod disk;
+pub(crate) mod disk;
 pub(crate) mod dlm;
 mod failover;
 mod key;

@@ -8,6 +8,7 @@ use crate::report::{self, Report};
 use crate::token::{self, Advice, Measurements};
 use crate::{checks, gather};
 use admin::problems;
+use admin::readiness::Scope;
 use admin::source::CibLocation;
 use cli::{Command, Parsed, flag, value};
 use serde_json::{Value, json};
@@ -21,7 +22,7 @@ pub fn command() -> Command {
             "\
 Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
 interfaces, the key, votes, the clock, the ring and fencing, and lists the problems of a running
-cluster. Changes nothing without --apply.
+cluster. All nodes check again whether they could take over. Changes nothing without --apply.
 
 The token timeout decides how soon a failed node is detected. The doctor compares it with the
 longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms.
@@ -35,6 +36,7 @@ that the ring's own port is tested.",
         )
         .args([
             flag("all", ' ', "run the checks on every node, through quorate-member (as root)"),
+            flag("fence-devices", ' ', "also ask the fence devices that have failed a recent check"),
             flag("peers", 'p', "also check the other nodes"),
             flag("answer", 'a', "reply to checks from other nodes (until interrupted, or for --seconds)"),
             value("seconds", 's', "S", "how long to check (default 5) or to reply (default 3600)"),
@@ -124,7 +126,8 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
     if args.apply {
         return run_apply(&args, &facts, nodes);
     }
-    add_problems(&mut facts);
+    let scope = if parsed.has("fence-devices") { Scope::FailedDevices } else { Scope::Devices };
+    add_problems(&mut facts, Some(scope).filter(|_| !args.answer && !args.peers));
     if args.answer || args.peers {
         let mut probe = match Probe::open(&facts, args.answer) {
             Ok(probe) => probe,
@@ -180,9 +183,15 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
     exit_status(&findings)
 }
 
-pub(crate) fn add_problems(facts: &mut Facts) {
+pub(crate) fn add_problems(facts: &mut Facts, afresh: Option<Scope>) {
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
-        if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), "doctor") {
+        let fresh = afresh.map(|scope| admin::readiness::refresh(&CibLocation::local(), scope));
+        if let Ok(mut view) = admin::query::cluster_state(&CibLocation::local(), "doctor") {
+            view.readiness = fresh.map_or(view.readiness, Into::into);
+            facts.readiness = view.readiness.clone();
+            if let Some(cluster) = &mut facts.cluster {
+                cluster.coverage = status::coverage::coverage(&view, &gather::known(true));
+            }
             facts.problems = problems::with_node_losses(&view);
             facts.fence_history = view.live.and_then(|it| it.fencing.ok()).unwrap_or_default();
         }

@@ -3,9 +3,7 @@
 use crate::session::PeerResult;
 use base::NodeId;
 use cib::connections::Connection;
-use cib::settings::{
-    FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
-};
+use cib::settings::{FENCING_ENABLED, HAVE_WATCHDOG, Values};
 use corosync_client::measurements::Measurements;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
@@ -66,6 +64,7 @@ pub struct Facts {
     /// Empty unless the cluster runs on this node.
     pub problems: Vec<status::problems::Problem>,
     pub fence_history: Vec<status::FenceEvent>,
+    pub readiness: std::sync::Arc<status::readiness::Readiness>,
     /// Empty unless `peers_probed` is set.
     pub peers: Vec<PeerResult>,
     /// Whether `--peers` or `--answer` was used.
@@ -153,22 +152,13 @@ pub struct Cluster {
 pub struct Options {
     /// `fencing-enabled`.
     pub fencing: bool,
-    /// `no-quorum-policy`.
-    pub no_quorum: NoQuorum,
     /// `have-watchdog`.
     pub watchdog: bool,
-    /// `maintenance-mode`.
-    pub maintenance: bool,
 }
 
 impl Options {
     pub fn read(values: &Values<'_>) -> Options {
-        Options {
-            fencing: values.get(&FENCING_ENABLED),
-            no_quorum: values.get(&NO_QUORUM_POLICY),
-            watchdog: values.get(&HAVE_WATCHDOG),
-            maintenance: values.get(&MAINTENANCE_MODE),
-        }
+        Options { fencing: values.get(&FENCING_ENABLED), watchdog: values.get(&HAVE_WATCHDOG) }
     }
 }
 

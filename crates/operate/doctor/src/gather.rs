@@ -193,7 +193,7 @@ const DISKS: [(&paths::HostPath, &str); 5] = [
     (&paths::SHARED_MEMORY, "the buffers of its connections"),
 ];
 
-fn disks() -> Vec<Disk> {
+pub(crate) fn disks() -> Vec<Disk> {
     let disk = |(place, purpose): (&'static paths::HostPath, &'static str)| {
         let path: &str = place;
         let stat = rustix::fs::statvfs(path).ok()?;
@@ -310,11 +310,14 @@ fn cluster(running: bool) -> Option<Cluster> {
         Some((xml::parse(&text).ok()?, file.display().to_string()))
     };
     let (document, source) = if running { live().or_else(stored) } else { stored() }?;
+    Some(summarize_cib(&document, source, &known(running)))
+}
+
+pub(crate) fn known(running: bool) -> Known {
     let votes = running.then(admin::problems::votes).flatten();
     let conf = corosync_conf::file::read().unwrap_or_default();
     let own = corosync_conf::identity::local_name(&conf, &Machine);
-    let known = Known { votes, sbd: Some((own, local_sbd(running))) };
-    Some(summarize_cib(&document, source, &known))
+    Known { votes, sbd: Some((own, local_sbd(running))) }
 }
 
 fn sbd_devices(document: &Element) -> impl Iterator<Item = &Element> {
@@ -359,7 +362,7 @@ pub(crate) fn summarize_cib(document: &Element, source: String, known: &Known) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cib::settings::{NoQuorum, Reader};
+    use cib::settings::Reader;
 
     #[test]
     fn addresses_of_members() {
@@ -382,13 +385,11 @@ mod tests {
     fn the_cib_is_summarized() {
         let text = r#"<cib><configuration><crm_config><cluster_property_set id="a">
             <nvpair id="b" name="stonith-enabled" value="off"/>
-            <nvpair id="c" name="no-quorum-policy" value="freeze"/>
             </cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
             <resources><primitive id="f" class="stonith" type="x"/></resources></configuration></cib>"#;
         let cluster =
             summarize_cib(&xml::parse(text).expect("xml"), String::new(), &Known::default());
         assert!(!cluster.options.fencing);
-        assert_eq!(cluster.options.no_quorum, NoQuorum::Freeze);
         assert!(cluster.coverage.usable_devices.contains("f"));
         assert_eq!(cluster.nodes, ["n1"]);
     }

@@ -30,11 +30,21 @@ pub use gather::measurements_keys;
 
 use std::path::Path;
 
+use status::readiness::{Note, Verdict};
+
 /// All checks of a plain `quorate doctor`, for another node.
 pub fn findings() -> Vec<report::Sent> {
     let mut facts = gather::facts(base::paths::COROSYNC_CONF.path());
-    command::add_problems(&mut facts);
+    command::add_problems(&mut facts, None);
     checks::all(&facts).into_iter().map(Into::into).collect()
+}
+
+/// The folders of the cluster that have little space left.
+pub fn free_space() -> Vec<Note> {
+    let facts = facts::Facts { disks: gather::disks(), ..Default::default() };
+    let low =
+        checks::disk::check(&facts).into_iter().filter(|it| it.severity > finding::Severity::Note);
+    low.map(|it| Verdict::Risk.note(it.text)).collect()
 }
 
 /// Checks the token timeout of the engine that runs on this host.

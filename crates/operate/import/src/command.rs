@@ -106,15 +106,16 @@ fn check(folder: &Path, as_json: bool) -> Result<CrmExit, (CrmExit, String)> {
     let definitions = read(DEFINITIONS)?;
     let conf = folder.join("corosync.conf").exists().then(|| read("corosync.conf")).transpose()?;
     let found = trial::run(conf.as_deref(), &definitions);
+    let found = Vec::from_iter(found.into_iter().map(|it| (it.verdict, it.text)));
     let mut text = String::new();
     for (verdict, what) in &found {
-        text += &format!("{verdict:<12} {}\n", escape_for_terminal(what));
+        text += &format!("{:<12} {}\n", trial::word(*verdict), escape_for_terminal(what));
     }
     let count = |wanted: Verdict| found.iter().filter(|(verdict, _)| *verdict == wanted).count();
     let (failed, unchecked) = (count(Verdict::Fails), count(Verdict::Unchecked));
     text += &format!("On this node, {failed} would fail, and {unchecked} could not be checked.\n");
     if as_json {
-        let row = |(verdict, what): &(Verdict, String)| serde_json::json!({ "verdict": verdict.to_string(), "text": what });
+        let row = |(verdict, what): &(Verdict, String)| serde_json::json!({ "verdict": trial::word(*verdict), "text": what });
         text = format!("{}\n", serde_json::Value::from_iter(found.iter().map(row)));
     }
     print(&text).map_err(|why| (CrmExit::Error, why))?;

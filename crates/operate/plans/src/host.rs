@@ -7,6 +7,7 @@ use admin::source::{CibLocation, OpenMode, Source};
 use cib::acl;
 use cib::journal::Journal;
 use status::problems::Votes;
+use status::readiness::Readiness;
 use status::secrets::Secrets;
 use xml::Element;
 
@@ -55,6 +56,14 @@ pub trait Host {
 
     fn votes(&self) -> Option<Votes> {
         None
+    }
+
+    /// The nodes' reports. With `is_fresh`, the nodes check again first.
+    fn readiness(&self, is_fresh: bool) -> Readiness {
+        match is_fresh {
+            true => admin::readiness::refresh(&self.location(), admin::readiness::Scope::Hosts),
+            false => admin::readiness::read(&self.location()),
+        }
     }
 
     /// Whether the node may still be in the cluster's membership.

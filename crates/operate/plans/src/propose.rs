@@ -146,6 +146,13 @@ pub fn propose(
         found.extend(crate::warnings::untested(&report.end.state, &objects));
     }
     found.extend(more);
+    let is_move = ops.iter().any(|op| matches!(op, Op::Relocate { .. } | Op::Drain { .. }));
+    let arrivals =
+        crate::arrivals::check(host.readiness(is_move), (real, &wanted), &report.placement);
+    if is_move && force == Force::No {
+        crate::arrivals::require_ready(&arrivals)?;
+    }
+    found.extend(arrivals);
     let all = [texts(&unmet), warnings, texts(&found)]
         .concat()
         .into_iter()

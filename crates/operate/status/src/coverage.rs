@@ -1,8 +1,8 @@
 //! Answers "what would fence this node now?" for every node.
 //!
 //! The problem list, `quorate doctor`, `add-fence` and the review of changes all use [`coverage`].
-//! It follows the fencer's rules ([`cib::fencing`]), but calls no agent: it does not know whether a
-//! device really works, or which nodes a device finds by itself.
+//! It follows the fencer's rules ([`cib::fencing`]), but calls no agent: it uses the nodes' last
+//! checks of a device, and does not know which nodes a device finds by itself.
 
 use std::collections::BTreeSet;
 
@@ -67,6 +67,8 @@ pub enum Obstacle {
     /// The node has levels, and none names this device.
     InNoLevel,
     UsersOffline,
+    /// According to the nodes' [readiness](crate::readiness).
+    Unreachable,
     Failed,
 }
 
@@ -101,7 +103,9 @@ impl Means {
                 Verdict::Yes
             }
             Ok(_) => Verdict::Unknown,
-            Err(Obstacle::UsersOffline | Obstacle::Failed) => Verdict::NotNow,
+            Err(Obstacle::UsersOffline | Obstacle::Unreachable | Obstacle::Failed) => {
+                Verdict::NotNow
+            }
             Err(_) => Verdict::No,
         }
     }

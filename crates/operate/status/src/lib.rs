@@ -31,6 +31,7 @@ pub mod model;
 mod one_line;
 pub mod partition;
 pub mod problems;
+pub mod readiness;
 pub mod readings;
 pub mod resources;
 pub mod secrets;
@@ -163,13 +164,15 @@ pub struct View {
     pub now: i64,
     /// `None` if the daemons were not queried, as for a CIB from a file.
     pub live: Option<Live>,
+    /// Empty unless the caller has read it from the cluster.
+    pub readiness: Arc<readiness::Readiness>,
 }
 
 impl View {
     pub fn new(cib: Element, now: i64, live: Option<Live>) -> View {
         let cib = Arc::new(cib);
         let sched = scheduler::status(&cib, View::input(&cib, now, live.is_some()));
-        View { sched, cib, now, live }
+        View { sched, cib, now, live, readiness: Arc::default() }
     }
 
     fn input(cib: &Element, now: i64, is_live: bool) -> Input {

@@ -4,9 +4,11 @@
 
 pub mod build;
 mod cluster;
+mod readiness;
 mod resources;
-mod time;
+pub(crate) mod time;
 mod words;
 
+pub use crate::readiness::{NodeReadiness, ReadyState};
 pub use cluster::*;
 pub use time::Time;

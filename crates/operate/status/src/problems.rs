@@ -30,6 +30,7 @@ pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
 pub use observed::{Link, LostNode, NotSurvived, Observed, Votes, Witness};
 pub use services::{Service, is_serving, services};
+pub use table::names;
 
 /// Something that is wrong, or another result of a check. All texts are plain text. In the problem
 /// list they are sentences; the other checkers also use clauses.
@@ -178,10 +179,7 @@ impl Problem {
     pub fn details(&self) -> Vec<(&'static str, String)> {
         let lines = [
             ("Since", self.since.map(crate::clock::iso_local)),
-            (
-                "Unavailable",
-                (!self.unavailable.is_empty()).then(|| table::names(&self.unavailable)),
-            ),
+            ("Unavailable", (!self.unavailable.is_empty()).then(|| names(&self.unavailable))),
             ("Reason", self.reason.as_ref().map(|words| format!("\"{words}\""))),
             ("Now", self.now.clone()),
             ("Advice", Some(self.help.clone())),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use events::EventId;
 use pacemaker_client::retry_delay::Notice;
-use scheduler::survive::{Baseline, Quorum};
+use scheduler::survive::Quorum;
 use scheduler::{Plan, PlanOptions};
 use xml::Element;
 
@@ -14,6 +14,7 @@ use crate::model::build::{self, Context};
 use crate::model::{Model, Time};
 use crate::problems::rules::{Checker, Setup};
 use crate::problems::{self, NotSurvived, Observed, Problem};
+use crate::readiness::Readiness;
 use crate::secrets::Secrets;
 
 /// Where the CIB comes from.
@@ -47,6 +48,7 @@ pub struct Readings {
     pub retry_notice: Option<Notice>,
     /// The exit reason of that action, if it is a notification.
     pub retry_reason: Option<String>,
+    pub readiness: Arc<Readiness>,
     /// `None` until the first simulation has ended, and without quorum.
     pub survival: Option<Arc<Survival>>,
     /// The latest incidents, oldest first.
@@ -84,7 +86,20 @@ impl Readings {
             retry_notice: self.retry_notice.clone(),
             retry_reason: self.retry_reason.clone(),
         };
-        View::new(cib.clone(), self.as_of.s(), Some(live))
+        View {
+            readiness: self.readiness_of(cib),
+            ..View::new(cib.clone(), self.as_of.s(), Some(live))
+        }
+    }
+
+    /// A reason can quote a parameter, so it is only for users who may read the whole resource.
+    pub fn readiness_of(&self, cib: &Element) -> Arc<Readiness> {
+        match self.cib.as_deref().filter(|all| !std::ptr::eq(*all, cib)) {
+            Some(all) if *self.readiness != Readiness::default() => {
+                Readiness::clone(&self.readiness).valid_for(all, cib).into()
+            }
+            _ => self.readiness.clone(),
+        }
     }
 
     /// Runs the scheduler, and derives the model and the problems, followed by the hints. `stamp`
@@ -182,10 +197,11 @@ impl Survival {
     pub fn simulate(
         cib: &Arc<Element>,
         quorum: Quorum,
+        readiness: &Arc<Readiness>,
         is_cancelled: impl Fn() -> bool,
     ) -> Option<Survival> {
         let input = build::input(cib, Time::now().s());
-        let baseline = Baseline::with_fencing(cib, input, quorum, crate::survival::unfenceable);
+        let baseline = crate::survival::baseline(cib, input, quorum, readiness);
         let simulator = baseline.simulator();
         let mut survival = Survival::default();
         for set in baseline.sets(1) {

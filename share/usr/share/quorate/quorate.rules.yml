@@ -23,7 +23,7 @@ groups:
   - alert: ServiceDown
     expr: >-
       max by (job, subject, kind) (
-        quorate_problem{level="act", kind!~"cluster_down|no_quorum|node_lost"}
+        quorate_problem{level="act", kind!~"cluster_down|no_quorum|node_lost|not_ready"}
         unless on (job, instance) ha_cluster_corosync_quorate == 0
       ) == 1
     for: 1m
@@ -64,6 +64,13 @@ groups:
     annotations:
       summary: "{{ $labels.job }}: if {{ $labels.node }} fails, a resource stays down"
       description: "'quorate whatif --node-fail NODE' shows which resources stay down. Check the constraints, the capacity and the quorum of the other nodes."
+  - alert: NotReady
+    expr: max by (job, kind, subject) (quorate_problem{kind=~"not_ready|would_not_rejoin|fence_device_unusable|resource_unsafe"})
+    for: 30m
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ $labels.job }}: a readiness check of {{ $labels.subject }} has failed"
+      description: "'quorate status problems' names the node and the cause."
   - alert: FencingOff
     expr: min by (job) (ha_cluster_pacemaker_stonith_enabled) == 0
     for: 1h

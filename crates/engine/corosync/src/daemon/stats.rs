@@ -16,6 +16,7 @@ use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
 use crate::transport::{Link, Transport};
 use corosync_client::measurements::Measurements;
+use corosync_conf::fingerprint;
 
 /// A read-only view of the daemon.
 pub(super) struct View<'a> {
@@ -53,6 +54,9 @@ impl Environment for View<'_> {
         self.client_stats(&mut all);
         let measurements = self.measurements().to_keys();
         all.extend(measurements.into_iter().map(|(key, value)| (key, Value::U64(value))));
+        for it in fingerprint::of(self.config) {
+            all.push((format!("{}{}", fingerprint::PREFIX, it.name), Value::U32(it.value)));
+        }
         for (nth, (epoch, delay)) in self.sched_misses.iter().enumerate() {
             let base = format!("stats.schedmiss.{nth}");
             all.push((format!("{base}.timestamp"), Value::U64(*epoch)));

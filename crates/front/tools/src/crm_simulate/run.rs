@@ -100,7 +100,13 @@ impl Run {
     /// Computes the current state and logs the scheduler's messages.
     fn view(&self) -> View {
         let sched = scheduler::status(&self.cib, self.input());
-        let view = View { sched, cib: self.cib.clone(), now: self.time.0, live: None };
+        let view = View {
+            sched,
+            cib: self.cib.clone(),
+            now: self.time.0,
+            live: None,
+            readiness: Default::default(),
+        };
         admin::log::scheduler_messages(&view);
         view
     }

@@ -68,7 +68,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         Some(spare) => Quorum::Spare(spare.unwrap_or(0)),
         None => Quorum::Count,
     };
-    let baseline = status::survival::baseline(&state.cib, state.input(), quorum);
+    let readiness = state.readiness(location).into();
+    let baseline = status::survival::baseline(&state.cib, state.input(), quorum, &readiness);
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     if parsed.has("json") {
@@ -175,6 +176,11 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
         lines.push("No failure can be simulated: no node would remain.".into());
     } else if bad.is_empty() && !baseline.survives(verdicts) {
         lines.push(format!("None of the {} failures stops another resource.", verdicts.len()));
+    } else if bad.is_empty() && !baseline.unready.is_empty() {
+        lines.push(
+            "Each failure is survived, but a node is not ready, which can delay the recovery."
+                .into(),
+        );
     } else if bad.is_empty() {
         lines.push(format!(
             "All {} failures are survived: everything that should run runs.",
@@ -197,6 +203,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
             lines.push(format!("  and {} more resources", counts.len() - WORST_SHOWN));
         }
     }
+    lines.extend(admin::insight::readiness_notes(baseline));
     if !baseline.unavailable.is_empty() {
         let names = list(&baseline.unavailable);
         lines.push(format!("Unavailable even without a failure: {names}. See `quorate status`."));

@@ -122,7 +122,9 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut descriptions =
         apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
     descriptions.extend(does_witness_fail.then(|| "the witness fails".into()));
-    let report = Report::whatif(descriptions, &before, &state.cib, state.input(), &op_fail);
+    let readiness = state.readiness(location);
+    let report =
+        Report::whatif(descriptions, &before, &state.cib, state.input(), &op_fail, readiness);
     if parsed.has("json") {
         out.line(&base::json::pretty(&report.json()));
     } else {
@@ -189,6 +191,7 @@ pub(crate) fn text(report: &Report, all: bool) -> String {
         lines.push(format!("Fenced: {}", list(&names)));
     }
     lines.extend(report.end.not_fenced.iter().map(ToString::to_string));
+    lines.extend(report.readiness.iter().cloned());
     if !report.stopped.is_empty() {
         lines.push(String::new());
         lines.push("These should run and do not:".into());

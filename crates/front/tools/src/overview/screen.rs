@@ -7,6 +7,8 @@ use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, T
 use status::problems::{self, Problem};
 use status::readings::Readings;
 
+use super::readiness;
+
 /// Limits that keep the overview on one screen.
 const PROBLEMS_MAX: usize = 3;
 const RESOURCES_MAX: usize = 15;
@@ -36,6 +38,12 @@ impl Screen<'_> {
                 vec![self.head(), self.worst_problems(), jobs, self.ring()]
             }
             Some("nodes") => vec![table(self.model.nodes.iter().map(node_row))],
+            Some("readiness") => match readiness::rows(self.model, &self.readings.readiness) {
+                rows if rows.is_empty() => {
+                    vec!["No node has published a check of a resource.\n".into()]
+                }
+                rows => vec![table(rows.into_iter())],
+            },
             Some("moves") => vec![self.moves(usize::MAX)],
             Some(_) => vec![self.resources(usize::MAX)],
             None => vec![
@@ -204,7 +212,8 @@ fn resource_row(resource: &Resource) -> [String; 3] {
     });
     let more = instances.len().checked_sub(NODES_NAMED_MAX).filter(|more| *more > 0);
     let nodes = named.chain(more.map(|more| format!("and {more} more")));
-    [resource.id.clone(), state.into(), Vec::from_iter(nodes).join(", ")]
+    let rest = Vec::from_iter(nodes).join(", ") + &readiness::summary(resource);
+    [resource.id.clone(), state.into(), rest.trim_start().into()]
 }
 
 /// One line for each row, with aligned columns.

@@ -148,6 +148,10 @@ fn propose(host: &Local, parsed: &Parsed) -> Result<Proposal, Fail> {
         let node = admin::nodes::local_name().unwrap_or_else(|_| base::paths::host_name());
         warnings.extend(plans::validate::with_agents(host, &proposal, &node)?);
     }
+    if host.0.is_local() {
+        let risks = readiness::of_change(&proposal.read, &proposal.wanted);
+        warnings.extend(status::problems::texts(&risks));
+    }
     proposal.plan.warnings.extend(warnings);
     Ok(proposal)
 }

@@ -1,6 +1,5 @@
 //! `quorate move`: moves a resource, and leaves no constraint.
 
-use admin::review::Force;
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
 use plans::relocation::Relocation;
@@ -23,6 +22,7 @@ pub fn command() -> Command {
             operand("RESOURCE", "the resource").required(true),
             operand("NODE", "its new node (default: the best other one)"),
             flag("check", ' ', "show the plan, but change nothing"),
+            flag("force", ' ', "move it although the node is not ready"),
         ])
 }
 
@@ -48,7 +48,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             console.line(&format!("{resource} {verb} on {node}. Nothing to change."));
             return Ok(0);
         }
-        let proposal = plans::propose(&host, &seen.cib, vec![op], Force::No, &|| false)?;
+        let proposal =
+            plans::propose(&host, &seen.cib, vec![op], parsed.has("force").into(), &|| false)?;
         let plan = &proposal.plan;
         let stopped =
             plan.not_running.iter().map(|it| format!("{} would stop: {}", it.resource, it.why));

@@ -2,7 +2,7 @@
 //!
 //! The cluster would perform each [step](turns::next) without these commands, a few seconds later.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use admin::source::CibLocation;
 use cli::{Arg, Parsed, flag, value};
@@ -11,6 +11,7 @@ use plans::turns::{self, Answer, Here, Request};
 use plans::{ErrorKind, Host, Local, Seen};
 use status::jobs::Job;
 use status::model::NodeKind;
+use status::readiness::Readiness;
 use status::turn::{Holder, Stage, Turn};
 use xml::Element;
 
@@ -20,6 +21,7 @@ use crate::output::Fail;
 const DEFAULT_WAIT_S: u32 = 4 * 3600;
 /// A step that is late ends with its own reason, which is better than the command's timeout.
 const GRACE_S: u32 = 2;
+const CHECK_VALID: Duration = Duration::from_secs(30);
 
 pub(super) fn timeout_option() -> Arg {
     value("timeout", ' ', "TIME", "how long each step may take (default 30min)")
@@ -38,6 +40,7 @@ enum Then {
     Wait(String),
     /// Ends the step if this CIB can be written.
     Write(Element),
+    Repeat,
     End,
 }
 
@@ -136,6 +139,7 @@ impl Work {
             };
             match then {
                 Then::End => return Ok(()),
+                Then::Repeat => {}
                 Then::Write(cib) => match self.watch.write(&cib) {
                     Ok(true) => return Ok(()),
                     Err(error) if error.kind != ErrorKind::Unreachable => return Err(error.into()),
@@ -157,11 +161,13 @@ impl Work {
         let request = self.request.clone();
         let (node, mut free_since, mut warnings) = (&request.node, None, Vec::new());
         let (began, wait_s) = (Instant::now(), self.wait_s);
+        let reboots = matches!(request.holder, Holder::Command { reboots: true, .. });
+        let (host, mut checked) = (Local(self.location.clone()), None::<(Instant, Readiness)>);
         self.repeat(wait_s, |seen, _| {
             let cib = match turns::ask(seen, &request)? {
                 Answer::Take(cib) => cib,
                 Answer::Wait(what) => {
-                    free_since = None;
+                    (free_since, checked) = (None, None);
                     return Ok(Then::Wait(what));
                 }
             };
@@ -173,7 +179,18 @@ impl Work {
             if may_yield && free_for < turns::delay(seen, node) {
                 return Ok(Then::Wait("nodes with fewer services to go first".into()));
             }
-            warnings = turns::warnings(seen, node);
+            // The state that was seen is older than the checks, so the next pass decides again.
+            let Some((_, readiness)) = checked.as_ref().filter(|it| it.0.elapsed() < CHECK_VALID)
+            else {
+                let readiness = host.readiness(true);
+                checked = Some((Instant::now(), readiness));
+                return Ok(Then::Repeat);
+            };
+            let found = turns::unready(seen, node, reboots, readiness.clone());
+            if !request.is_forced {
+                plans::arrivals::require_ready(&found)?;
+            }
+            warnings = [turns::warnings(seen, node), status::problems::texts(&found)].concat();
             Ok(Then::Write(cib))
         })?;
         self.console.line(&format!("{node} has the turn."));

@@ -1,5 +1,6 @@
 //! The series about this node's daemons, and the problem list.
 
+use status::model::ReadyState;
 use status::problems::Observed;
 
 use super::exposition::Exposition;
@@ -27,6 +28,23 @@ pub fn write_own(out: &mut Exposition, snapshot: &Snapshot) {
     let survival = snapshot.readings.survival.iter().filter(|_| snapshot.live);
     for (node, is_survived) in survival.flat_map(|survival| &survival.survived) {
         family.flag(&[("node", node)], *is_survived);
+    }
+    let help = "Whether a node could run a resource. The series is missing while that is unknown.";
+    let mut family = out.gauge("quorate_resource_ready", help);
+    for resource in
+        snapshot.model.resources.iter().filter(|it| snapshot.live && it.members.is_empty())
+    {
+        for it in resource.readiness.iter().filter(|it| it.state != ReadyState::Unknown) {
+            family.flag(
+                &[("node", &it.node), ("resource", &resource.id)],
+                it.state == ReadyState::Ready,
+            );
+        }
+    }
+    let help = "When a node last checked its readiness.";
+    let mut family = out.gauge("quorate_readiness_checked_timestamp_seconds", help);
+    for (node, report) in &snapshot.readings.readiness.hosts {
+        family.add(&[("node", node)], report.at as f64);
     }
 }
 

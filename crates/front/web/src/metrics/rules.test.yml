@@ -107,6 +107,8 @@ tests:
     values: 0x70
   - series: 'quorate_node_loss_survived{job="shop",instance="a:9664",node="b"}'
     values: 1x70
+  - series: 'quorate_problem{job="shop",instance="a:9664",kind="not_ready",level="watch",subject="web"}'
+    values: 1x70
   - series: 'ha_cluster_pacemaker_stonith_enabled{job="shop",instance="a:9664"}'
     values: 0x70
   - series: 'ha_cluster_pacemaker_resources{job="shop",instance="a:9664",agent="stonith:fence_ipmilan",resource="ipmi",status="active"}'
@@ -140,6 +142,13 @@ tests:
       exp_annotations:
         summary: "shop: if a fails, a resource stays down"
         description: "'quorate whatif --node-fail NODE' shows which resources stay down. Check the constraints, the capacity and the quorum of the other nodes."
+  - alertname: NotReady
+    eval_time: 31m
+    exp_alerts:
+    - exp_labels: {job: shop, severity: ticket, kind: not_ready, subject: web}
+      exp_annotations:
+        summary: "shop: a readiness check of web has failed"
+        description: "'quorate status problems' names the node and the cause."
   - alertname: FencingOff
     eval_time: 61m
     exp_alerts:

@@ -35,6 +35,13 @@ impl Mark {
             (None, Some(ResourceRole::Promoted)) => (Icon::Next, "promoted next"),
             (None, Some(_)) => (Icon::Next, "starts next"),
             _ if resource.failures.iter().any(|it| it.node == node) => (Icon::Failed, "failed"),
+            _ if resource
+                .readiness
+                .iter()
+                .any(|it| it.node == node && it.state == status::model::ReadyState::NotReady) =>
+            {
+                (Icon::Failed, "not ready")
+            }
             _ if !is_past && resource.may_run.iter().any(|it| it == node) => {
                 (Icon::May, "may run here")
             }

@@ -40,6 +40,7 @@ pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> V
         };
         let sheets = [
             sheet("placement", "Placement", placement(context, resource, &extras.report)),
+            sheet("readiness", "Readiness", readiness(context, resource)),
             sheet("related", "Dependencies", related(context, resource, extras.constraints)),
             sheet("operations", "Operations", operations(context, resource, extras.operations)),
             sheet("parameters", "Parameters", parameters(resource)),
@@ -352,6 +353,25 @@ fn operations(context: Context<'_>, resource: &Resource, operations: &[Operation
                     }
                 }
             }
+        }
+    }
+}
+
+fn readiness(context: Context<'_>, resource: &Resource) -> Markup {
+    html! {
+        @if resource.readiness.is_empty() { p { "No node has published a check of it." } } @else {
+            table.rows { tbody {
+                @for it in &resource.readiness {
+                    tr {
+                        th scope="row" { (node_link(&it.node)) }
+                        td {
+                            (it.state.text())
+                            @if let Some(reason) = &it.reason { ": " (reason) }
+                            @if it.checked_at.is_some() { " " small.soft { (context.clock(it.checked_at)) } }
+                        }
+                    }
+                }
+            } }
         }
     }
 }

@@ -135,7 +135,8 @@ pub async fn whatif(state: &AppState, caller: &Caller, mut events: Events) -> Re
                 EventError::NoResource(id) => Error::unknown("resource", &id, model.resource_ids()),
                 other => Error::invalid("resource_fail", other.to_string()),
             })?;
-        let report = Report::whatif(happens, &before, &cib, input, &[]);
+        let report =
+            Report::whatif(happens, &before, &cib, input, &[], (*visible.readiness).clone());
         Ok(WhatIf { forecast: Forecast::of(&report, &original), json: report.json() })
     };
     state.compute(work).await
@@ -148,7 +149,7 @@ pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Resu
     let quorum = spare.map_or(Quorum::Count, |spare| Quorum::Spare(spare.unwrap_or(0)));
     let work = move |_: &AppState, cancelled: &Cancelled| {
         let (cib, input) = current_input(&visible)?;
-        let baseline = status::survival::baseline(&cib, input, quorum);
+        let baseline = status::survival::baseline(&cib, input, quorum, &visible.readiness);
         let simulator = baseline.simulator();
         let mut verdicts = Vec::new();
         for set in baseline.sets(failures) {

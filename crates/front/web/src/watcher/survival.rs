@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use scheduler::survive::Quorum;
+use status::readiness::Readiness;
 use xml::Element;
 
 use crate::snapshot::{Snapshot, Survival};
@@ -18,7 +19,7 @@ const LOWEST_PRIORITY: i32 = 19;
 struct Work {
     /// A hash of the cluster state for which a simulation was last requested.
     key: u64,
-    request: Option<(Arc<Element>, Quorum)>,
+    request: Option<(Arc<Element>, Quorum, Arc<Readiness>)>,
     result: Option<Arc<Survival>>,
 }
 
@@ -56,10 +57,11 @@ impl Simulator {
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
         let quorum = snapshot.readings.quorum_after_a_loss();
-        quorum.hash(&mut hasher);
+        let readiness = &snapshot.readings.readiness;
+        (quorum, readiness).hash(&mut hasher);
         let mut work = self.work();
         if std::mem::replace(&mut work.key, hasher.finish()) != work.key {
-            work.request = Some((cib.clone(), quorum));
+            work.request = Some((cib.clone(), quorum, readiness.clone()));
             self.0.1.notify_one();
         }
     }
@@ -72,9 +74,9 @@ impl Simulator {
         loop {
             let waited = self.0.1.wait_while(self.work(), |work| work.request.is_none());
             let request = waited.unwrap_or_else(PoisonError::into_inner).request.take();
-            let Some((cib, quorum)) = request else { continue };
+            let Some((cib, quorum, readiness)) = request else { continue };
             match catch_unwind(AssertUnwindSafe(|| {
-                Survival::simulate(&cib, quorum, || self.work().request.is_some())
+                Survival::simulate(&cib, quorum, &readiness, || self.work().request.is_some())
             })) {
                 Ok(Some(survival)) => self.work().result = Some(Arc::new(survival)),
                 Ok(None) => {}

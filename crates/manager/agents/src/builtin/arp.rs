@@ -1,15 +1,22 @@
-//! Gratuitous ARP: updates the neighbours' ARP caches as soon as an address moves, so that they do
-//! not have to wait for a timeout.
+//! ARP: updates the neighbours' caches as soon as an address moves, so that they do not have to
+//! wait for a timeout, and finds other hosts that use an address.
 #![allow(unsafe_code)]
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use std::os::fd::AsRawFd;
+use std::time::{Duration, Instant};
 
+use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use rustix::net::{AddressFamily, Protocol, SocketFlags, SocketType};
 
 const BROADCAST: [u8; 6] = [0xff; 6];
 const ETHERTYPE_ARP: u16 = 0x0806;
+const SENDER_MAC: Range<usize> = 22..28;
+const SENDER_ADDRESS: Range<usize> = 28..32;
+const REPLY_TIME: Duration = Duration::from_millis(100);
 
 /// An Ethernet frame that announces an address. `operation` is 1 for a request, 2 for a reply.
 fn frame(address: Ipv4Addr, mac: [u8; 6], operation: u16) -> Vec<u8> {
@@ -33,31 +40,56 @@ pub(super) fn announce(interface: u32, mac: [u8; 6], address: Ipv4Addr) -> io::R
     // Protocol 0: this socket only sends.
     let socket =
         rustix::net::socket_with(AddressFamily::PACKET, SocketType::RAW, flags, None::<Protocol>)?;
-    for operation in [1, 2] {
-        let frame = frame(address, mac, operation);
-        // SAFETY: the zeroed structure is a valid sockaddr_ll; both pointers are to live locals
-        // and carry their own lengths.
-        let sent = unsafe {
-            let mut to = std::mem::zeroed::<libc::sockaddr_ll>();
-            to.sll_family = libc::AF_PACKET as u16;
-            to.sll_protocol = ETHERTYPE_ARP.to_be();
-            to.sll_ifindex = interface as i32;
-            to.sll_halen = 6;
-            to.sll_addr[..6].copy_from_slice(&BROADCAST);
-            libc::sendto(
-                socket.as_raw_fd(),
-                frame.as_ptr().cast(),
-                frame.len(),
-                0,
-                std::ptr::from_ref(&to).cast(),
-                size_of::<libc::sockaddr_ll>() as u32,
-            )
-        };
-        if sent < 0 {
-            return Err(io::Error::last_os_error());
+    [1, 2].into_iter().try_for_each(|it| send(&socket, interface, &frame(address, mac, it)))
+}
+
+/// Returns the hosts that answer for these addresses. The requests have no sender address, so they
+/// change no cache (RFC 5227).
+pub(super) fn probe(
+    interface: u32,
+    mac: [u8; 6],
+    addresses: &[Ipv4Addr],
+) -> io::Result<BTreeSet<(Ipv4Addr, [u8; 6])>> {
+    let (flags, arp) = (SocketFlags::CLOEXEC, Some(rustix::net::eth::ARP));
+    let socket = rustix::net::socket_with(AddressFamily::PACKET, SocketType::RAW, flags, arp)?;
+    for address in addresses {
+        let mut request = frame(*address, mac, 1);
+        request[SENDER_ADDRESS].fill(0);
+        send(&socket, interface, &request)?;
+    }
+    set_socket_timeout(&socket, Timeout::Recv, Some(REPLY_TIME / 4))?;
+    let (began, mut found, mut reply) = (Instant::now(), BTreeSet::new(), [0; 42]);
+    while began.elapsed() < REPLY_TIME {
+        if rustix::io::read(&socket, &mut reply) == Ok(42)
+            && (&reply[..6], reply[21]) == (&mac[..], 2)
+            && let Some(address) = addresses.iter().find(|it| it.octets() == reply[SENDER_ADDRESS])
+        {
+            found.extend(reply[SENDER_MAC].try_into().map(|sender| (*address, sender)));
         }
     }
-    Ok(())
+    Ok(found)
+}
+
+fn send(socket: &impl AsRawFd, interface: u32, frame: &[u8]) -> io::Result<()> {
+    // SAFETY: the zeroed structure is a valid sockaddr_ll; both pointers are to live locals
+    // and carry their own lengths.
+    let sent = unsafe {
+        let mut to = std::mem::zeroed::<libc::sockaddr_ll>();
+        to.sll_family = libc::AF_PACKET as u16;
+        to.sll_protocol = ETHERTYPE_ARP.to_be();
+        to.sll_ifindex = interface as i32;
+        to.sll_halen = 6;
+        to.sll_addr[..6].copy_from_slice(&BROADCAST);
+        libc::sendto(
+            socket.as_raw_fd(),
+            frame.as_ptr().cast(),
+            frame.len(),
+            0,
+            std::ptr::from_ref(&to).cast(),
+            size_of::<libc::sockaddr_ll>() as u32,
+        )
+    };
+    if sent < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -95,7 +95,7 @@ pub(super) fn main(args: &[String]) -> i32 {
 }
 
 /// Whether the address is only marked and never added, for nodes that share one machine.
-fn is_simulated(address: IpAddr) -> bool {
+pub(super) fn is_simulated(address: IpAddr) -> bool {
     paths::is_relocated() && address.is_loopback()
 }
 
@@ -193,7 +193,7 @@ fn monitor(params: &Params) -> io::Result<i32> {
 }
 
 /// Chooses the interface and prefix length for the address.
-fn choose_interface(
+pub(super) fn choose_interface(
     settings: &Settings,
     interfaces: &[Interface],
     addresses: &[Address],
@@ -329,7 +329,8 @@ mod tests {
 
     #[test]
     fn the_interface_is_chosen_by_network_or_name() {
-        let interface = |index, name: &str| Interface { index, name: name.into(), mac: None };
+        let interface =
+            |index, name: &str| Interface { index, name: name.into(), mac: None, is_up: true };
         let interfaces = [interface(1, "lo"), interface(2, "eth0"), interface(3, "eth1")];
         let address = |interface, text: &str, prefix| Address {
             interface,

@@ -15,6 +15,7 @@ mod arp;
 mod check;
 mod guard;
 mod ipaddr;
+mod network;
 mod notify;
 mod own_address;
 mod params;
@@ -34,6 +35,7 @@ use base::Applet;
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 
 pub use address::address_in;
+pub use network::{Network, Place};
 pub use own_address::OwnAddresses;
 pub use params::{Invalid, Params};
 

@@ -22,6 +22,7 @@ const IFA_LABEL: u16 = 3;
 const IFA_BROADCAST: u16 = 4;
 const IFLA_ADDRESS: u16 = 1;
 const IFLA_IFNAME: u16 = 3;
+const IFF_RUNNING: u32 = 0x40;
 const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
 /// Skips duplicate address detection, so that a moved address is usable at once.
@@ -35,6 +36,8 @@ pub(super) struct Interface {
     pub(super) name: String,
     /// Its Ethernet address, if it has one.
     pub(super) mac: Option<[u8; 6]>,
+    /// It is enabled and has a link.
+    pub(super) is_up: bool,
 }
 
 /// An address of an interface.
@@ -127,7 +130,9 @@ fn link(kind: u16, body: &[u8]) -> Option<Interface> {
     if kind != RTM_NEWLINK {
         return None;
     }
-    let mut interface = Interface { index: u32_at(body, 4)?, name: String::new(), mac: None };
+    let is_up = u32_at(body, 8)? & IFF_RUNNING != 0;
+    let mut interface =
+        Interface { index: u32_at(body, 4)?, name: String::new(), mac: None, is_up };
     for (kind, value) in attributes(body.get(16..)?) {
         match kind {
             IFLA_IFNAME => {

@@ -36,7 +36,7 @@ pub(super) const COMMANDS: [&str; 5] =
     ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop", "ExecStopPost"];
 
 impl Properties {
-    fn get(&self, name: &str) -> Option<&Value> {
+    pub(super) fn get(&self, name: &str) -> Option<&Value> {
         self.0.iter().flat_map(elements).find_map(|entry| match elements(entry) {
             [key, value] if key.text() == Some(name) => Some(value),
             _ => None,

@@ -109,7 +109,7 @@ options! {
          if your configuration is sensitive to the order in which ping updates arrive.";
 
     NO_QUORUM_POLICY: NoQuorum = "no-quorum-policy", Some("stop");
-        Schedulerd [Scheduler, Controller, Doctor];
+        Schedulerd [Scheduler, Controller];
         "What to do when the cluster does not have quorum";
 
     SHUTDOWN_LOCK: bool = "shutdown-lock", Some("false");
@@ -138,7 +138,7 @@ options! {
         "Whether resources can run on any node by default";
 
     MAINTENANCE_MODE: bool = "maintenance-mode", Some("false");
-        Schedulerd [Scheduler, Controller, Doctor];
+        Schedulerd [Scheduler, Controller];
         "Whether the cluster should refrain from monitoring, starting, and stopping resources";
 
     START_FAILURE_IS_FATAL: bool = "start-failure-is-fatal", Some("true");

@@ -20,7 +20,7 @@ pub mod job;
 mod queue;
 mod resources;
 pub mod runner;
-pub mod secrets;
+pub use agents::secrets;
 pub mod shell;
 mod unit_state;
 mod units;

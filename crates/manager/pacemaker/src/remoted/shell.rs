@@ -140,6 +140,10 @@ fn run(options: Options) -> io::Result<()> {
     base::notice!(
         "Pacemaker remote executor successfully started and accepting connections on port {port}"
     );
+    // The resources in a bundle's container are not checked.
+    if std::env::var_os("PCMK_remote_pid1").is_none() {
+        crate::readiness::start(true, BTreeMap::new());
+    }
     let mut events = Vec::new();
     while !shell.exit {
         lp.wait(shell.next_deadline(), &mut events)?;

@@ -20,7 +20,7 @@ fn limits(path: &str) -> (u64, u64) {
     }
 }
 
-pub(super) fn check(facts: &Facts) -> Vec<Problem> {
+pub(crate) fn check(facts: &Facts) -> Vec<Problem> {
     let low = facts.disks.iter().filter(|disk| disk.free < limits(disk.path).1);
     let found: Vec<Problem> = low
         .map(|disk| {

@@ -14,7 +14,10 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
              Pacemaker has been started",
         )];
     };
-    let view = View::new(cluster.cib.clone(), cluster.read_at, None);
+    let view = View {
+        readiness: facts.readiness.clone(),
+        ..View::new(cluster.cib.clone(), cluster.read_at, None)
+    };
     let setup = Setup {
         node_count: Some(cluster.nodes.len().max(facts.listed().len())),
         history: &facts.fence_history,

@@ -3,7 +3,8 @@
 use std::cell::LazyCell;
 
 use status::model::{Level, NodeKind, NodeState, Problem, Resource};
-use status::problems::{Kind, Subject};
+use status::problems::{self, Kind, Subject};
+use status::readiness::{Readiness, Verdict};
 use status::turn::Replicas;
 
 use super::standby;
@@ -101,6 +102,20 @@ pub fn warnings(seen: &Seen, node: &str) -> Vec<String> {
     };
     let text = |it: &Resource| format!("{} has no replica until {node} is back.", it.id);
     seen.services().filter(loses_last).map(text).collect()
+}
+
+/// What the nodes' checks say against a drain, and against a reboot if one follows.
+pub fn unready(
+    seen: &Seen,
+    node: &str,
+    reboots: bool,
+    readiness: Readiness,
+) -> Vec<problems::Problem> {
+    let placement = standby::placement_without(seen, node).unwrap_or_default();
+    let rejoin = problems::rules::of_rejoin(&readiness, node, Verdict::Fails).filter(|_| reboots);
+    let mut found = crate::arrivals::check(readiness, (&seen.cib, &seen.cib), &placement);
+    found.extend(rejoin);
+    found
 }
 
 pub(super) fn replicas(seen: &Seen, service: &Resource) -> Replicas {

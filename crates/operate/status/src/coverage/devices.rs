@@ -14,6 +14,7 @@ use scheduler::ids::NodeIx;
 use super::{Effect, Means, NodeCoverage, Obstacle, Risk, Users};
 use crate::View;
 use crate::problems::{Service, is_serving, services};
+use crate::readiness::Verdict::{Fails, Passed};
 
 /// Agents that remove a node's key from a disk. They report success if the key is not there, so
 /// they cut nothing off unless unfencing has registered it.
@@ -34,7 +35,7 @@ struct Device {
     controls_one_host: bool,
     is_disabled: bool,
     allowed_on: BTreeSet<NodeIx>,
-    /// The nodes on which it has failed and does not run again.
+    /// The nodes on which it has failed, and has neither run nor answered a check since.
     failed_on: BTreeSet<NodeIx>,
 }
 
@@ -87,11 +88,22 @@ impl<'a> Devices<'a> {
         let best = |variants: &[Device]| {
             let all = variants.iter().map(|device| Means {
                 id: device.id.clone(),
-                effect: device.effect(name, users, sbd, flaw.as_ref()),
+                effect: device.effect(name, users, sbd, flaw.as_ref()).and_then(|it| {
+                    self.is_reached(device, name, users).then_some(it).ok_or(Obstacle::Unreachable)
+                }),
             });
             all.max_by_key(|means| (means.verdict(), means.effect.err()))
         };
         self.all.chunk_by(|a, b| a.id == b.id).filter_map(best).collect()
+    }
+
+    /// False if the checks of all nodes that would use the device have failed.
+    fn is_reached(&self, device: &Device, target: &str, users: &Users) -> bool {
+        users.present.iter().filter(|it| device.allowed_on.contains(it)).any(|node| {
+            let answer =
+                self.view.readiness.reach(&self.view.sched.nodes[*node].name, &device.id, target);
+            answer.is_none_or(|it| it.verdict != Fails)
+        })
     }
 
     /// The devices that the fencer may choose for a node, and that would report success without
@@ -129,7 +141,18 @@ impl<'a> Devices<'a> {
 
 fn failed_on(view: &View, service: &Service) -> BTreeSet<NodeIx> {
     let sched = &view.sched;
-    let failed = service.failures.iter().filter_map(|failure| sched.node_by_name(&failure.node));
+    let has_answered_since = |failure: &&crate::facts::Failure| {
+        let check =
+            view.readiness.fencing.get(&failure.node).and_then(|it| it.found.get(&service.id));
+        check.zip(failure.last_rc_change).is_some_and(|(check, failed_at)| {
+            check.asked_at > failed_at && check.targets.values().all(|it| it.verdict == Passed)
+        })
+    };
+    let failed = service
+        .failures
+        .iter()
+        .filter(|it| !has_answered_since(it))
+        .filter_map(|failure| sched.node_by_name(&failure.node));
     failed.filter(|at| !service.instances.iter().any(|rsc| is_serving(sched, *rsc, *at))).collect()
 }
 

@@ -28,6 +28,7 @@ impl Obstacle {
             }
             Obstacle::InNoLevel => "is in none of the node's fencing levels",
             Obstacle::UsersOffline => "is allowed only on nodes that are offline",
+            Obstacle::Unreachable => "has failed its check on each node that would use it",
             Obstacle::Failed => "has failed",
         }
     }

@@ -268,6 +268,8 @@ pub struct Resource {
     pub next: Vec<Location>,
     /// The online nodes that no location constraint or failure excludes.
     pub may_run: Vec<String>,
+    /// For each online node that the constraints allow. Empty if no node publishes checks.
+    pub readiness: Vec<super::NodeReadiness>,
     pub failures: Vec<Failure>,
     /// The parameters of `agent`. Secrets are `******`.
     pub parameters: BTreeMap<String, String>,

@@ -34,6 +34,7 @@ pub fn all(view: &View, plan: &Plan, secrets: &Secrets) -> Vec<Resource> {
     for top in ids.filter_map(|id| sched.find_resource(id)) {
         builder.add(&[top], None, &mut all);
     }
+    super::readiness::fill(&mut all, view);
     all
 }
 
@@ -97,6 +98,7 @@ impl Builder<'_> {
             instances: Vec::new(),
             next: Vec::new(),
             may_run: Vec::new(),
+            readiness: Vec::new(),
             failures: Vec::new(),
             parameters: BTreeMap::new(),
         };

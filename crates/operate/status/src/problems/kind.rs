@@ -128,6 +128,13 @@ kinds! {
     LinkDown = "link_down" in "ring",
     /// A resource runs, but has failures that were not cleaned up.
     ResourceFailed = "resource_failed",
+    /// A node's check of a fence device has failed.
+    FenceDeviceUnusable = "fence_device_unusable" in "readiness",
+    /// A node lacks something that a resource needs.
+    NotReady = "not_ready" in "readiness",
+    /// A resource works, but can do harm: its unit is enabled at boot, or its address is in use.
+    ResourceUnsafe = "resource_unsafe" in "readiness",
+    WouldNotRejoin = "would_not_rejoin" in "readiness",
     /// A resource stays down if a certain node fails.
     NodeLossNotSurvived = "node_loss_not_survived",
     /// A join replaced a node's configuration by a different one that was not newer.
@@ -147,6 +154,8 @@ kinds! {
     QuorumIgnored = "quorum_ignored" in "fencing",
     /// A device reports success without having seen that the power is off.
     FencingUnconfirmed = "fencing_unconfirmed" in "fencing",
+    /// A node lacks a mount folder, or does not start the cluster at boot.
+    NotPrepared = "not_prepared" in "readiness",
     NoMonitor = "no_monitor",
     UnknownNode = "unknown_node",
 
@@ -192,6 +201,7 @@ kinds! {
     Remote = "remote" in "remote",
     Services = "services" in "services",
     Firewall = "firewall" in "firewall",
+    Readiness = "readiness" in "readiness",
     HostInUse = "host_in_use",
     NodeUnchecked = "node_unchecked" in "nodes",
     /// Another node's doctor has found it, and sends no kind.

@@ -11,11 +11,13 @@ use crate::{FenceEvent, View};
 
 mod fencing;
 mod options;
+mod readiness;
 mod resources;
 
 pub(super) use fencing::no_fence_device;
 pub use fencing::{of_node, of_risk};
 pub use options::{INVALID_VALUE, invalid_values, of_message};
+pub use readiness::{of_arrivals, of_rejoin, of_resource_risk};
 pub use resources::unknown_node;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,6 +50,11 @@ const RULES: &[(Rule, &[Checker])] = &[
     (fencing::unconfirmed, &[Hints, Doctor, Commit]),
     (resources::no_monitor, &[Hints, Doctor, Commit]),
     (resources::unknown_nodes, &[Hints, Doctor, Plan]),
+    (readiness::devices, &[Status, Doctor]),
+    // A plan and a commit call `of_arrivals` and `of_resource_risk` for what they change.
+    (readiness::takeovers, &[Status, Doctor]),
+    (readiness::hosts, &[Status, Doctor]),
+    (readiness::hints, &[Hints, Doctor]),
 ];
 
 /// What the rules read.

@@ -311,7 +311,7 @@ impl Finding<'_> {
                     format!("If {node} fails, the cluster cannot recover {}.", names(resources))
                 };
                 row(Watch, Kind::NodeLossNotSurvived, on(node), text)
-                    .help("Check the constraints, the capacity and the quorum of the other nodes.")
+                    .help("Check the readiness, the constraints, the capacity and the quorum of the other nodes.")
                     .command("quorate whatif --node-fail", Some(node))
             }
             Finding::Starting { resource, node, failure } => {
@@ -496,7 +496,7 @@ fn failure_clause(failure: &Failure) -> String {
 }
 
 /// Lists names in a sentence. A long list ends with a count.
-pub(super) fn names(names: &[String]) -> String {
+pub fn names(names: &[String]) -> String {
     const SHOWN: usize = 3;
     match names.split_at_checked(SHOWN) {
         Some((shown, rest @ [_, _, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),

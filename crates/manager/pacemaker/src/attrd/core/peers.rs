@@ -379,7 +379,10 @@ impl Attrd {
                 self.requesting_shutdown =
                     wanted.is_some_and(|value| !value.is_empty() && value != "0");
             }
-            self.log(base::log::Priority::Notice, text);
+            // These reports are long, and are renewed every few minutes.
+            if !name.starts_with(pacemaker_client::readiness::PREFIX) {
+                self.log(base::log::Priority::Notice, text);
+            }
         } else if is_true(update.get("attrd_is_force_write")) && attribute.timer.is_some() {
             attribute.force_write = true;
         }

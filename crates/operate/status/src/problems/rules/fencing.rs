@@ -139,6 +139,15 @@ fn not_fenceable(setup: &Setup<'_>, node: &NodeCoverage, checker: Checker) -> Pr
                 "Check the device, then clean up its failures so that the cluster tests it again.",
             )
             .command("crm resource cleanup", Some(device)),
+        None if node
+            .attempts
+            .iter()
+            .flat_map(|it| &it.means)
+            .any(|it| it.effect == Err(Obstacle::Unreachable)) =>
+        {
+            row.help("Repair the other nodes' access to the device, then let them ask it again.")
+                .command("quorate doctor --fence-devices", None)
+        }
         None if checker == Doctor => of_node(node),
         None => row
             .help("Repair its fence device, or add one.")

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use agents::exit_status::error_text;
 use base::secrets::is_secret;
 use md5::{Digest, Md5};
+
+use crate::exit_status::error_text;
 
 /// Has one directory per resource, with a value file and an MD5 file for each parameter.
 pub use base::paths::SECRETS as SECRETS_DIR;

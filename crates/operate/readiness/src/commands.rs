@@ -1,24 +1,21 @@
 //! Looks for the programs of a shell command without running it.
 
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::time::Duration;
+use status::readiness::{Note, Verdict};
 
-use programs::Program;
-
-use super::finding::{Finding, Verdict};
+use crate::files::Surroundings;
 
 /// Programs whose first argument is a script.
-const INTERPRETERS: &[&str] = &["sh", "bash", "dash", "ksh", "perl", "python", "python3"];
+pub(crate) const INTERPRETERS: &[&str] =
+    &["sh", "bash", "dash", "ksh", "perl", "python", "python3"];
 
 /// Words after which a command starts.
 const OPENERS: &[&str] =
     &["&&", "||", "|", ";", "&", "!", "{", "(", "if", "then", "else", "elif", "do", "exec"];
 
 /// Checks each program that `command` names.
-pub fn check(command: &str) -> Vec<Finding> {
+pub(crate) fn check(command: &str, around: Surroundings<'_>) -> Vec<Note> {
     let Ok(words) = crm_language::words::split(command) else {
-        return vec![(Verdict::Unchecked, format!("the programs of `{command}`"))];
+        return vec![Verdict::Unchecked.note(format!("the programs of `{command}`"))];
     };
     let mut found = Vec::new();
     let mut is_first = true;
@@ -31,15 +28,15 @@ pub fn check(command: &str) -> Vec<Finding> {
         }
         if is_first && !is_assignment && name != ")" {
             is_first = false;
-            found.push(program(name));
+            found.push(around.program(name));
             let arguments = &words[at + 1..];
             let base = name.rsplit('/').next().unwrap_or(name);
             match arguments {
                 [option, inner, ..] if base.ends_with("sh") && option == "-c" => {
-                    found.extend(check(inner))
+                    found.extend(check(inner, around))
                 }
                 [script, ..] if INTERPRETERS.contains(&base) && script.starts_with('/') => {
-                    found.push(file(script.trim_end_matches(';')));
+                    found.push(around.file(script.trim_end_matches(';')));
                 }
                 _ => {}
             }
@@ -47,37 +44,6 @@ pub fn check(command: &str) -> Vec<Finding> {
         is_first |= word.ends_with(';');
     }
     found
-}
-
-/// Checks that a program can be started.
-pub fn program(name: &str) -> Finding {
-    if name.is_empty() || name.contains(['$', '`', '*', '~', '<', '>', '|', '&', ';', ')']) {
-        return (Verdict::Unchecked, format!("the program `{name}`, which only a shell can find"));
-    }
-    let is_there = if name.contains('/') {
-        match Path::new(name).metadata() {
-            Ok(file) if file.is_file() && file.permissions().mode() & 0o111 != 0 => true,
-            Ok(_) => return (Verdict::Fails, format!("{name} is not executable; run `chmod +x`")),
-            Err(_) => false,
-        }
-    } else {
-        // The shell also knows its built-in commands.
-        let shell = Program::shell("command -v -- \"$1\"").args(["sh", name]);
-        shell.text(Duration::from_secs(60)).is_ok()
-    };
-    if is_there {
-        (Verdict::Passed, format!("{name} exists"))
-    } else {
-        (Verdict::Fails, format!("the program {name} is missing; install it on this node"))
-    }
-}
-
-pub fn file(path: &str) -> Finding {
-    match Path::new(path).try_exists() {
-        Ok(true) => (Verdict::Passed, format!("{path} exists")),
-        Ok(false) => (Verdict::Fails, format!("{path} is missing on this node")),
-        Err(error) => (Verdict::Unchecked, format!("{path}: {error}")),
-    }
 }
 
 #[cfg(test)]
@@ -98,14 +64,14 @@ mod tests {
             ("/etc/passwd", vec!["not executable"]),
             ("$TOOL x", vec![]),
         ] {
-            let mut found = check(command);
-            found.retain(|(verdict, _)| *verdict == Verdict::Fails);
+            let mut found = check(command, Surroundings::default());
+            found.retain(|it| it.verdict == Verdict::Fails);
             assert_eq!(found.len(), failing.len(), "{command}: {found:?}");
             assert!(
-                found.iter().zip(failing).all(|((_, what), word)| what.contains(word)),
+                found.iter().zip(failing).all(|(it, word)| it.text.contains(word)),
                 "{found:?}"
             );
         }
-        assert_eq!(check("$TOOL x")[0].0, Verdict::Unchecked);
+        assert_eq!(check("$TOOL x", Surroundings::default())[0].verdict, Verdict::Unchecked);
     }
 }

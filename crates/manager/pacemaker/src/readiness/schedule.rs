@@ -1,0 +1,129 @@
+//! Decides when a round of checks begins.
+
+use std::time::Duration;
+
+use base::Time;
+use cib::CibVersion;
+use pacemaker_client::readiness::Part;
+
+const INTERVAL: Duration = Duration::from_secs(240);
+/// After a change, a round waits for the CIB to be quiet, but no longer than this.
+const WAIT_MAX: Duration = Duration::from_secs(30);
+const ROUND_MAX: Duration = Duration::from_secs(600);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Change {
+    Status,
+    Configuration,
+}
+
+#[derive(Debug)]
+pub(super) struct Schedule {
+    quiet_time: Duration,
+    version: Option<CibVersion>,
+    updated: Time,
+    /// What has changed since the last round began, and since when.
+    change: Option<(Change, Time)>,
+    request: u64,
+    is_requested: bool,
+    began: Time,
+    took: Duration,
+}
+
+impl Schedule {
+    pub fn new(part: Part) -> Schedule {
+        Schedule {
+            // A new fence device is still being probed and started, and may allow only one session.
+            quiet_time: Duration::from_secs(if part == Part::Fencing { 5 } else { 1 }),
+            version: None,
+            updated: Time::ZERO,
+            change: None,
+            request: 0,
+            is_requested: false,
+            began: Time::ZERO,
+            took: Duration::ZERO,
+        }
+    }
+
+    pub fn observe(&mut self, now: Time, version: CibVersion, request: u64) {
+        // The counter falls when the node that stores it leaves.
+        self.is_requested |= std::mem::replace(&mut self.request, request) < request;
+        let change = match self.version.replace(version) {
+            Some(old) if old == version => return,
+            Some(old) if CibVersion { num_updates: old.num_updates, ..version } == old => {
+                Change::Status
+            }
+            _ => Change::Configuration,
+        };
+        self.updated = now;
+        self.change = Some(self.change.map_or((change, now), |(it, at)| (it.max(change), at)));
+    }
+
+    /// The attribute manager may have lost the report.
+    pub fn handle_disconnect(&mut self) {
+        self.version = None;
+    }
+
+    /// Whether to begin a round now. Call it while none runs.
+    pub fn begin(&mut self, now: Time) -> bool {
+        let pause = match self.change {
+            None => INTERVAL,
+            Some((Change::Configuration, _)) => self.took * 5,
+            // Some agents change an attribute in every monitor.
+            Some((Change::Status, _)) => self.took * 60,
+        };
+        let is_busy = self.change.is_some_and(|(_, since)| {
+            now.since(self.updated) < self.quiet_time && now.since(since) < WAIT_MAX
+        });
+        let is_due = self.is_requested || !is_busy && now.since(self.began) >= pause.min(INTERVAL);
+        if is_due {
+            (self.began, self.change, self.is_requested) = (now, None, false);
+        }
+        is_due
+    }
+
+    pub fn handle_end(&mut self, now: Time, has_failed: bool) {
+        if has_failed {
+            self.change.get_or_insert((Change::Status, now));
+        }
+        self.took = now.since(self.began);
+    }
+
+    pub fn is_overdue(&self, now: Time) -> bool {
+        now.since(self.began) > ROUND_MAX
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The seconds at which rounds of one second begin. `at` gives epoch, updates and request.
+    fn rounds(seconds: u16, at: fn(u16) -> (u16, u16, u16)) -> Vec<u16> {
+        let mut schedule = Schedule::new(Part::Host);
+        let begins = |second: &u16| {
+            let now = Time::ZERO + Duration::from_secs((*second).into());
+            let (epoch, updates, request) = at(*second);
+            let version =
+                CibVersion { admin_epoch: 0, epoch: epoch.into(), num_updates: updates.into() };
+            schedule.observe(now, version, request.into());
+            schedule
+                .begin(now)
+                .then(|| schedule.handle_end(now + Duration::from_secs(1), false))
+                .is_some()
+        };
+        (0..seconds).filter(begins).collect()
+    }
+
+    #[test]
+    fn a_round_follows_a_change_a_request_and_the_interval() {
+        assert_eq!(rounds(500, |_| (0, 0, 0)), [1, 241, 481]);
+        assert_eq!(rounds(50, |s| (s / 20, 0, 0)), [1, 21, 41]);
+        assert_eq!(rounds(50, |s| (0, 0, (3..9).contains(&s).into())), [1, 3]);
+    }
+
+    #[test]
+    fn constant_updates_neither_prevent_rounds_nor_multiply_them() {
+        assert_eq!(rounds(200, |s| (0, s, 0)), [30, 90, 150]);
+    }
+}

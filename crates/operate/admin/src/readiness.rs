@@ -1,0 +1,101 @@
+//! Reads the nodes' [readiness](status::readiness), and asks them to check it again.
+
+use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
+
+use pacemaker_client::ClientError;
+use pacemaker_client::attrd::{Attrd, Update, Which};
+use pacemaker_client::readiness::{Part, REQUESTS, Requests};
+use status::View;
+use status::readiness::Readiness;
+
+use crate::source::{CibLocation, OpenMode};
+
+const TOOL: &str = "quorate";
+/// Enough for one program that runs into its default timeout of 20 s, after a round that did.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// What to check again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    Hosts,
+    /// Also the fence devices, except those that have just failed.
+    Devices,
+    FailedDevices,
+}
+
+pub fn read_from(attrd: &mut Attrd) -> Readiness {
+    Readiness::read(|name| {
+        let values = attrd.query(name, None).ok().flatten().into_iter().flatten();
+        values.filter_map(|(node, value)| Some((node, value?))).collect()
+    })
+}
+
+fn connect(location: &CibLocation) -> Option<Attrd> {
+    location.is_local().then(|| Attrd::connect(TOOL))?.ok()
+}
+
+/// The latest reports. Empty unless `location` is the running local cluster.
+pub fn read(location: &CibLocation) -> Readiness {
+    connect(location).map(|mut it| read_from(&mut it)).unwrap_or_default()
+}
+
+/// Raises the counters to at least `wanted`. They are stored with the DC, because this may be a
+/// remote node.
+fn raise(attrd: &mut Attrd, view: &View, wanted: Requests) -> Result<(), ClientError> {
+    let stored = Requests::read(attrd)?;
+    if stored.merge(wanted) == stored {
+        return Ok(());
+    }
+    let value = stored.merge(wanted).to_string();
+    let node = view.sched.dc.map(|dc| view.sched.nodes[dc].name.as_str());
+    let update = Update { value: Some(&value), node, is_private: true, ..Update::default() };
+    attrd.update(Which::Name(REQUESTS), &update)
+}
+
+/// Asks all nodes to check again. Returns the counters that their new reports reach.
+pub fn request(attrd: &mut Attrd, view: &View, scope: Scope) -> Result<Requests, ClientError> {
+    let (old, reports) = (Requests::read(attrd)?, read_from(attrd));
+    // The counters are lost with their node, but the answers are not.
+    let answers = reports.hosts.values().map(|it| it.answers);
+    let answers = answers.chain(reports.fencing.values().map(|it| it.answers));
+    let next = answers.fold(old.host, u64::max).saturating_add(1);
+    let from = |least| if scope >= least { next } else { 0 };
+    let wanted =
+        Requests { host: next, fencing: from(Scope::Devices), logins: from(Scope::FailedDevices) };
+    raise(attrd, view, wanted).map(|()| wanted)
+}
+
+/// Asks all nodes to check again, and waits for their reports. Empty if that fails.
+pub fn refresh(location: &CibLocation, scope: Scope) -> Readiness {
+    try_refresh(location, scope).unwrap_or_default()
+}
+
+fn try_refresh(location: &CibLocation, scope: Scope) -> Option<Readiness> {
+    let mut attrd = connect(location)?;
+    let cib = location.open(TOOL, OpenMode::ReadOnly).and_then(|mut it| it.document()).ok()?;
+    let view = View::new(cib, status::clock::now(), None);
+    let before = read_from(&mut attrd);
+    let wanted = request(&mut attrd, &view, scope).ok()?;
+    let end = programs::wait::until(ANSWER_TIMEOUT, Duration::from_millis(200), || {
+        let mut now = read_from(&mut attrd);
+        let is_late = |node: &&scheduler::model::Node| {
+            // A node of this release that has just joined has no report yet.
+            let checks = node.attrs.contains_key(cib::jobs::SUPPORT_ATTRIBUTE);
+            Part::ALL.into_iter().any(|part| match now.answered(&node.name, part) {
+                Some(answered) => answered < wanted.of(part),
+                None => {
+                    checks && wanted.of(part) > 0 && before.answered(&node.name, part).is_none()
+                }
+            })
+        };
+        let online = view.sched.nodes.iter().filter(|it| it.online && !it.unclean && !it.shutdown);
+        now.late = online.filter(is_late).map(|it| it.name.to_string()).collect();
+        // Another command may have overwritten the request.
+        match now.late.is_empty() || raise(&mut attrd, &view, wanted).is_err() {
+            true => Break(now),
+            false => Continue(now),
+        }
+    });
+    Some(end.unwrap_or_else(|late| late))
+}

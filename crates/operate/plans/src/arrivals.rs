@@ -1,0 +1,37 @@
+//! Finds the services that a change would send to a node that is not ready for them.
+
+use scheduler::whatif::Placement;
+use status::problems::{Kind, Problem, rules, texts};
+use status::readiness::Readiness;
+use status::{View, clock};
+use xml::Element;
+
+use crate::error::{Error, ErrorKind, Result};
+
+/// `placement` is the result of the change. Also lists the nodes whose readiness is unknown.
+pub fn check(
+    readiness: Readiness,
+    (before, after): (&Element, &Element),
+    placement: &Placement,
+) -> Vec<Problem> {
+    if readiness.hosts.is_empty() {
+        return Vec::new();
+    }
+    let was = View::new(before.clone(), clock::now(), None).sched.placement();
+    rules::of_arrivals(readiness.valid_for(before, after).judge(&was, clock::now()), placement)
+}
+
+/// # Errors
+/// One of the findings is a node that is not ready.
+pub fn require_ready(found: &[Problem]) -> Result<()> {
+    let reasons =
+        texts(found.iter().filter(|it| matches!(it.kind, Kind::NotReady | Kind::WouldNotRejoin)));
+    if reasons.is_empty() {
+        return Ok(());
+    }
+    let mut error =
+        Error::new(ErrorKind::Refused, format!("Nothing was changed. {}", reasons.join(" ")))
+            .with_help("Repair the node first. An administrator can also force this.");
+    error.more.needs_force = true;
+    Err(error)
+}

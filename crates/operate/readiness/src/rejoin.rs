@@ -1,0 +1,87 @@
+//! Checks whether this node would join the cluster after a reboot.
+
+use base::paths::COROSYNC_CONF;
+use corosync_client::cmap::{self, Cmap};
+use corosync_conf::cmap::Map;
+use corosync_conf::machine::{Machine, read_config};
+use corosync_conf::{fingerprint, totem};
+use status::readiness::Note;
+use status::readiness::Verdict::{Fails, Hint, Risk, Unchecked};
+
+use crate::units::Units;
+
+pub(crate) fn check(units: &Units, is_remote: bool) -> Vec<Note> {
+    let mut found = enabled_units(units, is_remote);
+    found.extend(doctor::free_space());
+    if is_remote {
+        return found;
+    }
+    // A job changes the files first, and then the engine.
+    let (had_job, differences) = (admin::node_job::current().is_some(), files());
+    match differences {
+        _ if had_job || admin::node_job::current().is_some() => {
+            found.push(Unchecked.note("the files that a job is changing"));
+        }
+        Ok(notes) => found.extend(notes),
+        Err(why) => found.push(Fails.note(format!("corosync would not start: {why}"))),
+    }
+    found
+}
+
+fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
+    let has_witness = base::paths::WITNESS_CREDENTIALS.path().exists();
+    // Pacemaker's unit starts corosync. Some administrators start it by hand on purpose.
+    let needed = [
+        ("pacemaker", !is_remote, Hint),
+        ("pacemaker_remote", is_remote, Hint),
+        ("sbd", pacemaker_client::sbd::pid().is_some(), Fails),
+        ("quorate-member", has_witness, Risk),
+    ];
+    let mut found = Vec::new();
+    for (name, _, verdict) in needed.into_iter().filter(|it| it.1) {
+        if units.get(&format!("{name}.service")).is_ok_and(|it| !it.is_enabled) {
+            found.push(
+                verdict
+                    .note(format!("{name} is not enabled at boot; run `systemctl enable {name}`")),
+            );
+        }
+    }
+    if !is_remote && units.get("corosync.service").is_ok_and(|it| it.load_error.is_some()) {
+        found.push(Fails.note("corosync.service is masked or invalid"));
+    }
+    found
+}
+
+/// Compares the engine's files with the running engine.
+fn files() -> Result<Vec<Note>, String> {
+    let statistics =
+        Cmap::connect_to(cmap::Map::Stats).and_then(|mut it| it.entries(fingerprint::PREFIX));
+    let (Ok(running @ [_, ..]), Ok(mut engine)) = (statistics.as_deref(), Cmap::connect()) else {
+        return Ok(vec![
+            Unchecked.note("the files of corosync, which does not report its settings"),
+        ]);
+    };
+    let mut map = Map::new();
+    for (key, value) in read_config(COROSYNC_CONF.path())?.keys {
+        map.put(&key, value);
+    }
+    let stored = totem::read(&mut map, &Machine, &mut Vec::new())?;
+    let differs = |it: &fingerprint::Fingerprint| {
+        let is_same_setting = |key: &str| key.strip_prefix(fingerprint::PREFIX) == Some(it.name);
+        running
+            .iter()
+            .any(|(key, value)| is_same_setting(key) && value.as_i128() != Some(it.value.into()))
+    };
+    let mut subjects =
+        Vec::from_iter(fingerprint::of(&stored).into_iter().filter(differs).map(|it| it.subject));
+    let (provider, version) = ("quorum.provider", "totem.config_version");
+    if engine.get_str(provider).is_ok_and(|it| it.is_some()) && map.get_text(provider).is_none() {
+        subjects.push(provider);
+    }
+    let in_use = engine.entries(version).ok().and_then(|it| it.first()?.1.as_i128());
+    if map.get_u64(version).is_some_and(|it| it > 0 && Some(it.into()) < in_use) {
+        subjects.push(version);
+    }
+    let note = |it| Fails.note(format!("{it} on disk differs from that of the running corosync"));
+    Ok(subjects.into_iter().map(note).collect())
+}

@@ -1,0 +1,201 @@
+//! The rules about the nodes' [readiness](crate::readiness).
+
+use std::collections::BTreeMap;
+
+use scheduler::whatif::Placement;
+
+use super::{Checker, Setup};
+use crate::View;
+use crate::incident::time_of_day;
+use crate::model::ReadyState;
+use crate::problems::table::{Finding, names, row};
+use crate::problems::{Kind, Level, Problem, Service, Severity, Subject, services};
+use crate::readiness::{Judge, Note, Readiness, Verdict, joined};
+
+const CHECK_AGAIN: &str = "quorate doctor";
+
+fn online(view: &View) -> impl Iterator<Item = &str> + Clone {
+    let nodes = view.sched.node_order.iter().filter(|it| !view.sched.is_bundle_node(**it));
+    nodes
+        .map(|it| &view.sched.nodes[*it])
+        .filter(|it| it.online && !it.unclean)
+        .map(|it| it.name.as_str())
+}
+
+fn checked_services(view: &View) -> Vec<Service> {
+    let mut all = if view.readiness.hosts.is_empty() { Vec::new() } else { services(view) };
+    let is_wanted = |rsc: &_| !view.sched.is_disabled(*rsc);
+    all.retain(|it| !it.is_fence_device(&view.sched) && it.instances.iter().any(is_wanted));
+    all
+}
+
+fn warning(problem: Problem) -> Problem {
+    Problem { severity: Severity::Warning, ..problem }
+}
+
+/// The nodes that have each value.
+fn by_value<'a, T: Ord>(all: impl Iterator<Item = (&'a str, T)>) -> BTreeMap<T, Vec<String>> {
+    let mut found: BTreeMap<T, Vec<String>> = BTreeMap::new();
+    all.for_each(|(node, value)| found.entry(value).or_default().push(node.into()));
+    found
+}
+
+/// The list has one problem of a kind for each subject.
+fn merged(all: impl Iterator<Item = Problem>) -> Option<Problem> {
+    all.reduce(|first, next| Problem { text: format!("{} {}", first.text, next.text), ..first })
+}
+
+fn not_ready(level: Level, id: &str, text: String) -> Problem {
+    let problem = row(level, Kind::NotReady, Subject::Resource(id.into()), text)
+        .help("Repair the node, or ban the resource from it. Then check again.");
+    warning(problem.command(CHECK_AGAIN, None))
+}
+
+pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Problem> {
+    let placement = std::cell::LazyCell::new(|| view.sched.placement());
+    let (mut found, mut ready, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    for Service { id, instances, .. } in &checked_services(view) {
+        let judge = view.readiness.judge(&placement, view.now);
+        let nodes = online(view).filter(|node| !view.readiness.is_banned(id, node));
+        let answers = Vec::from_iter(nodes.map(|node| judge.answer(id, node)));
+        let is_active = |node: &str| placement.of(id).iter().any(|it| it.0 == node);
+        let (bad, usable): (Vec<_>, Vec<_>) =
+            answers.iter().partition(|it| it.state == ReadyState::NotReady);
+        // A resource that is down has its own problem.
+        let is_urgent = placement.of(id).len() == 1
+            && instances.iter().all(|it| view.sched.rscs[*it].managed)
+            && bad.iter().any(|it| !is_active(&it.node))
+            && usable.iter().all(|it| is_active(&it.node));
+        let causes = by_value(bad.iter().map(|it| (&*it.node, (is_active(&it.node), &it.reason))));
+        let problem = merged(causes.into_iter().map(|((is_active, why), nodes)| {
+            let (nodes, why) = (names(&nodes), why.as_deref().unwrap_or_default());
+            let text = match is_active {
+                true => format!("{id} is active on {nodes}, but lacks what it needs there: {why}."),
+                false => format!("{nodes} cannot run {id}: {why}."),
+            };
+            not_ready(if is_urgent { Level::Act } else { Level::Watch }, id, text)
+        }));
+        let now = is_urgent.then(|| "It runs, but no node could take it over.".into());
+        match problem {
+            Some(problem) => found.push(Problem { now, ..problem }),
+            None if usable.iter().all(|it| it.state == ReadyState::Ready) => ready.push(id.clone()),
+            None => unknown.push(id.clone()),
+        }
+    }
+    if checker == Checker::Doctor && !ready.is_empty() {
+        found.push(Problem::good(
+            Kind::Readiness,
+            format!("the online nodes are ready for {}", names(&ready)),
+        ));
+    }
+    if checker == Checker::Doctor && !unknown.is_empty() {
+        let text =
+            format!("unknown for {}; `quorate status readiness` has the reasons", names(&unknown));
+        found.push(Problem::note(Kind::Readiness, text));
+    }
+    found
+}
+
+/// The starts and promotions of a plan on nodes that are not known to be ready.
+pub fn of_arrivals(judge: Judge<'_>, after: &Placement) -> Vec<Problem> {
+    let all = judge.arrivals(after).into_iter().map(|(id, answer)| match answer.state {
+        ReadyState::NotReady => not_ready(Level::Watch, id, answer.sentence(id)),
+        _ => Problem::note(Kind::Readiness, answer.sentence(id)),
+    });
+    all.collect()
+}
+
+pub fn of_resource_risk(id: &str, nodes: &[String], note: &Note) -> Problem {
+    let kind = if note.verdict == Verdict::Hint { Kind::NotPrepared } else { Kind::ResourceUnsafe };
+    let text = format!("{id} on {}: {}.", names(nodes), note.text);
+    let problem = row(Level::Watch, kind, Subject::Resource(id.into()), text);
+    warning(problem.help("Correct this, then check again.").command(CHECK_AGAIN, None))
+}
+
+fn resource_notes(view: &View, verdict: Verdict) -> impl Iterator<Item = Problem> {
+    checked_services(view).into_iter().filter_map(move |Service { id, .. }| {
+        let of = |node| Some((node, view.readiness.hosts.get(node)?.found.resources.get(&id)?));
+        let all = online(view)
+            .filter_map(of)
+            .flat_map(|(node, all)| all.iter().map(move |it| (node, it)));
+        let notes = by_value(all.filter(|it| it.1.verdict == verdict));
+        merged(notes.iter().map(|(note, nodes)| of_resource_risk(&id, nodes, note)))
+    })
+}
+
+/// The notes with this verdict on the node's next boot.
+pub fn of_rejoin(readiness: &Readiness, node: &str, verdict: Verdict) -> Option<Problem> {
+    let why = joined(&readiness.hosts.get(node)?.found.rejoin, verdict)?;
+    let (kind, claim) = match verdict {
+        Verdict::Fails => (Kind::WouldNotRejoin, "would not rejoin"),
+        Verdict::Risk => (Kind::WouldNotRejoin, "may not rejoin"),
+        Verdict::Hint => (Kind::NotPrepared, "would not rejoin by itself"),
+        _ => return Some(Problem::note(Kind::Readiness, format!("not checked on {node}: {why}"))),
+    };
+    let text = format!("{node} {claim} after a reboot: {why}.");
+    let problem = row(Level::Watch, kind, Subject::Node(node.into()), text)
+        .help("Correct this before the node restarts. Then check again.");
+    Some(warning(problem.command(CHECK_AGAIN, None)))
+}
+
+pub(super) fn hosts(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Problem> {
+    let mut found = Vec::from_iter(resource_notes(view, Verdict::Risk));
+    for node in online(view) {
+        found.extend(merged(
+            [Verdict::Fails, Verdict::Risk]
+                .into_iter()
+                .filter_map(|it| of_rejoin(&view.readiness, node, it)),
+        ));
+        found.extend(
+            of_rejoin(&view.readiness, node, Verdict::Unchecked)
+                .filter(|_| checker == Checker::Doctor),
+        );
+        let outdated = view.readiness.hosts.get(node).map(|it| &it.found.outdated);
+        let problem = |daemons| Finding::RestartPending { node: Some(node), daemons }.problem();
+        found.extend(outdated.map(Vec::as_slice).filter(|it| !it.is_empty()).map(problem));
+    }
+    if let late @ [_, ..] = &view.readiness.late[..] {
+        let text =
+            format!("the checks on {} have not finished, so their results are older", names(late));
+        found.push(Problem::warning(
+            Kind::Readiness,
+            text,
+            "look for a command, mount or fence device that hangs",
+        ));
+    }
+    found
+}
+
+pub(super) fn hints(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
+    let nodes = online(view).filter_map(|node| of_rejoin(&view.readiness, node, Verdict::Hint));
+    nodes.chain(resource_notes(view, Verdict::Hint)).collect()
+}
+
+pub(super) fn devices(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
+    let mut found: BTreeMap<&str, Vec<Problem>> = BTreeMap::new();
+    for node in online(view).filter(|_| view.sched.options.fencing) {
+        for (id, device) in view.readiness.fencing.get(node).into_iter().flat_map(|it| &it.found) {
+            let bad = device.targets.iter().filter(|it| it.1.verdict <= Verdict::Risk);
+            let at = time_of_day(device.asked_at.saturating_mul(1000));
+            for (note, targets) in by_value(bad.map(|(target, note)| (&**target, note))) {
+                let verb = if note.verdict == Verdict::Fails { "cannot" } else { "may fail to" };
+                let text =
+                    format!("{node} {verb} fence {} with {id}: {}.", names(&targets), note.text);
+                let problem = row(
+                    Level::Watch,
+                    Kind::FenceDeviceUnusable,
+                    Subject::Resource(id.clone()),
+                    text,
+                )
+                .now(format!("{node} asked the device at {at}."))
+                .help(
+                    "Check the device's login, plug and network from that node. Then ask it \
+                           again: a node waits 15 minutes or more after a failure.",
+                )
+                .command("quorate doctor --fence-devices", None);
+                found.entry(id).or_default().push(warning(problem));
+            }
+        }
+    }
+    found.into_values().filter_map(|all| merged(all.into_iter())).collect()
+}

@@ -1,0 +1,216 @@
+//! Answers "could this node take over?" from the reports that the nodes have published.
+//!
+//! Only commands and the page use the answers. No daemon does.
+
+mod answer;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use pacemaker_client::readiness::Part;
+use scheduler::model::Role;
+use scheduler::unready::Unready;
+use scheduler::whatif::Placement;
+use xml::Element;
+
+use crate::model::time::Time;
+pub use answer::{NodeReadiness, ReadyState};
+pub use report::{Device, Fencing, Host, Note, Report, Verdict};
+
+/// An older report no longer shows that a node is ready. It has missed three rounds.
+const AGE_MAX_S: u64 = 900;
+
+/// The reports by node. Empty for a CIB from a file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Readiness {
+    pub hosts: BTreeMap<String, Report<Host>>,
+    pub fencing: BTreeMap<String, Report<Fencing>>,
+    /// The nodes that have not answered a request for new results.
+    pub late: Vec<String>,
+}
+
+impl Readiness {
+    /// `values` returns the nodes that have an attribute, with its value. An invalid report counts
+    /// as missing.
+    pub fn read(mut values: impl FnMut(&str) -> Vec<(String, String)>) -> Readiness {
+        fn parse<T: serde::de::DeserializeOwned>(it: (String, String)) -> Option<(String, T)> {
+            Some((it.0, serde_json::from_str(&it.1).ok()?))
+        }
+        Readiness {
+            hosts: values(Part::Host.attribute()).into_iter().filter_map(parse).collect(),
+            fencing: values(Part::Fencing.attribute()).into_iter().filter_map(parse).collect(),
+            late: Vec::new(),
+        }
+    }
+
+    /// The request counter that the node has answered last.
+    pub fn answered(&self, node: &str, part: Part) -> Option<u64> {
+        match part {
+            Part::Host => self.hosts.get(node).map(|it| it.answers),
+            Part::Fencing => self.fencing.get(node).map(|it| it.answers),
+        }
+    }
+
+    /// Keeps the results only of the resources that have the same definition in both CIBs. `other`
+    /// is a changed configuration, or the part that a user may read.
+    #[must_use]
+    pub fn valid_for(mut self, checked: &Element, other: &Element) -> Readiness {
+        let [old, new] = [checked, other].map(definitions);
+        let is_same = |id: &String| new.get(&**id).is_some_and(|it| old.get(&**id) == Some(it));
+        self.hosts.values_mut().for_each(|it| it.found.resources.retain(|id, _| is_same(id)));
+        self.fencing.values_mut().for_each(|it| it.found.retain(|id, _| is_same(id)));
+        self
+    }
+
+    /// What `device` has answered to `node` about `target`.
+    pub fn reach(&self, node: &str, device: &str, target: &str) -> Option<&Note> {
+        self.fencing.get(node)?.found.get(device)?.targets.get(target)
+    }
+
+    pub fn is_banned(&self, resource: &str, node: &str) -> bool {
+        self.hosts.get(node).is_some_and(|it| it.found.banned.contains(resource))
+    }
+
+    /// `placement` says where the resources run now.
+    pub fn judge<'a>(&'a self, placement: &'a Placement, now: i64) -> Judge<'a> {
+        Judge { all: self, placement, now }
+    }
+}
+
+/// The primitives by id, without what a start or a move changes.
+pub fn definitions(cib: &Element) -> BTreeMap<&str, Element> {
+    let all = cib.at(&["configuration", "resources"]).into_iter();
+    let bare = |primitive: &Element| {
+        let mut copy = primitive.clone();
+        copy.retain_children(|it| it.name() != "meta_attributes");
+        copy
+    };
+    all.flat_map(cib::document::primitives).filter_map(|it| Some((it.id()?, bare(it)))).collect()
+}
+
+/// Compares the nodes' reports with each other.
+#[derive(Clone, Copy)]
+pub struct Judge<'a> {
+    all: &'a Readiness,
+    placement: &'a Placement,
+    now: i64,
+}
+
+impl<'a> Judge<'a> {
+    /// The nodes that have checked the resource.
+    fn checkers(
+        self,
+        id: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a Host, &'a [Note])> + Clone {
+        let all = self.all.hosts.iter().filter(move |(_, it)| !it.found.banned.contains(id));
+        all.filter_map(move |(node, it)| Some((&**node, &it.found, &**it.found.resources.get(id)?)))
+    }
+
+    fn role(self, id: &str, node: &str) -> Option<Role> {
+        self.placement.of(id).iter().find(|it| it.0 == node).map(|it| it.1)
+    }
+
+    fn confirm(self, id: &'a str, note: &Note) -> Option<Note> {
+        let mut all = self.checkers(id);
+        let is_confirmed = !note.is_guess
+            || all.clone().any(|(.., notes)| !notes.contains(note))
+                && !all
+                    .any(|(node, _, notes)| self.role(id, node).is_some() && notes.contains(note));
+        match note.verdict {
+            _ if is_confirmed => Some(note.clone()),
+            Verdict::Fails => Some(note.clone().unconfirmed()),
+            _ => None,
+        }
+    }
+
+    /// The correct version of a file is that of the active node, or else the most frequent one.
+    fn differences(self, id: &'a str, own: &Host) -> Vec<Note> {
+        let compare = |(path, digest): (&String, &String)| {
+            let same_key = self.checkers(id).filter(|(_, it, _)| it.key == own.key);
+            let all: Vec<_> = same_key
+                .filter_map(|(node, it, _)| Some((node, it.files.get(id)?.get(path)?)))
+                .collect();
+            let rank = |it: &&(&str, &String)| {
+                (self.role(id, it.0), all.iter().filter(|other| other.1 == it.1).count())
+            };
+            let (node, correct) = all.iter().rev().max_by_key(rank)?;
+            if self.role(id, node).is_none() && !self.placement.of(id).is_empty() {
+                return Some(
+                    Verdict::Unchecked.note(format!("{path}, which the active node has not read")),
+                );
+            }
+            (*correct != digest)
+                .then(|| Verdict::Fails.note(format!("{path} differs from that on {node}")))
+        };
+        own.files.get(id).into_iter().flatten().filter_map(compare).collect()
+    }
+
+    /// Whether `node` could run the primitive `id`.
+    pub fn answer(self, id: &'a str, node: &str) -> NodeReadiness {
+        let report = self.all.hosts.get(node);
+        let answer = |state, reason: Option<&str>| NodeReadiness {
+            node: node.to_owned(),
+            state,
+            reason: reason.map(str::to_owned),
+            checked_at: report.map(|it| Time::from_s(it.found.programs_at.unwrap_or(it.at))),
+        };
+        let unknown = |why: &str| answer(ReadyState::Unknown, Some(why));
+        let Some(Report { at, found, .. }) = report else {
+            return unknown("the node has published no checks");
+        };
+        let Some(notes) = found.resources.get(id).filter(|_| !found.banned.contains(id)) else {
+            return unknown("the node has not checked it");
+        };
+        let mut notes: Vec<Note> = notes.iter().filter_map(|it| self.confirm(id, it)).collect();
+        notes.extend(self.differences(id, found));
+        match (joined(&notes, Verdict::Fails), joined(&notes, Verdict::Unchecked)) {
+            (Some(why), _) => answer(ReadyState::NotReady, Some(&why)),
+            _ if at.abs_diff(self.now) > AGE_MAX_S || self.all.late.iter().any(|it| it == node) => {
+                unknown("the node's checks do not finish, or its clock is wrong")
+            }
+            (_, Some(what)) => unknown(&format!("not checked: {what}")),
+            _ => answer(ReadyState::Ready, None),
+        }
+    }
+
+    /// Each resource with each node that is not ready for it.
+    pub fn unready(self) -> Vec<Unready> {
+        let mut found = Vec::new();
+        for id in self.placement.0.keys() {
+            for (node, _, notes) in self.checkers(id) {
+                let answer = self.answer(id, node);
+                if let (ReadyState::NotReady, Some(why)) = (answer.state, answer.reason) {
+                    let mut confirmed = notes.iter().filter_map(|it| self.confirm(id, it));
+                    let fails_to_start = confirmed.any(|it| it.verdict == Verdict::Fails);
+                    found.push(Unready {
+                        resource: id.clone(),
+                        node: node.into(),
+                        why,
+                        fails_to_start,
+                    });
+                }
+            }
+        }
+        found
+    }
+
+    /// The resources that would start or be promoted on a node that is not known to be ready.
+    pub fn arrivals(self, after: &'a Placement) -> Vec<(&'a str, NodeReadiness)> {
+        let all = after.0.iter().flat_map(|(id, places)| places.iter().map(move |at| (id, at)));
+        // No node checks a fence device in this way, nor a resource that is yet to be committed.
+        let is_checked =
+            |id: &str| self.all.hosts.values().any(|it| it.found.resources.contains_key(id));
+        let new =
+            all.filter(|(id, (node, role))| is_checked(id) && self.role(id, node) < Some(*role));
+        let answers = new.map(|(id, (node, _))| (id.as_str(), self.answer(id, node)));
+        answers.filter(|(_, it)| it.state != ReadyState::Ready).collect()
+    }
+}
+
+/// The texts of the notes that have this verdict.
+pub fn joined(notes: &[Note], verdict: Verdict) -> Option<String> {
+    let texts = notes.iter().filter(|it| it.verdict == verdict).map(|it| it.text.as_str());
+    Some(Vec::from_iter(texts).join("; ")).filter(|it| !it.is_empty())
+}

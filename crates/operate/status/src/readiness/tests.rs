@@ -1,0 +1,148 @@
+use std::sync::Arc;
+
+use scheduler::Input;
+use scheduler::survive::Quorum;
+use scheduler::whatif::{SettleOptions, settle};
+
+use super::*;
+use crate::problems::{Kind, Level, Observed, problems};
+use crate::{View, survival};
+
+const NOW: i64 = 5000;
+
+/// `web` runs on a, and prefers b to c.
+fn view(readiness: Readiness, option: (&str, &str)) -> View {
+    let each = |text: &str| ["a", "b", "c"].map(|it| text.replace('N', it)).concat();
+    let text = format!(
+        "<cib have-quorum='1' dc-uuid='a'><configuration><crm_config><cluster_property_set id='o'>\
+         <nvpair id='o1' name='{}' value='{}'/></cluster_property_set></crm_config><nodes>{}</nodes>\
+         <resources><primitive id='web' class='systemd' type='web'/>\
+         <primitive id='pdu' class='stonith' type='fence_x'/></resources><constraints>\
+         <rsc_location id='la' rsc='web' node='a' score='9'/>\
+         <rsc_location id='lb' rsc='web' node='b' score='5'/>\
+         </constraints></configuration><status>{}</status></cib>",
+        option.0,
+        option.1,
+        each("<node id='N' uname='N' type='member'/>"),
+        each(
+            "<node_state id='N' uname='N' in_ccm='true' crmd='online' join='member' expected='member'/>"
+        ),
+    );
+    let options =
+        SettleOptions { input: Input { now: NOW, ..Input::default() }, ..SettleOptions::default() };
+    let cib = settle(&Arc::new(xml::parse(&text).unwrap()), options).cib;
+    View { readiness: readiness.into(), ..View::new(Element::clone(&cib), NOW, None) }
+}
+
+const USUAL: (&str, &str) = ("start-failure-is-fatal", "true");
+
+/// One letter for each node: passed, fails, a guess, unchecked, a risk, old, silent; or a digest.
+fn reports(letters: &str) -> Readiness {
+    let report = |(node, letter): (char, char)| {
+        let note = match letter {
+            'f' | 'g' => {
+                Some(Note { is_guess: letter == 'g', ..Verdict::Fails.note("no user shop") })
+            }
+            'u' => Some(Verdict::Unchecked.note("/srv")),
+            'r' => Some(Verdict::Risk.note("enabled")),
+            's' => return None,
+            _ => None,
+        };
+        let file = letter.is_ascii_digit().then(|| ("/etc/x".into(), letter.into()));
+        let found = Host {
+            resources: [("web".into(), Vec::from_iter(note))].into(),
+            files: [("web".into(), BTreeMap::from_iter(file))].into(),
+            ..Host::default()
+        };
+        Some((node.into(), Report { at: if letter == 'o' { 0 } else { NOW }, answers: 0, found }))
+    };
+    Readiness {
+        hosts: "abc".chars().zip(letters.chars()).filter_map(report).collect(),
+        ..Readiness::default()
+    }
+}
+
+fn listed(view: &View) -> Vec<(Kind, Level)> {
+    problems(Some(view), &Observed::default()).iter().map(|it| (it.kind, it.level)).collect()
+}
+
+fn survives_loss_of_a(view: &View) -> bool {
+    let input = Input { now: NOW, ..Input::default() };
+    let baseline = survival::baseline(&view.cib, input, Quorum::Count, &view.readiness);
+    baseline.simulator().try_set(&baseline.sets(1)[0]).is_survived()
+}
+
+#[test]
+fn the_answers_the_problems_and_the_simulation_agree() {
+    let [watch, act] = [Level::Watch, Level::Act].map(|it| Some((Kind::NotReady, it)));
+    for (letters, states, problem, is_survived) in [
+        ("ppp", "rrr", None, true),
+        ("uos", "uuu", None, true),
+        ("pfp", "rnr", watch, true),
+        ("pfs", "rnu", watch, true),
+        ("pff", "rnn", act, false),
+        ("fpp", "nrr", watch, true),
+        ("pgg", "rnn", act, false),
+        ("ggp", "uur", None, true),
+        ("sgg", "uuu", None, true),
+        ("prp", "rrr", Some((Kind::ResourceUnsafe, Level::Watch)), true),
+        ("111", "rrr", None, true),
+        ("112", "rrn", watch, true),
+        ("121", "rnr", watch, false),
+        ("122", "rnn", act, false),
+        ("s11", "uuu", None, true),
+    ] {
+        let view = view(reports(letters), USUAL);
+        let placement = view.sched.placement();
+        let judge = view.readiness.judge(&placement, NOW);
+        let found = ["a", "b", "c"].map(|node| &judge.answer("web", node).state.word()[..1]);
+        assert_eq!(found.concat(), states, "{letters}");
+        assert_eq!(listed(&view), Vec::from_iter(problem), "{letters}");
+        assert_eq!(survives_loss_of_a(&view), is_survived, "{letters}");
+    }
+}
+
+#[test]
+fn a_cluster_that_repeats_a_failed_start_does_not_reach_the_ready_node() {
+    assert!(!survives_loss_of_a(&view(reports("pfp"), (USUAL.0, "false"))));
+}
+
+#[test]
+fn a_node_cannot_be_fenced_if_no_peer_reaches_the_device() {
+    for (nodes, is_fenceable) in [("b", true), ("bc", false)] {
+        let device =
+            Device { asked_at: NOW, targets: [("a".into(), Verdict::Fails.note("login"))].into() };
+        let report = Report { at: NOW, answers: 0, found: Fencing::from([("pdu".into(), device)]) };
+        let fencing = nodes.chars().map(|it| (it.into(), report.clone())).collect();
+        let view = view(Readiness { fencing, ..reports("ppp") }, USUAL);
+        assert!(listed(&view).contains(&(Kind::FenceDeviceUnusable, Level::Watch)));
+        assert_eq!(listed(&view)[0] != (Kind::NodeNotFenceable, Level::Act), is_fenceable);
+        assert_eq!(survives_loss_of_a(&view), is_fenceable);
+    }
+}
+
+#[test]
+fn a_device_that_has_answered_since_its_failure_counts_again() {
+    let specs = ["a", "b", "c"].map(|it| format!("pdu_start_0@{it}=1"));
+    let op_fail = &specs.map(|it| scheduler::simulate::OpSpec::parse(&it).unwrap());
+    let mut cib = Element::clone(&view(Readiness::default(), USUAL).cib);
+    cib.child_or_new("status").children_mut().for_each(|it| it.retain_children(|_| false));
+    let input = Input { now: NOW, ..Input::default() };
+    let cib = settle(&cib.into(), SettleOptions { input, op_fail, stop_when_placed: false }).cib;
+    for (asked_at, unfenceable) in [(NOW - 1, 3), (NOW + 1, 0)] {
+        let device = Device { asked_at, targets: [("a".into(), Verdict::Passed.note(""))].into() };
+        let report = Report { at: NOW, answers: 0, found: Fencing::from([("pdu".into(), device)]) };
+        let fencing = ["a", "b"].map(|it| (it.into(), report.clone())).into();
+        let readiness = Readiness { fencing, ..Readiness::default() }.into();
+        assert_eq!(survival::unfenceable(&cib, input, &readiness).len(), unfenceable);
+    }
+}
+
+#[test]
+fn results_do_not_apply_to_another_definition_and_invalid_ones_are_missing() {
+    let cib = view(Readiness::default(), USUAL).cib;
+    let changed = xml::parse(&cib.to_text().replace("type=\"web\"", "type=\"shop\"")).unwrap();
+    assert_eq!(reports("f").valid_for(&cib, &cib), reports("f"));
+    assert!(reports("f").valid_for(&cib, &changed).hosts["a"].found.resources.is_empty());
+    assert_eq!(Readiness::read(|_| vec![("a".into(), "{".into())]), Readiness::default());
+}
