@@ -72,3 +72,11 @@ in_parallel() { # 'MACHINE…' FUNCTION ARGUMENT…
     for pid in "${started[@]}"; do wait "$pid" || status=1; done
     return $status
 }
+
+# Succeeds if the nodes check their readiness again, and find nothing.
+has_no_finding() { # MACHINE
+    local found
+    found=$(on "$1" quorate doctor --verbose | grep ' readiness: ')
+    echo "$found"
+    [ -n "$found" ] && ! grep -qv '^ok\|^note' <<<"$found"
+}

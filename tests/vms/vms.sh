@@ -17,6 +17,7 @@ export VMS_ACCEL=${ACCEL:--accel tcg -cpu Westmere}
 on() { "$vms_scripts/qemu.py" run "$vms/$1" "$2"; }
 power() { "$vms_scripts/power" "$vms/$1" "${@:2}"; }
 events() { cat "$vms/$1/events"; }
+has_no_finding() { on "$1" 'quorate doctor --verbose | grep " readiness: " >/tmp/found && ! grep -Ev "^(ok|note)" /tmp/found'; }
 is_up() { on "$1" 'systemctl is-system-running --wait' | grep -Ex 'running|degraded'; }
 
 ipmi_controller() { # N
