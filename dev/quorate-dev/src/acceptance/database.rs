@@ -119,8 +119,8 @@ impl Database<'_> {
              primitive db ocf:heartbeat:pgsql params pgctl={bin}/pg_ctl psql={bin}/psql \
              pgdata={DATA} logfile=/var/lib/postgresql/log rep_mode=sync node_list=\"{NODES}\" \
              restore_command=/bin/false master_ip={ip} tmpdir=/var/lib/postgresql/tmp \
-             op start timeout=60s op stop timeout=30s op promote timeout=60s op demote timeout=30s \
-             op monitor timeout=15s interval=4s op monitor timeout=15s interval=3s role=Promoted\n\
+             op start timeout=60s op stop timeout=60s op promote timeout=60s op demote timeout=60s \
+             op monitor timeout=60s interval=4s op monitor timeout=60s interval=3s role=Promoted\n\
              primitive db-ip ocf:heartbeat:IPaddr2 params ip={ip} cidr_netmask=24 nic=eth0 \
              op monitor interval=10s\n\
              clone db-ha db meta promotable=true notify=true\n\
