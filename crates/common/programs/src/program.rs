@@ -86,6 +86,12 @@ impl Program {
         Program { kill: Kill::Group, ..self }
     }
 
+    /// Runs it without supplementary groups. That needs root.
+    pub fn user(mut self, uid: u32, gid: u32) -> Program {
+        self.command.uid(uid).gid(gid);
+        self
+    }
+
     /// Captures the output until the program exits, and kills the program at the limit.
     pub fn output(self, limit: Duration) -> Result<Output, Error> {
         self.run(Stdio::null(), Stdio::piped, limit)

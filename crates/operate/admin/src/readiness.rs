@@ -6,6 +6,7 @@ use std::time::Duration;
 use pacemaker_client::ClientError;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use pacemaker_client::readiness::{Part, REQUESTS, Requests};
+use scheduler::model::Node;
 use status::View;
 use status::readiness::Readiness;
 
@@ -66,20 +67,28 @@ pub fn request(attrd: &mut Attrd, view: &View, scope: Scope) -> Result<Requests,
     raise(attrd, view, wanted).map(|()| wanted)
 }
 
-/// Asks all nodes to check again, and waits for their reports. Empty if that fails.
+/// Asks all nodes to check again, and waits for their reports. If it cannot ask, all are late.
 pub fn refresh(location: &CibLocation, scope: Scope) -> Readiness {
-    try_refresh(location, scope).unwrap_or_default()
+    let read = || location.open(TOOL, OpenMode::ReadOnly).and_then(|mut it| it.document());
+    let Some(Ok(cib)) = location.is_local().then(read) else { return Readiness::default() };
+    let view = View::new(cib, status::clock::now(), None);
+    try_refresh(location, &view, scope).unwrap_or_else(|| Readiness {
+        late: online(&view).map(|it| it.name.to_string()).collect(),
+        ..Readiness::default()
+    })
 }
 
-fn try_refresh(location: &CibLocation, scope: Scope) -> Option<Readiness> {
+fn online(view: &View) -> impl Iterator<Item = &Node> {
+    view.sched.nodes.iter().filter(|it| it.online && !it.unclean && !it.shutdown)
+}
+
+fn try_refresh(location: &CibLocation, view: &View, scope: Scope) -> Option<Readiness> {
     let mut attrd = connect(location)?;
-    let cib = location.open(TOOL, OpenMode::ReadOnly).and_then(|mut it| it.document()).ok()?;
-    let view = View::new(cib, status::clock::now(), None);
     let before = read_from(&mut attrd);
-    let wanted = request(&mut attrd, &view, scope).ok()?;
+    let wanted = request(&mut attrd, view, scope).ok()?;
     let end = programs::wait::until(ANSWER_TIMEOUT, Duration::from_millis(200), || {
         let mut now = read_from(&mut attrd);
-        let is_late = |node: &&scheduler::model::Node| {
+        let is_late = |node: &&Node| {
             // A node of this release that has just joined has no report yet.
             let checks = node.attrs.contains_key(cib::jobs::SUPPORT_ATTRIBUTE);
             Part::ALL.into_iter().any(|part| match now.answered(&node.name, part) {
@@ -89,10 +98,9 @@ fn try_refresh(location: &CibLocation, scope: Scope) -> Option<Readiness> {
                 }
             })
         };
-        let online = view.sched.nodes.iter().filter(|it| it.online && !it.unclean && !it.shutdown);
-        now.late = online.filter(is_late).map(|it| it.name.to_string()).collect();
+        now.late = online(view).filter(is_late).map(|it| it.name.to_string()).collect();
         // Another command may have overwritten the request.
-        match now.late.is_empty() || raise(&mut attrd, &view, wanted).is_err() {
+        match now.late.is_empty() || raise(&mut attrd, view, wanted).is_err() {
             true => Break(now),
             false => Continue(now),
         }

@@ -15,7 +15,7 @@ pub fn check(
     placement: &Placement,
 ) -> Vec<Problem> {
     if readiness.hosts.is_empty() {
-        return Vec::new();
+        return Vec::from_iter(rules::of_late_nodes(&readiness));
     }
     let was = View::new(before.clone(), clock::now(), None).sched.placement();
     rules::of_arrivals(readiness.valid_for(before, after).judge(&was, clock::now()), placement)
@@ -34,4 +34,18 @@ pub fn require_ready(found: &[Problem]) -> Result<()> {
             .with_help("Repair the node first. An administrator can also force this.");
     error.more.needs_force = true;
     Err(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_without_any_answer_warns_and_does_not_refuse() {
+        let cib = xml::parse("<cib/>").unwrap();
+        let silent = Readiness { late: vec!["a".into()], ..Readiness::default() };
+        let found = check(silent, (&cib, &cib), &Placement::default());
+        assert!(found[0].text.starts_with("The readiness of a is unknown"), "{found:?}");
+        assert!(require_ready(&found).is_ok());
+    }
 }

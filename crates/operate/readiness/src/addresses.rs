@@ -66,6 +66,10 @@ pub(crate) fn conflicts<'a>(
     let mut found = Vec::new();
     for (interface, ids) in by_interface {
         let holders = network.holders(&interface, &Vec::from_iter(ids.keys().copied()));
+        if let Err(error) = &holders {
+            let note = Unchecked.note(format!("whether another host uses its address: {error}"));
+            found.extend(ids.values().map(|id| (*id, note.clone())));
+        }
         for (address, mac) in holders.unwrap_or_default() {
             let mac = mac.map(|it| hex::encode([it])).join(":");
             let text =

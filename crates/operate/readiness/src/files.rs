@@ -120,7 +120,7 @@ fn is_command(name: &str) -> bool {
         || shell().text(Duration::from_secs(60)).is_ok()
 }
 
-fn interpreter(script: &str) -> Option<String> {
+pub(crate) fn interpreter(script: &str) -> Option<String> {
     let mut head = Vec::new();
     std::fs::File::open(script).ok()?.take(256).read_to_end(&mut head).ok()?;
     let line = head.strip_prefix(b"#!")?.split(|it| *it == b'\n').next()?;
@@ -145,17 +145,28 @@ fn account(kind: &str, name: &str, exists: bool) -> Note {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
+
 /// Whether the permission bits keep a user from a file. Access control lists and capabilities may
-/// still let the user read it.
-pub(crate) fn is_denied(path: &str, user: &str, more_groups: &[String]) -> bool {
+/// still give the user access.
+pub(crate) fn is_denied(path: &str, access: Access, user: &str, more_groups: &[String]) -> bool {
     let Some(user) = account::user(user).filter(|it| it.uid != 0) else { return false };
     let is_member = |gid| {
         let names = [&account::groups_of_user(&user.name), more_groups].concat();
         gid == user.gid || names.iter().any(|it| account::group_id(it) == Some(gid))
     };
-    resolved(path).ancestors().filter_map(|it| it.metadata().ok()).any(|file| {
-        let [other, group, owner] =
-            [0, 3, 6].map(|shift| file.mode() >> shift & if file.is_dir() { 1 } else { 4 } != 0);
+    // A missing file is created in the nearest folder that exists.
+    resolved(path).ancestors().filter_map(|it| it.metadata().ok()).enumerate().any(|(at, file)| {
+        let bit = match access {
+            Access::Write if at == 0 => 2,
+            _ if file.is_dir() => 1,
+            _ => 4,
+        };
+        let [other, group, owner] = [0, 3, 6].map(|shift| file.mode() >> shift & bit != 0);
         !(other || owner && file.uid() == user.uid || group && is_member(file.gid()))
     })
 }

@@ -9,7 +9,7 @@ use agents::unit::{Definition, Definitions};
 use status::readiness::Note;
 use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
 
-use crate::files::{self, Surroundings, guess, is_below};
+use crate::files::{self, Access, Surroundings, guess, is_below};
 use crate::results::Results;
 use crate::{Resource, commands, validation};
 
@@ -18,6 +18,8 @@ const INPUT_ENDINGS: &str = "cfg cnf conf crt env ini jar js key pem pl py rb sh
 /// What is missing here is usually created at the start.
 const VOLATILE: [&str; 7] =
     ["/run", "/var/run", "/tmp", "/var/tmp", "/var/log", "/var/lock", "/dev"];
+/// A service usually writes to what it names here.
+const DATA: [&str; 5] = ["/srv", "/var/cache", "/var/lib", "/var/log", "/var/spool"];
 
 /// The definitions, each read once.
 pub(crate) struct Units {
@@ -82,7 +84,7 @@ impl Units {
 }
 
 /// The absolute paths in arguments such as `--config=/etc/a.conf`, except after `>`.
-fn paths_in(text: &str) -> impl Iterator<Item = &str> {
+fn paths_in(text: &str) -> impl Iterator<Item = &str> + Clone {
     let words = text.split('>').take(1).flat_map(|it| it.split([' ', '=', ',', ';', '"', '\'']));
     words.filter(|it| it.starts_with('/') && !it.contains(['$', '*', '%', ':', '{', '(', ')']))
 }
@@ -109,7 +111,15 @@ fn relative_inputs(unit: &Definition) -> Vec<String> {
 pub(crate) fn denial(unit: &Definition, path: &str, around: Surroundings<'_>) -> Option<Note> {
     let user = unit.user.as_ref().filter(|_| around.hidden(path).is_none())?;
     let note = || guess(Fails.note(format!("the user {user} cannot read {path}")));
-    files::is_denied(path, user, &unit.groups).then(note)
+    files::is_denied(path, Access::Read, user, &unit.groups).then(note)
+}
+
+/// A note if the unit's user cannot write here. It counts only if the user can on the active node.
+fn write_denial(unit: &Definition, path: &str, around: Surroundings<'_>) -> Option<Note> {
+    let user = unit.user.as_ref().filter(|_| around.hidden(path).is_none())?;
+    let text = format!("whether it writes to {path}, which the user {user} cannot do on this node");
+    files::is_denied(path, Access::Write, user, &unit.groups)
+        .then(|| Note { is_guess: true, ..Unchecked.note(text) })
 }
 
 pub(crate) fn needs(
@@ -136,7 +146,10 @@ pub(crate) fn needs(
         found.push(match around.program(program) {
             note if note.verdict != Passed || !program.starts_with('/') => note,
             // The unit's environment may name more folders.
-            _ => guess(results.get(program, || validation::of_libraries(program))),
+            _ => {
+                let user = unit.user.as_deref();
+                guess(results.get((program, user), || validation::of_libraries(program, user)))
+            }
         });
     }
     let is_created = |path: &str| {
@@ -147,6 +160,11 @@ pub(crate) fn needs(
     found.extend(unit.paths.iter().filter(|it| !is_created(it)).map(|it| around.file(it)));
     let folder = unit.working_folder.as_ref().filter(|it| !is_created(it));
     found.extend(folder.and_then(|it| denial(unit, it, around)));
+    found.extend(folder.and_then(|it| write_denial(unit, it, around)));
+    // systemd opens these files before it runs any command of the unit.
+    let outputs = unit.outputs.iter().filter_map(|it| Some(it.rsplit_once('/')?.0));
+    let is_needed = |it: &&str| !it.is_empty() && !is_below(it, &unit.created);
+    found.extend(outputs.filter(is_needed).map(|it| around.file(it)));
     for command in unit.starts.iter().chain(&unit.preparations) {
         if let [shell, option, line, ..] = &command[..]
             && shell.ends_with("sh")
@@ -163,6 +181,13 @@ pub(crate) fn needs(
     let words = unit.starts.iter().chain(tests).flatten().chain(&unit.environment);
     let relative = relative_inputs(unit);
     let paths = words.flat_map(|it| paths_in(it)).chain(relative.iter().map(String::as_str));
+    let is_data = |it: &&str| {
+        is_below(it, &DATA)
+            && !is_below(it, &unit.created)
+            && !has_input_ending(it)
+            && makers.is_empty()
+    };
+    found.extend(paths.clone().filter(is_data).filter_map(|it| write_denial(unit, it, around)));
     for path in paths.filter(|it| !is_created(it)) {
         let is_input = is_below(path, &["/etc", "/usr"]) && !unit.is_oneshot
             || has_input_ending(path)

@@ -9,11 +9,15 @@ use agents::call::Command;
 use agents::fence::FenceCall;
 use agents::plugin::FenceProgram;
 use agents::{AgentDirs, Ended};
-use programs::Program;
+use pacemaker_client::account;
+use programs::{Cause, Error, Program};
 use status::readiness::Note;
 use status::readiness::Verdict::{Fails, Passed, Unchecked};
 
 use crate::Resource;
+
+/// The user and group id that own no files.
+const UNPRIVILEGED: u32 = 65534;
 
 /// Lets an OCF agent check its parameters. With `runs_test`, `ocf:quorate:Check` also runs its test.
 pub(crate) fn of_agent(
@@ -57,13 +61,31 @@ pub(crate) fn of_command(line: &str, timeout: Duration) -> Note {
     }
 }
 
-/// Looks for the shared libraries of a program. `ldd` can run its code, so it must be root's.
-pub(crate) fn of_libraries(program: &str) -> Note {
+/// Looks for the shared libraries of a program that `user` runs.
+pub(crate) fn of_libraries(program: &str, user: Option<&str>) -> Note {
     let real = crate::files::resolved(program);
+    if crate::files::interpreter(program).is_some() {
+        return Passed.note(format!("{program} exists"));
+    }
+    let mut ldd = Program::new("ldd").arg(&real).env("LC_ALL", "C").own_group();
+    // `ldd` can run the program's code, which another user may have replaced.
     let is_trusted = |it: std::fs::Metadata| it.uid() == 0 && it.mode() & 0o022 == 0;
-    let list = (real.ancestors().all(|it| it.metadata().is_ok_and(is_trusted)))
-        .then(|| Program::new("ldd").arg(&real).env("LC_ALL", "C").text(Duration::from_secs(20)));
-    let list = list.and_then(Result::ok).unwrap_or_default();
+    if !real.ancestors().all(|it| it.metadata().is_ok_and(is_trusted)) {
+        let user = user.and_then(account::user).filter(|it| it.uid != 0);
+        let (uid, gid) = user.map_or((UNPRIVILEGED, UNPRIVILEGED), |it| (it.uid, it.gid));
+        ldd = ldd.user(uid, gid);
+    }
+    let list = match ldd.text(Duration::from_secs(20)) {
+        Ok(list) => list,
+        Err(Error { cause: Cause::Failed { stderr, .. }, .. })
+            if stderr.contains("not a dynamic executable") =>
+        {
+            String::new()
+        }
+        Err(error) => {
+            return Unchecked.note(format!("the libraries of {program}: {}", error.cause));
+        }
+    };
     match list.lines().find_map(|it| it.trim().strip_suffix(" => not found")) {
         Some(library) => Fails.note(format!("{library}, a library of {program}, is missing")),
         None => Passed.note(format!("{program} exists")),

@@ -32,6 +32,8 @@ pub struct Definition {
     pub environment: Vec<String>,
     /// The files and folders without which systemd does not start it.
     pub paths: Vec<String>,
+    /// The files of `StandardOutput` and `StandardError`.
+    pub outputs: Vec<String>,
     /// The folders that systemd creates for it.
     pub created: Vec<String>,
     /// The units that it requires or triggers.
@@ -67,8 +69,25 @@ impl Definitions {
         let escaped: String = unit.bytes().map(|it| format!("_{it:02x}")).collect();
         let (path, all) = (format!("{OBJECT}/unit/{escaped}"), [Value::Str(String::new())]);
         let answer = self.bus.call(SYSTEMD, &path, Some(PROPERTIES), "GetAll", &all)?;
-        Ok(parse(&Properties(answer), self.defaults))
+        let all = Properties(answer);
+        Ok(Definition { outputs: outputs(&all), ..parse(&all, self.defaults) })
     }
+}
+
+/// systemd publishes only how it opens these files, so their paths come from the unit's text.
+fn outputs(all: &Properties) -> Vec<String> {
+    let is_file = |name: &&str| matches!(all.text(name), "file" | "append" | "truncate");
+    let path = |name: &str| {
+        let files = std::iter::once(all.text("FragmentPath")).chain(all.texts("DropInPaths"));
+        let text =
+            Vec::from_iter(files.filter_map(|it| std::fs::read_to_string(it).ok())).join("\n");
+        let mut settings = text.lines().filter_map(|it| it.split_once('='));
+        let (_, value) = settings.rfind(|it| it.0.trim() == name)?;
+        // A specifier such as `%i` is usually in the name of the file.
+        let start = value.split_once(':')?.1.split('%').next()?;
+        Some(start.trim().to_owned())
+    };
+    ["StandardOutput", "StandardError"].into_iter().filter(is_file).filter_map(path).collect()
 }
 
 fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
@@ -141,6 +160,7 @@ fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
             .collect(),
         environment: texts(&["Environment"]),
         paths,
+        outputs: Vec::new(),
         created: folders.into_iter().flat_map(below).collect(),
         required: texts(&["Requires", "Requisite", "BindsTo", "Triggers"]),
         mount: text("What").zip(text("Where")),

@@ -1,10 +1,11 @@
 //! Applies the shared rules to the CIB, also while Pacemaker is down.
 
 use status::View;
-use status::problems::rules::{Checker, Setup};
+use status::problems::rules::{Checker, Setup, of_rejoin};
+use status::readiness::Verdict;
 
 use crate::facts::Facts;
-use crate::finding::{Kind, Problem};
+use crate::finding::{Kind, Problem, Severity};
 
 pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let Some(cluster) = &facts.cluster else {
@@ -24,7 +25,15 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
         coverage: cluster.coverage.clone().into(),
         ..Setup::new(&view)
     };
-    setup.check(Checker::Doctor).into_iter().map(super::problems::in_two_lines).collect()
+    let mut found = setup.check(Checker::Doctor);
+    // The exit status judges this host, so the same finding on another node is a warning.
+    let id = facts.validated_node_id.clone().and_then(Result::ok).map(|it| it.to_string());
+    let here = view.sched.nodes.iter().find(|it| id.as_deref() == Some(&it.id));
+    let name = here.map_or(facts.node.as_str(), |it| &it.name);
+    if let Some(own) = of_rejoin(&view.readiness, name, Verdict::Fails) {
+        found.iter_mut().filter(|it| it.id == own.id).for_each(|it| it.severity = Severity::Error);
+    }
+    found.into_iter().map(super::problems::in_two_lines).collect()
 }
 
 #[cfg(test)]

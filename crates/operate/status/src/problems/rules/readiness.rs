@@ -54,7 +54,7 @@ fn not_ready(level: Level, id: &str, text: String) -> Problem {
 pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Problem> {
     let placement = std::cell::LazyCell::new(|| view.sched.placement());
     let (mut found, mut ready, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
-    for Service { id, instances, .. } in &checked_services(view) {
+    for Service { id, instances, failures, .. } in &checked_services(view) {
         let judge = view.readiness.judge(&placement, view.now);
         let nodes = online(view).filter(|node| !view.readiness.is_banned(id, node));
         let answers = Vec::from_iter(nodes.map(|node| judge.answer(id, node)));
@@ -78,6 +78,8 @@ pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec
         let now = is_urgent.then(|| "It runs, but no node could take it over.".into());
         match problem {
             Some(problem) => found.push(Problem { now, ..problem }),
+            // The checks have missed the cause, and the failure has its own problem.
+            None if failures.iter().any(|it| it.task == "start") => {}
             None if usable.iter().all(|it| it.state == ReadyState::Ready) => ready.push(id.clone()),
             None => unknown.push(id.clone()),
         }
@@ -154,16 +156,14 @@ pub(super) fn hosts(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Pro
         let problem = |daemons| Finding::RestartPending { node: Some(node), daemons }.problem();
         found.extend(outdated.map(Vec::as_slice).filter(|it| !it.is_empty()).map(problem));
     }
-    if let late @ [_, ..] = &view.readiness.late[..] {
-        let text =
-            format!("the checks on {} have not finished, so their results are older", names(late));
-        found.push(Problem::warning(
-            Kind::Readiness,
-            text,
-            "look for a command, mount or fence device that hangs",
-        ));
-    }
+    found.extend(of_late_nodes(&view.readiness));
     found
+}
+
+pub fn of_late_nodes(Readiness { late, .. }: &Readiness) -> Option<Problem> {
+    let text = format!("The readiness of {} is unknown: no new results have arrived.", names(late));
+    let help = "look for a command, mount or fence device that hangs";
+    (!late.is_empty()).then(|| Problem::warning(Kind::Readiness, text, help))
 }
 
 pub(super) fn hints(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
