@@ -45,6 +45,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     lost_node(runner)?;
     dashboard(runner);
     recovery(runner);
+    unready_node(runner);
     stopped_cluster(runner);
     Ok(())
 }
@@ -272,6 +273,20 @@ fn recovery(runner: &mut Runner) {
     runner.step("  the webhook received the failure only once", 1, line).has(&["1 in all"]).check();
     let line = "quorate alert remove webhook-2 && quorate alert list";
     runner.step("an alert is removed", 1, line).has(&["mail "]).lacks(&["webhook-2"]).check();
+}
+
+fn unready_node(runner: &mut Runner) {
+    let line = "crm --force configure primitive shop ocf:pacemaker:Dummy op readiness validate=true \
+        command='crm_node -n | grep 01' && crm configure location home shop 1000: pacemaker01";
+    runner.step("a standby lacks what a service needs", 1, line).check();
+    let series = [
+        r#"quorate_resource_ready{node="pacemaker01",resource="shop"} 1"#,
+        r#"quorate_resource_ready{node="pacemaker02",resource="shop"} 0"#,
+        r#"quorate_problem{kind="not_ready",level="act",subject="shop"} 1"#,
+    ];
+    wait(runner, "  the metrics show it", 1, &scrape(1), &series);
+    let posted = "/s3cret *pacemaker02 cannot run shop: its readiness command";
+    wait(runner, "  the webhook receives it", 1, "cat /run/lab/posts", &[posted]);
 }
 
 fn stopped_cluster(runner: &mut Runner) {

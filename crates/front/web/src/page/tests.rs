@@ -10,6 +10,7 @@ use axum::http::{Request, StatusCode};
 use events::{ActionResult, At, Clock, Draft, EventData, NodeState, Record, Step};
 use http_body_util::BodyExt;
 use status::problems::Votes;
+use status::readiness::{Host, Readiness, Report, Verdict};
 
 use super::action::Fields;
 use super::address::Address;
@@ -37,6 +38,19 @@ async fn a_healthy_cluster_has_no_colour() {
     for sign in ["is-bad", "is-warn", "headline bad", "m-failed", "<title>✕"] {
         assert!(!html.contains(sign), "{sign}");
     }
+}
+
+#[tokio::test]
+async fn a_node_that_is_not_ready_is_shown_with_its_reason() {
+    let notes = vec![Verdict::Fails.note("no user <shop>")];
+    let found = Host { resources: [("web".into(), notes)].into(), ..Host::default() };
+    let hosts = [("n3".into(), Report { found, ..Report::default() })].into();
+    let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });
+    let site = Site::new(Readings { readiness, ..shop().readings() });
+    assert_shows(&site.get("/").await, &["n3 not ready", "n3 cannot run web: no user"]);
+    let html = site.get("/resource?id=web").await;
+    assert_shows(&html, &["n3not ready: no user", "n1unknown: the node has published no checks"]);
+    assert!(!html.contains("<shop>"));
 }
 
 #[test]
