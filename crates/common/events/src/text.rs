@@ -33,7 +33,7 @@ fn list(items: &[impl ToString], omitted: usize) -> String {
 
 impl EventData {
     /// Describes the event that happened on `node`. The exit reason is not part of it.
-    pub(crate) fn sentence(&self, node: &str) -> String {
+    pub fn sentence(&self, node: &str) -> String {
         match self {
             EventData::Node { state: NodeState::Online } => format!("{node} joined the cluster."),
             EventData::Node { state: NodeState::Offline } => format!("{node} left the cluster."),

@@ -61,6 +61,15 @@ impl Readiness {
         let is_same = |id: &String| new.get(&**id).is_some_and(|it| old.get(&**id) == Some(it));
         self.hosts.values_mut().for_each(|it| it.found.resources.retain(|id, _| is_same(id)));
         self.fencing.values_mut().for_each(|it| it.found.retain(|id, _| is_same(id)));
+        // Only such notes name other resources.
+        let notes =
+            self.hosts.values_mut().flat_map(|it| it.found.resources.values_mut().flatten());
+        let is_gone = |word: &str| old.contains_key(word) && !new.contains_key(word);
+        for note in notes.filter(|it| it.verdict == Verdict::Unchecked) {
+            if note.text.split([' ', ',']).any(is_gone) {
+                note.text = "what it needs from another resource".into();
+            }
+        }
         self
     }
 

@@ -56,6 +56,7 @@ impl Secrets {
         redact(&mut event.text);
         match &mut event.data {
             EventData::Action { says, .. }
+            | EventData::EngineExit { says, .. }
             | EventData::Fencing { says, .. }
             | EventData::Problem { says, .. }
             | EventData::Alert { says, .. } => says.iter_mut().for_each(redact),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use admin::history::timeline;
 pub use admin::history::timeline::Timeline;
 use events::{Collection, Event, EventData, EventId, Filter};
+use status::model::Model;
 use tokio::sync::broadcast::Receiver;
 
 use crate::auth::Caller;
@@ -40,24 +41,59 @@ pub async fn list(state: &AppState, caller: &Caller, filter: Filter) -> Result<T
 /// An event without secrets; `None` if it names something that the caller may not see.
 pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
     if !visible.is_complete {
-        let model = &visible.model;
-        let is_known = |name: &&str| {
-            model.node(name).is_some() || model.resource(scheduler::text::base_id(name)).is_some()
-        };
-        // A problem's text and a decision's reasons may name any resource.
-        let is_free_text =
-            matches!(event.data, EventData::Problem { .. } | EventData::ProblemOver { .. });
-        if is_free_text || !event.nodes().iter().chain(&event.resources()).all(is_known) {
-            return None;
-        }
-        if let EventData::Decision { steps, ran, .. } = &mut event.data {
-            ran.iter_mut().for_each(|it| it.nodes.retain(|node| model.node(node).is_some()));
-            steps.iter_mut().for_each(|step| step.reason = None);
-            event.text = format!("{} planned a transition.", event.node);
-        }
+        event = restricted(event, &visible.model)?;
     }
     visible.secrets.redact_event(&mut event);
     Some(event)
+}
+
+/// The part of an event that is about the nodes and resources in `model`.
+fn restricted(mut event: Event, model: &Model) -> Option<Event> {
+    let is_known = |name: &str| {
+        model.node(name).is_some() || model.resource(scheduler::text::base_id(name)).is_some()
+    };
+    // No default, so that each new kind needs a decision.
+    match &mut event.data {
+        // The text of a problem or an alert, and a decision's reasons, may name any resource.
+        EventData::Problem { .. } | EventData::ProblemOver { .. } => return None,
+        EventData::Alert { says, .. } => *says = None,
+        EventData::Decision { steps, ran, .. } => {
+            ran.iter_mut().for_each(|it| it.nodes.retain(|node| is_known(node)));
+            steps.iter_mut().for_each(|step| step.reason = None);
+            event.text = format!("{} planned a transition.", event.node);
+        }
+        EventData::Settled { running, down } => {
+            running.retain(|node, _| is_known(node));
+            running.values_mut().chain([down]).for_each(|all| all.retain(|id| is_known(id)));
+            event.text = event.data.sentence(&event.node);
+        }
+        EventData::Quorum { members, .. } => {
+            members.retain(|node| is_known(node));
+            event.text = event.data.sentence(&event.node);
+        }
+        EventData::Node { .. }
+        | EventData::Dc { .. }
+        | EventData::Link { .. }
+        | EventData::Obstacle { .. }
+        | EventData::EngineExit { .. }
+        | EventData::Action { .. }
+        | EventData::Fencing { .. }
+        | EventData::Resource { .. }
+        | EventData::Change { .. }
+        | EventData::Discarded { .. }
+        | EventData::TokenLost { .. }
+        | EventData::UncleanStart { .. }
+        | EventData::DaemonEnded { .. }
+        | EventData::Paused { .. }
+        | EventData::Unresponsive { .. }
+        | EventData::Responsive { .. }
+        | EventData::RanTwice { .. }
+        | EventData::Cleanup { .. }
+        | EventData::ClockStep { .. }
+        | EventData::Other => {}
+    }
+    let is_shown = event.nodes().into_iter().chain(event.resources()).all(is_known);
+    is_shown.then_some(event)
 }
 
 /// An item of a [`Subscription`].
@@ -141,6 +177,31 @@ impl Subscription {
             {
                 return Some(Item::Event(Box::new(event)));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::snapshot::{Readings, Snapshot};
+
+    #[test]
+    fn lists_omit_what_acls_hide() {
+        let cib = "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
+            <primitive id='web' class='lsb' type='x'/></resources></configuration><status/></cib>";
+        let model = Snapshot::new(Readings::of_cib(xml::parse(cib).unwrap(), "n1")).model;
+        for (kind, kept) in [("settled", r#"{"n1":["web"]}"#), ("quorum", r#"["n1"]"#)] {
+            let event = json!({
+                "id": EventId::default(), "at": "2027-01-01T00:00:00.000Z", "node": "n1",
+                "kind": kind, "text": "hidden", "quorate": true, "members": ["n1", "hidden"],
+                "running": {"n1": ["web", "hidden"], "hidden": []}, "down": ["hidden"],
+            });
+            let event = serde_json::from_str(&event.to_string()).unwrap();
+            let text = json!(restricted(event, &model)).to_string();
+            assert!(text.contains(kept) && !text.contains("hidden"), "{text}");
         }
     }
 }

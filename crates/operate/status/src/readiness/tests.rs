@@ -146,3 +146,14 @@ fn results_do_not_apply_to_another_definition_and_invalid_ones_are_missing() {
     assert!(reports("f").valid_for(&cib, &changed).hosts["a"].found.resources.is_empty());
     assert_eq!(Readiness::read(|_| vec![("a".into(), "{".into())]), Readiness::default());
 }
+
+#[test]
+fn a_reason_does_not_name_a_resource_that_acls_hide() {
+    let cib = view(Readiness::default(), USUAL).cib;
+    let readable = xml::parse(&cib.to_text().replace("pdu", "other")).unwrap();
+    let mut all = reports("p");
+    let notes = vec![Verdict::Unchecked.note("what it needs from pdu, which is not mounted")];
+    all.hosts.get_mut("a").unwrap().found.resources.insert("web".into(), notes);
+    let left = all.valid_for(&cib, &readable).hosts["a"].found.resources["web"].clone();
+    assert_eq!(left, [Verdict::Unchecked.note("what it needs from another resource")]);
+}
