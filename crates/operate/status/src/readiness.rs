@@ -19,7 +19,7 @@ use crate::model::time::Time;
 pub use answer::{NodeReadiness, ReadyState};
 pub use report::{Device, Fencing, Host, Note, Report, Verdict};
 
-/// An older report no longer shows that a node is ready. It has missed three rounds.
+/// An older report no longer shows that a node is ready.
 const AGE_MAX_S: u64 = 900;
 
 /// The reports by node. Empty for a CIB from a file.

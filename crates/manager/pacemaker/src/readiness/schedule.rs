@@ -7,6 +7,10 @@ use cib::CibVersion;
 use pacemaker_client::readiness::Part;
 
 const INTERVAL: Duration = Duration::from_secs(240);
+/// Long rounds are less frequent, so that they get one part in so many of a processor.
+const SHARE: u32 = 200;
+/// Well below the age at which a report counts as unknown.
+const INTERVAL_MAX: Duration = Duration::from_secs(480);
 /// After a change, a round waits for the CIB to be quiet, but no longer than this.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 const ROUND_MAX: Duration = Duration::from_secs(600);
@@ -67,15 +71,15 @@ impl Schedule {
     /// Whether to begin a round now. Call it while none runs.
     pub fn begin(&mut self, now: Time) -> bool {
         let pause = match self.change {
-            None => INTERVAL,
-            Some((Change::Configuration, _)) => self.took * 5,
+            None => (self.took * SHARE).clamp(INTERVAL, INTERVAL_MAX),
+            Some((Change::Configuration, _)) => INTERVAL.min(self.took * 5),
             // Some agents change an attribute in every monitor.
-            Some((Change::Status, _)) => self.took * 60,
+            Some((Change::Status, _)) => INTERVAL.min(self.took * 60),
         };
         let is_busy = self.change.is_some_and(|(_, since)| {
             now.since(self.updated) < self.quiet_time && now.since(since) < WAIT_MAX
         });
-        let is_due = self.is_requested || !is_busy && now.since(self.began) >= pause.min(INTERVAL);
+        let is_due = self.is_requested || !is_busy && now.since(self.began) >= pause;
         if is_due {
             (self.began, self.change, self.is_requested) = (now, None, false);
         }
@@ -98,8 +102,12 @@ impl Schedule {
 mod tests {
     use super::*;
 
-    /// The seconds at which rounds of one second begin. `at` gives epoch, updates and request.
     fn rounds(seconds: u16, at: fn(u16) -> (u16, u16, u16)) -> Vec<u16> {
+        rounds_of(1, seconds, at)
+    }
+
+    /// The seconds at which rounds begin. `at` gives epoch, updates and request.
+    fn rounds_of(length_s: u64, seconds: u16, at: fn(u16) -> (u16, u16, u16)) -> Vec<u16> {
         let mut schedule = Schedule::new(Part::Host);
         let begins = |second: &u16| {
             let now = Time::ZERO + Duration::from_secs((*second).into());
@@ -109,7 +117,7 @@ mod tests {
             schedule.observe(now, version, request.into());
             schedule
                 .begin(now)
-                .then(|| schedule.handle_end(now + Duration::from_secs(1), false))
+                .then(|| schedule.handle_end(now + Duration::from_secs(length_s), false))
                 .is_some()
         };
         (0..seconds).filter(begins).collect()
@@ -120,6 +128,12 @@ mod tests {
         assert_eq!(rounds(500, |_| (0, 0, 0)), [1, 241, 481]);
         assert_eq!(rounds(50, |s| (s / 20, 0, 0)), [1, 21, 41]);
         assert_eq!(rounds(50, |s| (0, 0, (3..9).contains(&s).into())), [1, 3]);
+    }
+
+    #[test]
+    fn long_rounds_are_less_frequent() {
+        assert_eq!(rounds_of(2, 1000, |_| (0, 0, 0)), [1, 401, 801]);
+        assert_eq!(rounds_of(60, 1000, |_| (0, 0, 0)), [1, 481, 961]);
     }
 
     #[test]
