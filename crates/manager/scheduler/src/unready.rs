@@ -10,6 +10,9 @@ use crate::Cluster;
 use crate::model::Role;
 use crate::whatif::Placement;
 
+/// Begins the ids of the bans that exist only in the simulation.
+pub(crate) const BAN_PREFIX: &str = "quorate-not-ready-";
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unready {
     pub resource: EcoString,
@@ -49,7 +52,7 @@ pub fn with_bans(cib: &Arc<Element>, state: &Cluster, all: &[Unready]) -> Arc<El
         .filter(|it| it.fails_to_start && it.role_in(&placement).is_none() && moves_on(it))
     {
         let ban = Element::new("rsc_location")
-            .with("id", format!("{}-is-not-ready-for-{}", it.node, it.resource))
+            .with("id", format!("{BAN_PREFIX}{}-{}", it.node, it.resource))
             .with("rsc", it.resource.clone())
             .with("node", it.node.clone())
             .with("score", "-INFINITY");

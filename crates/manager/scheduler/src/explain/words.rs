@@ -248,6 +248,8 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
             "an administrator banned {target} there: constraint {id}; crm resource clear \
              {target} removes the constraint"
         )
+    } else if id.starts_with(crate::unready::BAN_PREFIX) {
+        format!("the start of {target} would fail there")
     } else if id.starts_with("cli-prefer-") {
         format!(
             "an administrator moved {target} there: constraint {id}; crm resource clear \

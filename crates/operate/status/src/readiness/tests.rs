@@ -103,6 +103,14 @@ fn the_answers_the_problems_and_the_simulation_agree() {
 }
 
 #[test]
+fn the_reason_for_a_loss_names_no_constraint_of_the_simulation() {
+    let (view, input) = (view(reports("pff"), USUAL), Input { now: NOW, ..Input::default() });
+    let baseline = survival::baseline(&view.cib, input, Quorum::Count, &view.readiness);
+    let why = baseline.simulator().try_set(&baseline.sets(1)[0]).lost.remove(0).why;
+    assert!(why.contains("the start of web would fail") && !why.contains("not-ready"), "{why}");
+}
+
+#[test]
 fn a_cluster_that_repeats_a_failed_start_does_not_reach_the_ready_node() {
     assert!(!survives_loss_of_a(&view(reports("pfp"), (USUAL.0, "false"))));
 }
