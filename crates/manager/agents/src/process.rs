@@ -159,6 +159,16 @@ impl Process {
     }
 }
 
+/// Exits, and kills this process's children with their process groups. No timeout would end them.
+pub fn exit_with_children(status: i32) -> ! {
+    let children = crate::stall::children("/proc".as_ref(), std::process::id());
+    for pid in children.into_iter().filter_map(|it| Pid::from_raw(it.try_into().ok()?)) {
+        // It may have just ended.
+        let _ = kill_process_group(pid, Signal::KILL).or_else(|_| kill_process(pid, Signal::KILL));
+    }
+    std::process::exit(status)
+}
+
 /// Opens a pidfd and makes the pipes non-blocking.
 fn prepare(pid: Pid, started: &Started) -> std::io::Result<OwnedFd> {
     for pipe in [Some(&started.stdout), Some(&started.stderr), started.stdin.as_ref()] {

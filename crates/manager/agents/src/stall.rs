@@ -148,7 +148,7 @@ fn printable(text: &str, characters: usize) -> String {
     text.chars().take(characters).map(|c| if is_invalid(c) { ' ' } else { c }).collect()
 }
 
-fn children(proc: &Path, pid: u32) -> Vec<u32> {
+pub(crate) fn children(proc: &Path, pid: u32) -> Vec<u32> {
     let threads = fs::read_dir(proc.join(format!("{pid}/task"))).into_iter().flatten().flatten();
     let lists: Vec<String> = threads
         .take(PROCESSES_MAX)

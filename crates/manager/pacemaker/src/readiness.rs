@@ -1,7 +1,7 @@
 //! Starts the checks of this node's readiness, from a thread of pacemakerd or pacemaker-remoted.
 //!
 //! Each round is a process, so a check that hangs or crashes affects no daemon. Its last report
-//! then becomes too old, and counts as unknown.
+//! then becomes too old, and counts as unknown. A round ends when its standard input is closed.
 
 mod schedule;
 
@@ -78,8 +78,11 @@ impl Rounds {
         let child = self.running.as_mut()?;
         let Some(status) = child.try_wait().transpose() else {
             if self.schedule.is_overdue(now()) {
-                // It may have just ended.
-                let _ = child.kill();
+                // Closing the pipe also ends the round's programs. A stopped round does not notice.
+                if child.stdin.take().is_none() {
+                    // It may have just ended.
+                    let _ = child.kill();
+                }
             }
             return None;
         };
@@ -96,7 +99,7 @@ impl Rounds {
         if self.running.is_none() && self.schedule.begin(now()) {
             let mut command = base::program::command(PROGRAM);
             command.args([name, &requests.to_string()]).envs(env).current_dir("/");
-            command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
             agents::start::with_default_signals(&mut command);
             let report = |error: &_| base::warning!("Cannot start the checks for {name}: {error}");
             self.running = command.spawn().inspect_err(report).ok();

@@ -1,5 +1,7 @@
 //! The process that performs one round of checks.
 
+use std::io;
+
 use admin::readiness::{Scope, read_from, request};
 use base::CrmExit;
 use pacemaker_client::attrd::Attrd;
@@ -20,6 +22,8 @@ pub(crate) fn main(args: &[String]) -> i32 {
         eprintln!("The cluster runs this program. To check all nodes now, run `quorate doctor`.");
         return CrmExit::Usage.code();
     };
+    // Without the thread, the round ends after its last check.
+    let _ = std::thread::Builder::new().spawn(exit_with_daemon);
     if run(part, requests).is_some() {
         return CrmExit::Ok.code();
     }
@@ -31,6 +35,12 @@ pub(crate) fn main(args: &[String]) -> i32 {
         print!("{}", json!(Report { at, answers, found }));
     }
     CrmExit::Disconnect.code()
+}
+
+fn exit_with_daemon() {
+    if io::copy(&mut io::stdin(), &mut io::sink()).is_ok() {
+        agents::process::exit_with_children(CrmExit::Disconnect.code());
+    }
 }
 
 fn run(part: Part, requests: Requests) -> Option<()> {
