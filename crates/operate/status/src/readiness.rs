@@ -7,7 +7,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pacemaker_client::readiness::Part;
 use scheduler::model::Role;
@@ -70,7 +70,23 @@ impl Readiness {
                 note.text = "what it needs from another resource".into();
             }
         }
+        node_names(checked).difference(&node_names(other)).for_each(|it| self.remove_node(it));
         self
+    }
+
+    fn remove_node(&mut self, node: &str) {
+        self.fencing.remove(node);
+        for device in self.fencing.values_mut().flat_map(|it| it.found.values_mut()) {
+            device.targets.remove(node);
+        }
+        // It may have the correct version of a file.
+        for id in self.hosts.remove(node).into_iter().flat_map(|it| it.found.files.into_keys()) {
+            for Report { found, .. } in self.hosts.values_mut() {
+                if let Some(notes) = found.files.remove(&id).and(found.resources.get_mut(&id)) {
+                    notes.push(Verdict::Unchecked.note("whether its files are equal on all nodes"));
+                }
+            }
+        }
     }
 
     /// What `device` has answered to `node` about `target`.
@@ -86,6 +102,11 @@ impl Readiness {
     pub fn judge<'a>(&'a self, placement: &'a Placement, now: i64) -> Judge<'a> {
         Judge { all: self, placement, now }
     }
+}
+
+fn node_names(cib: &Element) -> BTreeSet<&str> {
+    let lists = [cib.at(&["configuration", "nodes"]), cib.at(&["status"])].into_iter().flatten();
+    lists.flat_map(Element::children).filter_map(|it| it.get("uname")).collect()
 }
 
 /// The primitives by id, without what a start or a move changes.

@@ -193,11 +193,15 @@ mod tests {
         let cib = "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>\
             <primitive id='web' class='lsb' type='x'/></resources></configuration><status/></cib>";
         let model = Snapshot::new(Readings::of_cib(xml::parse(cib).unwrap(), "n1")).model;
-        for (kind, kept) in [("settled", r#"{"n1":["web"]}"#), ("quorum", r#"["n1"]"#)] {
+        for (kind, kept) in
+            [("settled", r#"{"n1":["web"]}"#), ("quorum", r#"["n1"]"#), ("alert", "pager")]
+        {
+            let text = if kind == "alert" { "" } else { "hidden" };
             let event = json!({
                 "id": EventId::default(), "at": "2027-01-01T00:00:00.000Z", "node": "n1",
-                "kind": kind, "text": "hidden", "quorate": true, "members": ["n1", "hidden"],
+                "kind": kind, "text": text, "quorate": true, "members": ["n1", "hidden"],
                 "running": {"n1": ["web", "hidden"], "hidden": []}, "down": ["hidden"],
+                "alert": "pager", "delivered": true, "says": "hidden is down",
             });
             let event = serde_json::from_str(&event.to_string()).unwrap();
             let text = json!(restricted(event, &model)).to_string();

@@ -165,3 +165,15 @@ fn a_reason_does_not_name_a_resource_that_acls_hide() {
     let left = all.valid_for(&cib, &readable).hosts["a"].found.resources["web"].clone();
     assert_eq!(left, [Verdict::Unchecked.note("what it needs from another resource")]);
 }
+
+#[test]
+fn a_node_that_acls_hide_is_not_named_and_makes_no_other_ready() {
+    let cib = view(Readiness::default(), USUAL).cib;
+    let readable = xml::parse(&cib.to_text().replace("uname=\"a\"", "")).unwrap();
+    let left = reports("122").valid_for(&cib, &readable);
+    assert_eq!(Vec::from_iter(left.hosts.keys()), ["b", "c"]);
+    assert_eq!(
+        left.judge(&Placement::default(), NOW).answer("web", "b").state,
+        ReadyState::Unknown
+    );
+}
