@@ -88,19 +88,27 @@ fn try_refresh(location: &CibLocation, view: &View, scope: Scope) -> Option<Read
     let wanted = request(&mut attrd, view, scope).ok()?;
     let end = programs::wait::until(ANSWER_TIMEOUT, Duration::from_millis(200), || {
         let mut now = read_from(&mut attrd);
-        let is_late = |node: &&Node| {
+        let is_late = |node: &Node, part| {
             // A node of this release that has just joined has no report yet.
             let checks = node.attrs.contains_key(cib::jobs::SUPPORT_ATTRIBUTE);
-            Part::ALL.into_iter().any(|part| match now.answered(&node.name, part) {
+            match now.answered(&node.name, part) {
                 Some(answered) => answered < wanted.of(part),
                 None => {
                     checks && wanted.of(part) > 0 && before.answered(&node.name, part).is_none()
                 }
-            })
+            }
         };
-        now.late = online(view).filter(is_late).map(|it| it.name.to_string()).collect();
+        let awaited_for = |part| {
+            let first = |node| Part::ALL.into_iter().find(|it| is_late(node, *it));
+            online(view)
+                .filter(|it| first(it) == Some(part))
+                .map(|it| it.name.to_string())
+                .collect()
+        };
+        (now.late, now.asking) = (awaited_for(Part::Host), awaited_for(Part::Fencing));
+        let is_complete = now.late.is_empty() && now.asking.is_empty();
         // Another command may have overwritten the request.
-        match now.late.is_empty() || raise(&mut attrd, view, wanted).is_err() {
+        match is_complete || raise(&mut attrd, view, wanted).is_err() {
             true => Break(now),
             false => Continue(now),
         }

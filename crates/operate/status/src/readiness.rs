@@ -29,6 +29,8 @@ pub struct Readiness {
     pub fencing: BTreeMap<String, Report<Fencing>>,
     /// The nodes that have not answered a request for new results.
     pub late: Vec<String>,
+    /// The nodes that have answered it, except for their fence devices. They ask those in turn.
+    pub asking: Vec<String>,
 }
 
 impl Readiness {
@@ -41,7 +43,7 @@ impl Readiness {
         Readiness {
             hosts: values(Part::Host.attribute()).into_iter().filter_map(parse).collect(),
             fencing: values(Part::Fencing.attribute()).into_iter().filter_map(parse).collect(),
-            late: Vec::new(),
+            ..Readiness::default()
         }
     }
 

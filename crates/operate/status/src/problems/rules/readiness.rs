@@ -162,7 +162,7 @@ pub(super) fn hosts(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Pro
 
 pub fn of_late_nodes(Readiness { late, .. }: &Readiness) -> Option<Problem> {
     let text = format!("The readiness of {} is unknown: no new results have arrived.", names(late));
-    let help = "look for a command, mount or fence device that hangs";
+    let help = "look for a command or mount that hangs";
     (!late.is_empty()).then(|| Problem::warning(Kind::Readiness, text, help))
 }
 
@@ -197,5 +197,13 @@ pub(super) fn devices(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem
             }
         }
     }
-    found.into_values().filter_map(|all| merged(all.into_iter())).collect()
+    let asking = Some(&view.readiness.asking).filter(|it| !it.is_empty()).map(|nodes| {
+        let text = format!(
+            "unknown whether {} can reach the fence devices now, because the nodes are still \
+             asking them in turn; run `quorate status readiness` in a few minutes",
+            names(nodes)
+        );
+        Problem::note(Kind::Readiness, text)
+    });
+    found.into_values().filter_map(|all| merged(all.into_iter())).chain(asking).collect()
 }
