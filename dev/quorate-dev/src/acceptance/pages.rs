@@ -91,9 +91,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
     runner.start_all()?;
     let line = "crm configure property stonith-enabled=false && \
-                crm configure primitive web ocf:pacemaker:Dummy && \
+                crm configure primitive web ocf:pacemaker:Dummy op readiness validate=true && \
                 crm configure location at-home web 10: pacemaker01 && crm_resource --wait";
     runner.step("a resource is started", 1, line).check();
+    // Until then, a plan can warn that a node's readiness is unknown.
+    let line = "quorate status readiness | grep -c '^web .*  ready' | grep -x 3";
+    runner.step("all nodes have checked it", 1, line).eventually().check();
     for (page, text) in PAGES {
         for example in examples(text) {
             let prepare = match tested(page, &example.command) {
