@@ -110,6 +110,20 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     test.reset_of_all()
 }
 
+/// The first value that differs, with its path. CI shows only the beginning of a long line.
+fn difference(path: &str, ours: &Value, api: &Value) -> Option<String> {
+    let inner = match (ours, api) {
+        _ if ours == api => return None,
+        (Value::Object(all), Value::Object(_)) => {
+            all.iter().find_map(|(key, it)| difference(&format!("{path}/{key}"), it, &api[key]))
+        }
+        (Value::Array(a), Value::Array(b)) => (0..a.len().max(b.len()))
+            .find_map(|at| difference(&format!("{path}/{at}"), &ours[at], &api[at])),
+        _ => None,
+    };
+    inner.or_else(|| Some(format!("{path}\ncommand: {ours}\nAPI: {api}")))
+}
+
 impl Test<'_> {
     fn power_cut(&mut self) -> io::Result<()> {
         self.client.await_success()?;
@@ -122,23 +136,32 @@ impl Test<'_> {
         let status = self.runner.step("  the loss is one problem", 2, "quorate status");
         let status = status.has(&["pacemaker03 was lost at * and fenced."]);
         status.lacks(&["watch One more failure"]).fails().check();
-        self.same_as_the_api()?;
+        self.same_as_the_api();
         self.runner.start_all()
     }
 
-    fn same_as_the_api(&mut self) -> io::Result<()> {
+    /// The server polls the nodes' readiness, and simulates failures at the lowest priority. So it
+    /// can lag behind the command.
+    fn same_as_the_api(&mut self) {
         for part in ["status", "nodes", "resources", "problems"] {
-            let line = format!("quorate status {} --json || true", part.replace("status", ""));
-            let mut ours: Value = serde_json::from_str(&output(self.runner, 1, &line)?)?;
-            let mut api: Value = serde_json::from_str(&self.get(&format!("/api/v1/{part}"))?)?;
-            for answer in [&mut ours, &mut api].into_iter().filter_map(Value::as_object_mut) {
-                // The time of the reading, and the position in the server's stream of events.
-                answer.retain(|key, _| !["as_of", "cursor"].contains(&key.as_str()));
-            }
-            let result = (ours == api).then_some(()).ok_or_else(|| format!("{ours}\n{api}"));
+            let mut result = Ok(());
+            wait_for(|| {
+                result = self.compare_part(part).map_err(|it| it.to_string());
+                result.is_ok()
+            });
             self.runner.verdict(&format!("  quorate status --json equals /{part}"), result);
         }
-        Ok(())
+    }
+
+    fn compare_part(&self, part: &str) -> io::Result<()> {
+        let line = format!("quorate status {} --json || true", part.replace("status", ""));
+        let mut ours: Value = serde_json::from_str(&output(self.runner, 1, &line)?)?;
+        let mut api: Value = serde_json::from_str(&self.get(&format!("/api/v1/{part}"))?)?;
+        for answer in [&mut ours, &mut api].into_iter().filter_map(Value::as_object_mut) {
+            // The time of the reading, and the position in the server's stream of events.
+            answer.retain(|key, _| !["as_of", "cursor"].contains(&key.as_str()));
+        }
+        difference("", &ours, &api).map_or(Ok(()), |it| Err(io::Error::other(it)))
     }
 
     fn failed_monitor(&mut self) -> io::Result<()> {
