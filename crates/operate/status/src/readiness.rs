@@ -21,6 +21,9 @@ pub use report::{Device, Fencing, Host, Note, Report, Verdict};
 
 /// An older report no longer shows that a node is ready.
 const AGE_MAX_S: u64 = 900;
+/// The same for the answer of a fence device, which a node asks once an hour.
+const DEVICE_AGE_MAX_S: u64 = 7200;
+const TOO_OLD: &str = "the node's checks do not finish, or its clock is wrong";
 
 /// The reports by node. Empty for a CIB from a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -53,6 +56,11 @@ impl Readiness {
             Part::Host => self.hosts.get(node).map(|it| it.answers),
             Part::Fencing => self.fencing.get(node).map(|it| it.answers),
         }
+    }
+
+    /// Whether the node has missed its regular rounds for the fence devices.
+    pub fn has_old_fencing_report(&self, node: &str, now: i64) -> bool {
+        self.fencing.get(node).is_some_and(|it| it.at.abs_diff(now) > AGE_MAX_S)
     }
 
     /// Keeps the results only of the resources that have the same definition in both CIBs. `other`
@@ -103,6 +111,26 @@ impl Readiness {
     /// `placement` says where the resources run now.
     pub fn judge<'a>(&'a self, placement: &'a Placement, now: i64) -> Judge<'a> {
         Judge { all: self, placement, now }
+    }
+}
+
+impl Device {
+    /// For each target, whether `node` could fence it with this device.
+    pub fn answers(&self, node: &str, now: i64) -> impl Iterator<Item = (&str, NodeReadiness)> {
+        self.targets.iter().map(move |(target, note)| {
+            let (state, reason) = match note.verdict {
+                Verdict::Passed if self.asked_at.abs_diff(now) > DEVICE_AGE_MAX_S => {
+                    (ReadyState::Unknown, Some(TOO_OLD.into()))
+                }
+                Verdict::Passed => (ReadyState::Ready, None),
+                Verdict::Unchecked => {
+                    (ReadyState::Unknown, Some(format!("not checked: {}", note.text)))
+                }
+                _ => (ReadyState::NotReady, Some(note.text.clone())),
+            };
+            let checked_at = Some(Time::from_s(self.asked_at));
+            (&**target, NodeReadiness { node: node.to_owned(), state, reason, checked_at })
+        })
     }
 }
 
@@ -200,7 +228,7 @@ impl<'a> Judge<'a> {
         match (joined(&notes, Verdict::Fails), joined(&notes, Verdict::Unchecked)) {
             (Some(why), _) => answer(ReadyState::NotReady, Some(&why)),
             _ if at.abs_diff(self.now) > AGE_MAX_S || self.all.late.iter().any(|it| it == node) => {
-                unknown("the node's checks do not finish, or its clock is wrong")
+                unknown(TOO_OLD)
             }
             (_, Some(what)) => unknown(&format!("not checked: {what}")),
             _ => answer(ReadyState::Ready, None),

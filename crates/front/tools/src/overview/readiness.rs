@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use status::incident::span;
 use status::model::{Model, NodeReadiness, ReadyState, Resource, Time};
-use status::readiness::{Readiness, Verdict};
+use status::readiness::Readiness;
 
 const NODES_NAMED_MAX: usize = 4;
 
@@ -40,21 +40,8 @@ fn answers<'a>(
         for (node, device) in
             all.fencing.iter().filter_map(|(node, it)| Some((node, it.found.get(id)?)))
         {
-            for (target, note) in &device.targets {
-                let (state, reason) = match note.verdict {
-                    Verdict::Passed => (ReadyState::Ready, None),
-                    Verdict::Unchecked => {
-                        (ReadyState::Unknown, Some(format!("not checked: {}", note.text)))
-                    }
-                    _ => (ReadyState::NotReady, Some(note.text.clone())),
-                };
-                let checked_at = Some(Time::from_s(device.asked_at));
-                found.push((
-                    id,
-                    Some(&**target),
-                    NodeReadiness { node: node.clone(), state, reason, checked_at },
-                ));
-            }
+            let answers = device.answers(node, Time::now().s());
+            found.extend(answers.map(|(target, it)| (&**id, Some(target), it)));
         }
     }
     found

@@ -5,7 +5,8 @@ use scheduler::survive::Quorum;
 use scheduler::whatif::{SettleOptions, settle};
 
 use super::*;
-use crate::problems::{Kind, Level, Observed, problems};
+use crate::problems::rules::{Checker, Setup};
+use crate::problems::{Kind, Level, Observed, Severity, problems};
 use crate::{View, survival};
 
 const NOW: i64 = 5000;
@@ -126,6 +127,29 @@ fn a_node_cannot_be_fenced_if_no_peer_reaches_the_device() {
         assert!(listed(&view).contains(&(Kind::FenceDeviceUnusable, Level::Watch)));
         assert_eq!(listed(&view)[0] != (Kind::NodeNotFenceable, Level::Act), is_fenceable);
         assert_eq!(survives_loss_of_a(&view), is_fenceable);
+    }
+}
+
+#[test]
+fn an_old_success_of_a_device_is_unknown_and_an_old_failure_stays() {
+    for (age, verdict, state) in [
+        (4200, Verdict::Passed, ReadyState::Ready),
+        (7300, Verdict::Passed, ReadyState::Unknown),
+        (7300, Verdict::Fails, ReadyState::NotReady),
+    ] {
+        let device = Device { asked_at: NOW, targets: [("a".into(), verdict.note(""))].into() };
+        assert_eq!(Vec::from_iter(device.answers("b", NOW + age).map(|it| it.1.state)), [state]);
+    }
+}
+
+#[test]
+fn the_doctor_warns_if_the_rounds_for_fence_devices_do_not_finish() {
+    for (age, severity) in [(300, Severity::Note), (1000, Severity::Warning)] {
+        let fencing = [("b".into(), Report { at: NOW - age, ..Report::default() })].into();
+        let view = view(Readiness { fencing, asking: vec!["b".into()], ..reports("ppp") }, USUAL);
+        let mut found = Setup::new(&view).check(Checker::Doctor);
+        found.retain(|it| it.text.contains("whether b can reach the fence devices"));
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.severity)), [severity]);
     }
 }
 

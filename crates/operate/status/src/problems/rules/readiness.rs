@@ -197,13 +197,22 @@ pub(super) fn devices(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem
             }
         }
     }
-    let asking = Some(&view.readiness.asking).filter(|it| !it.is_empty()).map(|nodes| {
+    let found = found.into_values().filter_map(|all| merged(all.into_iter()));
+    found.chain(unfinished_devices(view)).collect()
+}
+
+fn unfinished_devices(View { readiness, now, .. }: &View) -> impl Iterator<Item = Problem> {
+    let all = readiness.asking.iter().map(|it| (&**it, readiness.has_old_fencing_report(it, *now)));
+    by_value(all).into_iter().map(|(is_old, nodes)| {
+        let unknown = format!("unknown whether {} can reach the fence devices", names(&nodes));
+        if is_old {
+            let text = format!("It is {unknown}: the checks do not finish, or a clock is wrong.");
+            return Problem::warning(Kind::Readiness, text, "look for a fence agent that hangs");
+        }
         let text = format!(
-            "unknown whether {} can reach the fence devices now, because the nodes are still \
-             asking them in turn; run `quorate status readiness` in a few minutes",
-            names(nodes)
+            "{unknown} now; the nodes ask them in turn, so run `quorate status readiness` in a \
+             few minutes"
         );
         Problem::note(Kind::Readiness, text)
-    });
-    found.into_values().filter_map(|all| merged(all.into_iter())).chain(asking).collect()
+    })
 }
