@@ -8,6 +8,7 @@ mod report;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash, Hasher};
 
 use pacemaker_client::readiness::Part;
 use scheduler::model::Role;
@@ -26,7 +27,7 @@ const DEVICE_AGE_MAX_S: u64 = 7200;
 const TOO_OLD: &str = "the node's checks do not finish, or its clock is wrong";
 
 /// The reports by node. Empty for a CIB from a file.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Readiness {
     pub hosts: BTreeMap<String, Report<Host>>,
     pub fencing: BTreeMap<String, Report<Fencing>>,
@@ -56,6 +57,14 @@ impl Readiness {
             Part::Host => self.hosts.get(node).map(|it| it.answers),
             Part::Fencing => self.fencing.get(node).map(|it| it.answers),
         }
+    }
+
+    /// Hashes the findings on resources and fence devices, without the times of their rounds.
+    pub fn hash_findings(&self, hasher: &mut impl Hasher) {
+        for (node, Report { found, .. }) in &self.hosts {
+            (node, &found.resources, &found.banned, &found.files, &found.key).hash(hasher);
+        }
+        self.fencing.iter().for_each(|(node, it)| (node, &it.found).hash(hasher));
     }
 
     /// Whether the node has missed its regular rounds for the fence devices.

@@ -58,7 +58,9 @@ impl Simulator {
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
         let quorum = snapshot.readings.quorum_after_a_loss();
         let readiness = &snapshot.readings.readiness;
-        (quorum, readiness).hash(&mut hasher);
+        quorum.hash(&mut hasher);
+        // Each node reports every few minutes, and a new request cancels the running simulation.
+        readiness.hash_findings(&mut hasher);
         let mut work = self.work();
         if std::mem::replace(&mut work.key, hasher.finish()) != work.key {
             work.request = Some((cib.clone(), quorum, readiness.clone()));
@@ -83,5 +85,44 @@ impl Simulator {
                 Err(_) => self.work().result = None,
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use status::readiness::{Device, Host, Report, Verdict};
+
+    use super::*;
+    use crate::snapshot::Readings;
+
+    const CIB: &str = "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config/>\
+        <nodes><node id='1' uname='a'/></nodes><resources/><constraints/></configuration><status>\
+        <node_state id='1' uname='a' in_ccm='true' crmd='online' join='member' expected='member'/>\
+        </status></cib>";
+
+    fn report<T>(at: i64, found: T) -> (String, Report<T>) {
+        ("a".into(), Report { at, answers: at.unsigned_abs(), found })
+    }
+
+    #[test]
+    fn only_a_report_with_other_findings_restarts_the_simulation() {
+        let simulator = Simulator::default();
+        let restarts = |at, host: Verdict, device: Verdict| {
+            let resources = [("web".into(), vec![host.note("")])].into();
+            let host = Host { resources, programs_at: Some(at), ..Host::default() };
+            let device = Device { asked_at: 0, targets: [("b".into(), device.note(""))].into() };
+            let readiness = Arc::new(Readiness {
+                hosts: [report(at, host)].into(),
+                fencing: [report(at, [("pdu".into(), device)].into())].into(),
+                ..Readiness::default()
+            });
+            let readings = Readings::of_cib(xml::parse(CIB).unwrap(), "a");
+            simulator.consider(&Snapshot::new(Readings { readiness, ..readings }));
+            simulator.work().request.take().is_some()
+        };
+        assert!(restarts(1, Verdict::Hint, Verdict::Passed));
+        assert!(!restarts(2, Verdict::Hint, Verdict::Passed));
+        assert!(restarts(3, Verdict::Fails, Verdict::Passed));
+        assert!(restarts(4, Verdict::Fails, Verdict::Fails));
     }
 }
