@@ -136,24 +136,26 @@ impl Test<'_> {
         let status = self.runner.step("  the loss is one problem", 2, "quorate status");
         let status = status.has(&["pacemaker03 was lost at * and fenced."]);
         status.lacks(&["watch One more failure"]).fails().check();
-        self.same_as_the_api();
+        self.same_as_the_api()?;
         self.runner.start_all()
     }
 
     /// The server polls the nodes' readiness, and simulates failures at the lowest priority. So it
     /// can lag behind the command.
-    fn same_as_the_api(&mut self) {
+    fn same_as_the_api(&mut self) -> io::Result<()> {
         for part in ["status", "nodes", "resources", "problems"] {
-            let mut result = Ok(());
+            let mut found = Ok(None);
             wait_for(|| {
-                result = self.compare_part(part).map_err(|it| it.to_string());
-                result.is_ok()
+                found = self.difference_in(part);
+                !matches!(found, Ok(Some(_)))
             });
+            let result = found?.map_or(Ok(()), Err);
             self.runner.verdict(&format!("  quorate status --json equals /{part}"), result);
         }
+        Ok(())
     }
 
-    fn compare_part(&self, part: &str) -> io::Result<()> {
+    fn difference_in(&self, part: &str) -> io::Result<Option<String>> {
         let line = format!("quorate status {} --json || true", part.replace("status", ""));
         let mut ours: Value = serde_json::from_str(&output(self.runner, 1, &line)?)?;
         let mut api: Value = serde_json::from_str(&self.get(&format!("/api/v1/{part}"))?)?;
@@ -161,7 +163,7 @@ impl Test<'_> {
             // The time of the reading, and the position in the server's stream of events.
             answer.retain(|key, _| !["as_of", "cursor"].contains(&key.as_str()));
         }
-        difference("", &ours, &api).map_or(Ok(()), |it| Err(io::Error::other(it)))
+        Ok(difference("", &ours, &api))
     }
 
     fn failed_monitor(&mut self) -> io::Result<()> {
