@@ -26,6 +26,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     failures(runner)?;
+    failure_in_a_transition(runner);
     if runner.can("faults: a partition", FAILING_NETWORK) {
         partition(runner)?;
     }
@@ -107,6 +108,27 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     Ok(())
+}
+
+/// One transition starts two monitors. It still waits for the slow one when the other fails.
+fn failure_in_a_transition(runner: &mut Runner) {
+    let create = "printf '%s\\n' \
+        'primitive quick ocf:pacemaker:Dummy params state=/run/quick op monitor interval=1s' \
+        'primitive slow ocf:pacemaker:Dummy op monitor interval=1h timeout=60s op_sleep=6' \
+        'location quick-home quick inf: pacemaker01' 'location slow-home slow inf: pacemaker02' \
+        | crm configure load update -";
+    runner.step("two resources are added, one with a slow monitor", 1, create).check();
+    let succeeded = "cibadmin -Q --xpath \"//*[@id='quick_monitor_1000'][@rc-code='0']\"";
+    runner.step("  the monitor of the other succeeds", 1, succeeded).eventually().check();
+    runner.step("  that resource is made to fail", 1, "rm /run/quick").check();
+    runner
+        .step("  its failure is counted, and it is restarted", 1, "ls /run/quick && crm_mon -1 -f")
+        .has(&["quick: migration-threshold=3 fail-count=1"])
+        .eventually()
+        .check();
+    let remove = "crm resource stop quick slow && crm_resource --wait \
+        && crm configure delete quick slow && crm_resource --wait";
+    runner.step("  both are removed", 1, remove).check();
 }
 
 fn partition(runner: &mut Runner) -> io::Result<()> {

@@ -91,6 +91,13 @@ impl Scenario {
         self.cluster.hosts[host].running.set_fault(resource, action, Some(AgentFault::Fails));
     }
 
+    /// Makes an action of a resource take this long on all hosts from now on.
+    pub fn delay_action(&mut self, resource: &str, action: &str, span: Duration) {
+        for host in &mut self.cluster.hosts {
+            host.running.set_fault(resource, action, Some(AgentFault::Slow(span)));
+        }
+    }
+
     /// Crashes a resource.
     pub fn kill(&mut self, host: usize, resource: &str) {
         self.cluster.hosts[host].running.kill(resource);

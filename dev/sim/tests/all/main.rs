@@ -4,4 +4,5 @@ mod fencing;
 mod hostile;
 mod lockstep;
 mod plan;
+mod slow_actions;
 mod untouched;

@@ -14,7 +14,7 @@ use super::command::{Cmd, JobId};
 use super::core::{Core, Output};
 use super::unit_state::UnitState;
 
-/// The DC ignores a second result for an action. Transition -1 marks an event outside its graph.
+/// The DC ignores a second result for a start. Transition -1 marks an event outside its graph.
 const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 impl Core {

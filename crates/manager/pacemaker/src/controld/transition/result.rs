@@ -57,6 +57,7 @@ impl Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResultKind {
+    /// A second result of an operation that does not recur.
     AlreadyConfirmed,
     /// The result of a running action.
     CompletesAction {
@@ -81,19 +82,22 @@ impl Graph {
         if key.action < 0 || key.uuid != te_uuid {
             return ResultKind::Unexpected("Foreign event");
         }
-        if key.transition != self.id || self.complete {
+        // A recurring operation keeps the key of the action that started it, and reports each
+        // change only once. So its later results count even while that transition still runs.
+        let action = self.action(key.action);
+        if key.transition != self.id || self.complete || action.is_some_and(|it| it.confirmed) {
             return match record.interval_ms {
                 0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
-                0 => ResultKind::Unexpected("Inactive graph"),
+                0 if self.complete => ResultKind::Unexpected("Inactive graph"),
+                0 => ResultKind::AlreadyConfirmed,
                 _ if record.status == status::CANCELLED => {
                     ResultKind::Cancelled(self.cancellation(node_id, &record.op_key))
                 }
                 _ => ResultKind::Unexpected("Change in recurring result"),
             };
         }
-        match self.action(key.action) {
+        match action {
             None => ResultKind::NotInGraph,
-            Some(action) if action.confirmed => ResultKind::AlreadyConfirmed,
             Some(action) => ResultKind::CompletesAction {
                 ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore"),
             },
