@@ -26,7 +26,7 @@ program:
 	$(CARGO) build --profile $(PROFILE) -p quorate --no-default-features
 
 help:
-	@echo 'make demo [KEEP=1]   start three hosts, power one off, and show a web page failing over'
+	@echo 'make demo [KEEP=1]   start three hosts, kill a web server, power its host off, and show the recovery'
 	@echo 'make test            run the unit tests, the snapshots, a short simulation and the demo'
 	@echo 'make quick [SINCE=COMMIT]   run the tests of the crates that you changed'
 	@echo 'make check           run the formatters and linters'

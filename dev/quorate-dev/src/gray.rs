@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use lab::cable::Impairment;
 use lab::{Lab, address, name, wait_until};
 
-const FENCE_AGENT: &str = include_str!("../agents/fence_lab_request");
 pub(crate) const TOKEN: Duration = Duration::from_millis(3650);
 /// The host with the bad link.
 pub(crate) const SICK: usize = 3;
@@ -81,7 +80,7 @@ impl Cluster {
         let link = Arc::new(Impairment::default());
         for n in 1..=3 {
             lab.reset(n, &conf(links))?;
-            lab.add_to_usr(n, "sbin/fence_lab_request", FENCE_AGENT)?;
+            lab::fence::install(lab, n)?;
             lab.set_impairment((n == SICK).then(|| Arc::clone(&link)));
             lab.power_on(n)?;
             if links > 1 {
@@ -134,14 +133,7 @@ impl Cluster {
 
     /// Powers off the hosts whose fencing was requested.
     pub(crate) fn serve_fencing(&mut self, lab: &mut Lab) -> io::Result<()> {
-        for n in 1..=3 {
-            let request = lab.shared().join(format!("fence-{}", name(n)));
-            if request.exists() {
-                lab.power_off(n)?;
-                self.fenced.push(n);
-                fs_err::remove_file(request)?;
-            }
-        }
+        self.fenced.extend(lab::fence::serve(lab)?.iter().map(|it| it.host));
         Ok(())
     }
 

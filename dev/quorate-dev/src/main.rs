@@ -16,6 +16,7 @@ use std::process::exit;
 
 use base::{Applet, CrmExit};
 use helpers::{bare_ring, cpg_load, ipc_storm, ssh, systemd, talk};
+use lab::control::Ended;
 
 const USAGE: &str = "\
 Usage: quorate-dev COMMAND [ARGUMENTS]
@@ -46,8 +47,9 @@ fn applets() -> Vec<Applet> {
     [&own[..], &lab::steps(), &sim::applets()].concat()
 }
 
-fn direct(what: &str, tree: &Path, args: &[String]) -> io::Result<bool> {
-    if what == "bench" { bench::command::direct(tree, args) } else { acceptance::run(tree, args) }
+fn direct(what: &str, tree: &Path, args: &[String]) -> io::Result<Ended> {
+    let task = if what == "bench" { bench::command::direct } else { acceptance::run };
+    Ok(if task(tree, args)? { Ended::Passed } else { Ended::Failed })
 }
 
 /// The words that the shell completes after a command.

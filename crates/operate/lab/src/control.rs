@@ -15,9 +15,9 @@ use base::CrmExit;
 use fs_err as fs;
 use rustix::process::Signal;
 
-use crate::lab::{DEADLINE, wait_until};
+use crate::lab::{DEADLINE, Lab, wait_until};
 use crate::root::{Plan, become_host};
-use crate::{demo, sandbox};
+use crate::{demo, fence, sandbox};
 
 /// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
@@ -75,8 +75,9 @@ pub fn commands() -> [cli::Command; 2] {
     let plain = || flag("plain", ' ', "do not use namespaces");
     let demo = command("demo", "watch a web server fail over between three simulated hosts")
         .before_help(
-            "Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power\n\
-             of the active node, and reports the downtime. Needs no other packages and no root privileges.",
+            "Starts a three-node cluster with fencing on this machine, and serves a web page on a floating address.\n\
+             Kills the web server, then cuts the power of the active node, and reports each downtime. Needs no\n\
+             other packages and no root privileges.",
         )
         .args([
             flag("keep", ' ', "leave the cluster running, for `quorate lab enter` and `quorate lab stop`"),
@@ -264,12 +265,25 @@ pub(crate) fn sandbox(args: &[String]) -> i32 {
     }
 }
 
-/// Performs the task WHAT with a tree and arguments. Returns whether it succeeded.
-pub type Task = fn(&str, &Path, &[String]) -> io::Result<bool>;
+/// How a task ended.
+#[derive(Debug)]
+pub enum Ended {
+    Failed,
+    Passed,
+    /// It passed, and its cluster needs the power switch for as long as the lab is kept.
+    WithFencing(Lab),
+}
+
+/// Performs the task WHAT with a tree and arguments.
+pub type Task = fn(&str, &Path, &[String]) -> io::Result<Ended>;
 
 /// The tasks of `quorate` itself.
-pub(crate) fn own_task(what: &str, tree: &Path, args: &[String]) -> io::Result<bool> {
-    if what == "demo" { demo::run(tree, demo_token(args)?) } else { up(tree, args) }.map(|()| true)
+pub(crate) fn own_task(what: &str, tree: &Path, args: &[String]) -> io::Result<Ended> {
+    if what == "demo" {
+        demo::run(tree, demo_token(args)?).map(Ended::WithFencing)
+    } else {
+        up(tree, args).map(|()| Ended::Passed)
+    }
 }
 
 /// `lab-director WHAT TREE keep|end ARGS…`: performs the task WHAT. In a sandbox, it is PID 1.
@@ -293,9 +307,9 @@ pub fn director(args: &[String], task: Task) -> i32 {
         Ok(tree) => tree.as_path(),
         Err(error) => return report_error(what, error),
     };
-    let result = task(what, tree, rest);
+    let mut result = task(what, tree, rest);
     let code = match &result {
-        Ok(passed) => i32::from(!passed),
+        Ok(ended) => i32::from(matches!(ended, Ended::Failed)),
         Err(error) => report_error(what, error),
     };
     if stay == "keep" && code == 0 {
@@ -304,7 +318,12 @@ pub fn director(args: &[String], task: Task) -> i32 {
             return report_error(what, &error);
         }
         loop {
-            if !sandbox::reap(true) {
+            if let Ok(Ended::WithFencing(lab)) = &mut result {
+                // An error has no reader here. The cluster reports the failed fencing or lost host.
+                let _ = fence::serve_and_boot(lab);
+                sandbox::reap(false);
+                std::thread::sleep(Duration::from_millis(100));
+            } else if !sandbox::reap(true) {
                 std::thread::sleep(Duration::from_millis(500));
             }
         }
@@ -330,7 +349,7 @@ fn up(tree: &Path, args: &[String]) -> io::Result<()> {
         })?,
         None => demo::engine_conf(n),
     };
-    let mut lab = crate::lab::Lab::new(n, tree, &conf)?;
+    let mut lab = Lab::new(n, tree, &conf)?;
     for i in 1..=n {
         lab.power_on(i)?;
         lab.start_cluster(i)?;

@@ -1,15 +1,16 @@
-//! `quorate demo`: serves a web page on a floating address from three hosts, cuts the power of one,
-//! and reports the downtime.
+//! `quorate demo`: serves a web page on a floating address from three hosts, kills the web server,
+//! cuts the power of its host, and reports each downtime.
 
 use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use crate::client::Client;
+use crate::client::{self, Client};
 use crate::lab::{DEADLINE, Lab, floating_address, wait_until};
-use crate::timeline;
+use crate::{fence, timeline};
 
 pub(crate) const DEFAULT_TOKEN: Duration = Duration::from_secs(1);
+const MONITOR_SECONDS: u32 = 5;
 const PORT: u16 = 80;
 /// For hosts without namespaces ([`crate::plain`]), where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
@@ -46,8 +47,8 @@ fn failed(what: &str) -> io::Error {
     io::Error::other(what.to_owned())
 }
 
-/// Runs the demo. Must run inside a sandbox.
-pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
+/// Runs the demo, and returns its running hosts. Must run inside a sandbox.
+pub fn run(tree: &Path, token: Duration) -> io::Result<Lab> {
     let conf = engine_conf_with_token(3, token);
     let mut lab = Lab::new(3, tree, &conf)?;
     if lab.is_plain() {
@@ -56,6 +57,7 @@ pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
         println!("Three hosts, a switch and a client, in namespaces of this machine:");
     }
     for n in 1..=3 {
+        fence::install(&lab, n)?;
         lab.power_on(n)?;
         println!("  {}  {}", lab.host(n).name(), lab.host(n).address());
     }
@@ -94,12 +96,18 @@ pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
         (PORT, String::new())
     };
     for line in [
-        "crm configure property stonith-enabled=false",
+        &format!(
+            "crm configure primitive Power stonith:{} params pcmk_host_list=pacemaker01,pacemaker02,pacemaker03",
+            fence::AGENT
+        ),
+        "crm configure property stonith-enabled=true",
         "crm configure rsc_defaults resource-stickiness=100",
         &format!(
-            "crm configure primitive ClusterIP ocf:quorate:IPaddr params ip={service} cidr_netmask=24 op monitor interval=5s"
+            "crm configure primitive ClusterIP ocf:quorate:IPaddr params ip={service} cidr_netmask=24 op monitor interval={MONITOR_SECONDS}s"
         ),
-        &format!("crm configure primitive WebSite ocf:quorate:Web{listen} op monitor interval=5s"),
+        &format!(
+            "crm configure primitive WebSite ocf:quorate:Web{listen} op monitor interval={MONITOR_SECONDS}s"
+        ),
         "crm configure group WebService ClusterIP WebSite",
     ] {
         println!("pacemaker01# {line}");
@@ -109,39 +117,48 @@ pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
             return Err(failed(&format!("`{line}` failed with exit status {}", output.status)));
         }
     }
-    let client = Client::start(service, port);
-    let begun = Instant::now();
-    if wait_until(DEADLINE, || client.first_good_after(begun).is_some()).is_none() {
-        println!("{}", lab.sh(1, "crm_mon -1 -rf")?.text);
-        return Err(failed("the web server did not respond; see the status above"));
-    }
-    // Let the first monitors finish, so that the cluster is idle at the power cut.
-    let idle = lab.sh(1, &format!("crm_resource --wait --timeout {}s", DEADLINE.as_secs()))?;
-    if !idle.is_ok() {
-        return Err(failed(&format!("the cluster did not become idle: {}", idle.text)));
-    }
+    let is_served = || client::get(service, port).is_ok();
+    wait_for_page(&lab, is_served)?;
+    let served_by = active_host(&lab)?;
     println!("pacemaker01# crm_mon -1");
     println!("{}", lab.sh(1, "crm_mon -1")?.text);
 
-    let served_by = (1..=3)
-        .find(|n| {
-            lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|output| {
-                output.text.contains(&format!("is running on: {}", lab.host(*n).name()))
-            })
-        })
-        .ok_or_else(|| {
-            failed("the page is served, but `crm_resource -W` finds WebSite on no host")
-        })?;
+    println!("The web server's process on {} is killed now.", lab.host(served_by).name());
+    let killed = Instant::now();
+    let kill = lab.sh(served_by, "kill -KILL $(cat /run/quorate-Web-WebSite.pid)")?;
+    if !kill.is_ok() {
+        return Err(failed(&format!("cannot kill the web server: {}", kill.text)));
+    }
+    // The killed process cannot answer, so this needs no failed request, which a fast restart lacks.
+    wait_for_page(&lab, is_served)?;
+    println!(
+        "The page is back after {:.2} s (monitor interval {MONITOR_SECONDS} s).\n",
+        killed.elapsed().as_secs_f64()
+    );
+
+    let begun = Instant::now();
+    let client = Client::start(service, port);
+    let served_by = active_host(&lab)?;
+    wait_for_page(&lab, || client.first_good_after(begun).is_some())?;
     let survivor = if served_by == 1 { 2 } else { 1 };
     println!("The page comes from {}. Its power is cut now.\n", lab.host(served_by).name());
     let moment = timeline::now();
     let cut = Instant::now();
     lab.power_off(served_by)?;
-    if wait_until(DEADLINE + 3 * token, || has_recovered(&client, cut)).is_none() {
+    let (mut fenced, mut served) = (Vec::new(), Ok(()));
+    let recovered = wait_until(DEADLINE + 3 * token, || {
+        served = fence::serve(&mut lab).map(|hosts| fenced.extend(hosts));
+        served.is_err() || has_recovered(&client, cut)
+    });
+    served?;
+    if recovered.is_none() {
         println!("{}", lab.sh(survivor, "crm_mon -1 -rf")?.text);
         return Err(failed(
             "the web server did not respond after the power cut; see the status above",
         ));
+    }
+    if !fenced.iter().any(|it| it.host == served_by) {
+        return Err(failed("the web server moved without fencing; please report this bug"));
     }
     let outage = client.outage_after(cut).unwrap_or_default();
     let answer = client.samples().into_iter().rev().find(|sample| sample.page.is_some());
@@ -192,7 +209,27 @@ pub fn run(tree: &Path, token: Duration) -> io::Result<()> {
     );
     println!("pacemaker0{survivor}# crm_mon -1");
     println!("{}", lab.sh(survivor, "crm_mon -1")?.text);
+    Ok(lab)
+}
+
+fn wait_for_page(lab: &Lab, is_served: impl FnMut() -> bool) -> io::Result<()> {
+    if wait_until(DEADLINE, is_served).is_none() {
+        println!("{}", lab.sh(1, "crm_mon -1 -rf")?.text);
+        return Err(failed("the web server did not respond; see the status above"));
+    }
     Ok(())
+}
+
+/// Waits until the cluster is idle, and returns the host of the web server.
+fn active_host(lab: &Lab) -> io::Result<usize> {
+    let idle = lab.sh(1, &format!("crm_resource --wait --timeout {}s", DEADLINE.as_secs()))?;
+    if !idle.is_ok() {
+        return Err(failed(&format!("the cluster did not become idle: {}", idle.text)));
+    }
+    let place = lab.sh(1, "crm_resource -W -r WebSite")?.text;
+    (1..=3)
+        .find(|n| place.contains(&format!("is running on: {}", lab.host(*n).name())))
+        .ok_or_else(|| failed("the page is served, but `crm_resource -W` finds WebSite on no host"))
 }
 
 /// Whether a request failed after the cut and a later one succeeded.

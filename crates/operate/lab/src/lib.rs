@@ -10,6 +10,7 @@ pub mod cable;
 pub mod client;
 pub mod control;
 pub mod demo;
+pub mod fence;
 mod lab;
 pub mod netlink;
 pub mod plain;

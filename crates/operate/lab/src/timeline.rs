@@ -25,6 +25,8 @@ const NOTABLE: &[(&str, &str)] = &[
     ("This node is within the primary component", "quorum: "),
     ("This node is within the non-primary component", "quorum: "),
     ("State transition", "controller: "),
+    ("Requesting fencing", "fencing: "),
+    ("Peer pacemaker", "fencing: "),
     ("Initiating ", "action: "),
     ("Result of ", "action: "),
 ];
