@@ -179,11 +179,14 @@ demo_without_root() {
     return $status
 }
 
-# `demo --keep` closes its output, prevents a second kept demo, and ends with `lab stop`.
+# `demo --keep` closes its output, prevents a second kept demo, still fences, and ends with `lab stop`.
 kept_demo() {
     local status=0
     timeout 600 sh -c "$quorate demo --token 3000 --keep 2>&1 | tail -n 4" || status=1
     "$quorate" demo --keep && { echo "a second one has the same names"; status=1; }
+    "$quorate" lab enter pacemaker01 stonith_admin --reboot pacemaker03 || status=1
+    timeout 240 sh -c "until $quorate lab enter pacemaker03 crm_mon -1 | grep 'Online: .*01 .*02 .*03'; do sleep 1; done" ||
+        status=1
     "$quorate" lab stop
     [ -z "$("$quorate" lab hosts)" ] && return $status
 }
@@ -248,4 +251,4 @@ time_limits() {
         QUORATE_TIME_LIMITS=1 on_machines trixie first-cluster "$quorate"
 }
 
-benchmarks() { needs_namespaces && install_all crmsh && as_root "$quorate" bench table; }
+benchmarks() { needs_namespaces && install_all crmsh keepalived && as_root "$quorate" bench table; }

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use fs_err as fs;
 use generate::{State, big};
 
-use crate::bench::{Side, bare_tree};
+use crate::bench::{DEBIAN_STACK, Side, bare_tree, first_missing};
 use daemons::Daemons;
 use lab::client::Client;
 use lab::demo::engine_conf_with_token;
@@ -145,10 +145,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let mut sides = vec![Side::Ours];
     if only == Some(Only::Web) {
         println!("Debian's stack has no web server: only ours is measured.");
-    } else if ["/usr/sbin/corosync", "/usr/sbin/pacemakerd"]
-        .iter()
-        .all(|path| Path::new(path).exists())
-    {
+    } else if first_missing(&DEBIAN_STACK).is_none() {
         sides.push(Side::Debian);
     } else {
         println!("Debian's corosync and pacemaker are not installed: only ours is measured.");
@@ -339,11 +336,7 @@ impl Cluster<'_> {
 
     /// Runs a shell command that must succeed on a host.
     fn run_checked(&self, n: usize, line: &str) -> io::Result<String> {
-        let output = self.lab.sh(n, line)?;
-        if output.is_ok() {
-            return Ok(output.text);
-        }
-        Err(io::Error::other(format!("{}: `{line}` failed: {}", name(n), output.text)))
+        crate::gray::must(self.lab, n, line)
     }
 
     fn find_dc(&self) -> io::Result<usize> {

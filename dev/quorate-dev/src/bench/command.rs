@@ -27,11 +27,17 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            loss1, loss5, loss20, flap-short, flap-long, pause-short,
                                            pause-long, link0-loss20, link0-mtu, mtu-after, disk-hang.
                                            STACKS: ours, debian, sick-debian, sick-ours
+       quorate bench recovery [FAULT...] [STACK...]
+                                           seconds from a fault to the next start of a service.
+                                           FAULT: process, busy, busy-power, engine, power, pause,
+                                           move. STACK: ours, debian, keepalived
        quorate bench services [ETCD] [ROUNDS]
                                            locks and the key-value store, compared with the etcd
                                            executable at the path ETCD
-       quorate bench table [FILE...]       run the main benchmarks, print one table, and update its
+       quorate bench table [FILE...]       run the main benchmarks, print tables, and update their
                                            rows in these Markdown files
+       quorate bench table recovery [FILE...]
+                                           the same for the rows of `recovery` alone
        quorate bench cib [ROUNDS]          CIB operations and commands
        quorate bench tools [ROUNDS]        startup time of each command
        quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
@@ -55,10 +61,12 @@ pub(crate) fn main(args: &[String]) -> i32 {
             );
         }
         Some("cib" | "scheduler" | "services" | "tools") => {}
-        Some("gray") => {
-            if let Some(bad) = args[2..].iter().find(|word| !super::gray::is_known(word)) {
+        Some(what @ ("gray" | "recovery")) => {
+            let is_known =
+                if what == "gray" { super::gray::is_known } else { super::recovery::is_known };
+            if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
                 eprintln!(
-                    "quorate bench gray: invalid argument `{bad}`; expected a fault or stacks"
+                    "quorate bench {what}: invalid argument `{bad}`; expected a fault or stacks"
                 );
                 eprint!("{USAGE}");
                 return base::CrmExit::Usage.code();
@@ -103,6 +111,7 @@ pub(crate) fn direct(tree: &Path, args: &[String]) -> io::Result<bool> {
     match args.first().map(String::as_str) {
         Some("engine") => super::engine::run(tree, &args[1..]),
         Some("gray") => super::gray::run(tree, &args[1..]),
+        Some("recovery") => super::recovery::run(tree, &args[1..]),
         Some("services") => super::services::run(tree, &args[1..]).map(|()| true),
         _ => super::cluster::run(tree, args),
     }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use lab::Lab;
 
+use super::chosen;
 use crate::gray::{self, Cluster, Effects, Fault, HungDisk, SICK};
 
 const FAULT_TIME: Duration = Duration::from_secs(30);
@@ -37,13 +38,6 @@ const COLUMNS: [(&str, bool, bool); 4] = [
 
 pub(crate) fn is_known(word: &str) -> bool {
     ROWS.iter().any(|row| row.0 == word) || COLUMNS.iter().any(|column| column.0 == word)
-}
-
-/// The entries that `args` name, or else all.
-fn chosen<T: Copy>(all: &[T], name: fn(&T) -> &str, args: &[String]) -> Vec<T> {
-    let named: Vec<T> =
-        all.iter().filter(|it| args.iter().any(|arg| arg == name(it))).copied().collect();
-    if named.is_empty() { all.to_vec() } else { named }
 }
 
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {

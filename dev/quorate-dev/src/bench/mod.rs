@@ -8,6 +8,7 @@ mod cluster;
 pub(crate) mod command;
 mod engine;
 mod gray;
+mod recovery;
 mod scheduler;
 pub(crate) mod services;
 mod summary;
@@ -23,6 +24,19 @@ use lab::Lab;
 pub(crate) enum Side {
     Ours,
     Debian,
+}
+
+const DEBIAN_STACK: [&str; 2] = ["/usr/sbin/corosync", "/usr/sbin/pacemakerd"];
+
+fn first_missing(paths: &[&'static str]) -> Option<&'static str> {
+    paths.iter().copied().find(|path| !Path::new(path).exists())
+}
+
+/// The entries that `args` name, or else all.
+fn chosen<T: Copy>(all: &[T], name: fn(&T) -> &str, args: &[String]) -> Vec<T> {
+    let named: Vec<T> =
+        all.iter().filter(|it| args.iter().any(|arg| arg == name(it))).copied().collect();
+    if named.is_empty() { all.to_vec() } else { named }
 }
 
 pub(crate) fn median(values: &[f64]) -> Option<f64> {

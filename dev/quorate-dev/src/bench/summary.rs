@@ -1,9 +1,11 @@
-//! `quorate bench table [FILE…]`: runs the main benchmarks, prints one table of their figures,
-//! and updates its rows in Markdown files.
+//! `quorate bench table [recovery] [FILE…]`: runs the main benchmarks, prints tables of their
+//! figures, and updates those rows in Markdown files.
 
 use std::collections::HashMap;
 use std::io;
 use std::process::{Command, Stdio};
+
+use super::{DEBIAN_STACK, first_missing, recovery};
 
 /// One row of the table, and where a benchmark's output has its figures.
 struct Figure {
@@ -46,8 +48,6 @@ const FIGURES: [Figure; 18] = [
     figure("… memory for that plan, MB", PLAN, "1000 × 16 | first", 6),
 ];
 
-const DEBIAN: [&str; 3] = ["/usr/sbin/corosync", "/usr/sbin/pacemakerd", "/usr/sbin/crm"];
-
 /// The start of the line that names version and hardware.
 const MEASURED: &str = "Measured with ";
 
@@ -58,24 +58,24 @@ fn cells(line: &str) -> Vec<&str> {
 
 impl Figure {
     /// The cells of this figure's row: what, ours, Debian's, their ratio and the command.
-    fn read(&self, output: &str) -> Option<[String; 5]> {
+    fn read(&self, output: &str) -> Option<Vec<String>> {
         let is_row =
             |line: &&str| line.strip_prefix("| ").is_some_and(|it| it.starts_with(self.row));
         let cells = cells(output.lines().find(is_row)?);
         let (ours, debian) = (*cells.get(self.cell)?, *cells.get(self.cell + 1)?);
         let ratio = ours.parse::<f64>().ok()? / debian.parse::<f64>().ok()?;
         let (ratio, bench) = (format!("{ratio:.2}"), format!("`{}`", self.bench));
-        Some([self.what.into(), ours.into(), debian.into(), ratio, bench])
+        Some(vec![self.what.into(), ours.into(), debian.into(), ratio, bench])
     }
 }
 
 /// Replaces the rows of `page` that begin like one of `rows`. Each keeps its number of cells.
-fn rewrite(page: &str, rows: &[[String; 5]], measured: &str) -> String {
+fn rewrite(page: &str, rows: &[Vec<String>], measured: Option<&str>) -> String {
     let new = |line: &str| {
         let old = cells(line);
         match rows.iter().find(|row| old.first() == Some(&row[0].as_str())) {
             Some(row) => format!("| {} |\n", row[..old.len().min(row.len())].join(" | ")),
-            None if line.starts_with(MEASURED) => format!("{measured}\n"),
+            None if line.starts_with(MEASURED) => format!("{}\n", measured.unwrap_or(line)),
             None => format!("{line}\n"),
         }
     };
@@ -93,22 +93,57 @@ fn measured() -> io::Result<String> {
     ))
 }
 
-pub(crate) fn run(pages: &[String]) -> io::Result<()> {
+pub(crate) fn run(args: &[String]) -> io::Result<()> {
+    let (is_full, pages) = match args {
+        [first, pages @ ..] if first == "recovery" => (false, pages),
+        pages => (true, pages),
+    };
     // A wrong name or a missing package must not show only after all measurements.
-    if let Some(path) = DEBIAN.iter().find(|path| !std::path::Path::new(path).exists()) {
+    let shell = first_missing(&["/usr/sbin/crm"]).filter(|_| is_full);
+    if let Some(path) = first_missing(&DEBIAN_STACK).or(shell) {
         return Err(io::Error::other(format!(
             "{path} is missing. Install Debian's corosync, pacemaker and crmsh for the comparison"
         )));
     }
     pages.iter().try_for_each(|page| fs_err::read_to_string(page).map(drop))?;
+    let (mut rows, measured) =
+        if is_full { (figure_rows()?, Some(measured()?)) } else { (Vec::new(), None) };
+    if let Some(measured) = &measured {
+        println!("\n{measured}\n");
+    }
+    rows.extend(recovery_rows()?);
+    pages.iter().try_for_each(|page| {
+        fs_err::write(page, rewrite(&fs_err::read_to_string(page)?, &rows, measured.as_deref()))
+    })
+}
+
+/// Runs a benchmark. Returns its output, and whether it succeeded.
+fn bench(words: &str) -> io::Result<(String, bool)> {
+    let mut bench = Command::new(lab::control::product()?);
+    let output = bench.arg("bench").args(words.split(' ')).stderr(Stdio::inherit()).output()?;
+    Ok((String::from_utf8_lossy(&output.stdout).into_owned(), output.status.success()))
+}
+
+fn recovery_rows() -> io::Result<Vec<Vec<String>>> {
+    let (output, is_complete) = bench("recovery")?;
+    print!("{output}");
+    if !is_complete {
+        return Err(io::Error::other(
+            "`quorate bench recovery` failed, so no file was changed. See its output above",
+        ));
+    }
+    let is_row = |row: &Vec<&str>| row.first().is_some_and(|cell| recovery::is_title(cell));
+    let rows = output.lines().map(cells).filter(is_row);
+    Ok(rows.map(|row| row.into_iter().map(String::from).collect()).collect())
+}
+
+fn figure_rows() -> io::Result<Vec<Vec<String>>> {
     let mut outputs = HashMap::new();
     let mut rows = Vec::new();
     println!("| what | Quorate | Debian | ratio | `quorate bench …` |\n|---|---|---|---|---|");
     for figure in &FIGURES {
         if !outputs.contains_key(figure.bench) {
-            let mut bench = Command::new(lab::control::product()?);
-            bench.arg("bench").args(figure.bench.split(' ')).stderr(Stdio::inherit());
-            let output = String::from_utf8_lossy(&bench.output()?.stdout).into_owned();
+            let (output, _) = bench(figure.bench)?;
             eprint!("{output}");
             outputs.insert(figure.bench, output);
         }
@@ -122,11 +157,7 @@ pub(crate) fn run(pages: &[String]) -> io::Result<()> {
         println!("| {} |", row.join(" | "));
         rows.push(row);
     }
-    let measured = measured()?;
-    println!("\n{measured}");
-    pages.iter().try_for_each(|page| {
-        fs_err::write(page, rewrite(&fs_err::read_to_string(page)?, &rows, &measured))
-    })
+    Ok(rows)
 }
 
 #[cfg(test)]
@@ -134,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_has_each_figure_and_the_readme_repeats_four() {
+    fn the_manual_has_each_figure_and_the_readme_repeats_three() {
         let rows = |page: &'static str| -> Vec<Vec<&str>> {
             let is_figure =
                 |row: &Vec<&str>| FIGURES.iter().any(|it| row.first() == Some(&it.what));
@@ -142,7 +173,7 @@ mod tests {
         };
         let manual = rows(include_str!("../../../../docs/performance.md"));
         let readme = rows(include_str!("../../../../README.md"));
-        assert_eq!((manual.len(), readme.len()), (FIGURES.len(), 4));
+        assert_eq!((manual.len(), readme.len()), (FIGURES.len(), 3));
         assert!(readme.iter().all(|row| manual.iter().any(|it| it.starts_with(row))));
     }
 
@@ -154,7 +185,7 @@ mod tests {
         let page =
             "Measured with old.\n| start, s | 9 | 9 |\n| start, s | | | | |\n| other | 9 |\n";
         assert_eq!(
-            rewrite(page, &[row], "Measured with new."),
+            rewrite(page, &[row], Some("Measured with new.")),
             "Measured with new.\n| start, s | 2.0 | 8.0 |\n\
              | start, s | 2.0 | 8.0 | 0.25 | `cluster` |\n| other | 9 |\n"
         );
