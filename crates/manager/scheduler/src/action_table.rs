@@ -7,10 +7,11 @@ use std::ops::{Index, IndexMut};
 use ecow::EcoString;
 use hashbrown::{HashMap, HashSet};
 
-use crate::action::{Action, KeyedActions, Relation, task_hash};
+use crate::action::{Action, End, KeyedActions, Relation, task_hash};
 use crate::ids::{ActIx, Arena, NodeIx, RscIx};
 use crate::score::INFINITY;
 use crate::text::op_key;
+use crate::text::parse_op_key;
 
 #[derive(Clone, Default)]
 struct OfResource {
@@ -48,6 +49,14 @@ impl IndexMut<ActIx> for Actions {
 }
 
 impl Actions {
+    pub(crate) fn task_of(&self, end: &End) -> Option<EcoString> {
+        match (end.action, &end.key) {
+            (Some(action), _) => Some(self[action].task.clone()),
+            (None, Some(key)) => parse_op_key(key).map(|(_, task, _)| task.into()),
+            (None, None) => None,
+        }
+    }
+
     pub fn len(&self) -> usize {
         self.all.len()
     }

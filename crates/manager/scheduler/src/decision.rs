@@ -11,6 +11,7 @@ use std::sync::Arc;
 use events::{EventData, Provision, Ran, Step};
 use xml::Element;
 
+use crate::held::{Busy, Held};
 use crate::model::Role;
 use crate::summary::Item;
 use crate::text::base_id;
@@ -56,15 +57,24 @@ impl Decision {
         decision
     }
 
+    /// Notes which steps wait for the `busy` actions of earlier transitions.
+    pub fn mark_held(&mut self, plan: &Plan, held: &Held, busy: &[Busy<'_>]) {
+        let cluster = plan.cluster();
+        self.settled = None;
+        for step in &mut self.steps {
+            let rsc = step.resource.as_ref().and_then(|id| cluster.find_resource(id));
+            let cause = rsc.and_then(|rsc| busy.get(held.cause_of(plan, rsc)?));
+            if let Some(Busy { resource, node }) = cause {
+                let other = step.reason.take().map(|it| it + "; ").unwrap_or_default();
+                step.reason = Some(format!("{other}waits for an action of {resource} on {node}"));
+            }
+        }
+        let (steps, omitted) = within_limit(self.steps.drain(..));
+        (self.steps, self.omitted) = (steps, self.omitted.saturating_add(omitted));
+    }
+
     pub fn of_items(items: &[Item]) -> Decision {
-        let mut size = 0;
-        let fits = |step: &Step| {
-            let texts = [&step.resource, &step.from, &step.node, &step.reason];
-            size += OVERHEAD + texts.into_iter().flatten().map(String::len).sum::<usize>();
-            size <= STEPS_MAX
-        };
-        let steps: Vec<Step> = items.iter().map(step).take_while(fits).collect();
-        let omitted = u32::try_from(items.len() - steps.len()).unwrap_or(u32::MAX);
+        let (steps, omitted) = within_limit(items.iter().map(step));
         Decision { steps, omitted, ..Decision::default() }
     }
 
@@ -75,6 +85,19 @@ impl Decision {
             file.and_then(|file| Some(std::path::Path::new(file).file_stem()?.to_str()?.into()));
         EventData::Decision { transition, input, steps, omitted, ran }
     }
+}
+
+/// The steps that fit into an event, and the number of the others.
+fn within_limit(all: impl ExactSizeIterator<Item = Step>) -> (Vec<Step>, u32) {
+    let (count, mut size) = (all.len(), 0);
+    let fits = |step: &Step| {
+        let texts = [&step.resource, &step.from, &step.node, &step.reason];
+        size += OVERHEAD + texts.into_iter().flatten().map(String::len).sum::<usize>();
+        size <= STEPS_MAX
+    };
+    let steps: Vec<Step> = all.take_while(fits).collect();
+    let omitted = u32::try_from(count - steps.len()).unwrap_or(u32::MAX);
+    (steps, omitted)
 }
 
 fn step(item: &Item) -> Step {

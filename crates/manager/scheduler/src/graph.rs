@@ -57,6 +57,10 @@ impl Graph {
         self.root.get(name)
     }
 
+    pub(crate) fn retain(&mut self, keep: impl Fn(ActIx) -> bool) {
+        self.synapses.retain(|synapse| keep(synapse.action));
+    }
+
     pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {
         self.synapses.iter().map(|synapse| Step {
             action: synapse.action,

@@ -13,7 +13,7 @@
 //!
 //! [`status_text`] displays a state, and [`simulate`] applies a transition to a CIB. [`trace`]
 //! records the reasons for decisions, which [`explain`] presents. [`whatif`] and [`survive`]
-//! simulate events and node failures.
+//! simulate events and node failures. [`held`] finds what must wait for running actions.
 //!
 //! The code follows `spec/scheduler*.md` exactly: action ids and the order of actions and inputs
 //! are part of the result.
@@ -26,6 +26,7 @@ pub mod digest;
 pub mod drain;
 pub mod explain;
 pub mod fence_devices;
+pub mod held;
 pub mod ids;
 pub mod model;
 pub mod options;
@@ -238,6 +239,7 @@ impl Scheduler {
             trace: self.trace,
             assignments: self.assignments,
             constraints: self.constraints,
+            orderings: self.orderings,
             recovery: self.recovery,
             eligible,
             compat_2_1: options.compat_2_1,

@@ -1,6 +1,6 @@
 //! [`Plan`], the result of planning.
 
-use crate::action::Recovery;
+use crate::action::{Ordering, Recovery};
 use crate::action_table::Actions;
 use crate::assignments::Assignments;
 use crate::constraint_table::Constraints;
@@ -30,6 +30,7 @@ pub struct Plan {
     pub(crate) cluster: Cluster,
     pub(crate) assignments: Assignments,
     pub(crate) constraints: Constraints,
+    pub(crate) orderings: Vec<Ordering>,
     pub(crate) recovery: Arena<RscIx, Recovery>,
     pub(crate) eligible: Eligible,
     /// Use the option names of Pacemaker 2.1 in the graph.

@@ -7,7 +7,7 @@ use super::Target;
 use crate::action::{End, Ordering, rel};
 use crate::ids::{ActIx, RscIx};
 use crate::model::{Severity, Variant};
-use crate::text::{parse_bool, parse_op_key};
+use crate::text::parse_bool;
 use crate::{Scheduler, score};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,7 +79,8 @@ impl Scheduler {
                     && !self.cluster.is_ancestor(a, b)
                     && !self.cluster.is_ancestor(b, a) =>
             {
-                self.task_of(&first).zip(self.task_of(&then)).map(|tasks| (a, b, tasks))
+                let tasks = self.actions.task_of(&first).zip(self.actions.task_of(&then));
+                tasks.map(|tasks| (a, b, tasks))
             }
             _ => None,
         };
@@ -87,14 +88,6 @@ impl Scheduler {
         self.trace_ordering();
         if let Some((a, b, (first_task, then_task))) = moving {
             self.order_migration(a, b, &first_task, &then_task);
-        }
-    }
-
-    fn task_of(&self, end: &End) -> Option<EcoString> {
-        match (end.action, &end.key) {
-            (Some(action), _) => Some(self.actions[action].task.clone()),
-            (None, Some(key)) => parse_op_key(key).map(|(_, task, _)| task.into()),
-            (None, None) => None,
         }
     }
 
