@@ -25,6 +25,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod twice;
+mod waiting;
 
 pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
@@ -101,6 +102,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
             [lost, resources::unavailable(view, plan, &services)].concat()
         }
     };
+    waiting::add(&mut found, view, plan, &services);
     found.extend(resources::others(view, &services));
     found.extend(twice::problems(view, observed, &services, &found));
     found.extend(cluster::others(view, observed));

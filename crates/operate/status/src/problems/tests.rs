@@ -160,6 +160,27 @@ fn a_healthy_cluster_has_no_problem() {
 }
 
 #[test]
+fn a_recovery_names_the_action_that_it_waits_for() {
+    let cluster = Cluster::new(primitive("web", "") + &primitive("db", ""));
+    let mut cluster = cluster.runs(2, "web").did(2, "web", "monitor", 7, "");
+    let start = "id='db_last_0' operation_key='db_start_0' operation='start' call-id='-1' \
+                 transition-key='1:1:0:x' rc-code='193' op-status='-1' interval='0'";
+    cluster.history.push((3, "db".into(), start.into()));
+    let now = |cluster: &Cluster, id: &str| {
+        let subject = Subject::Resource(id.into());
+        cluster.problems().into_iter().find(|it| it.subject == subject).and_then(|it| it.now)
+    };
+    assert_eq!(now(&cluster, "db").unwrap(), "The cluster is starting it on n3.");
+    let unsure = "That may have to wait for other resources, such as for the start of db on n3.";
+    assert!(now(&cluster, "web").unwrap().ends_with(unsure));
+    cluster.constraints = "<rsc_order id='o1' first='web' then='db'/>".into();
+    assert_eq!(
+        now(&cluster, "web").unwrap(),
+        "The cluster is starting it on n2. That waits for the start of db on n3."
+    );
+}
+
+#[test]
 fn a_node_without_heartbeats_needs_action() {
     let mut cluster = Cluster::new(primitive("web", "")).runs(2, "web");
     cluster.observed.silent_nodes = vec!["n2".into()];

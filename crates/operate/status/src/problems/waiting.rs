@@ -1,0 +1,64 @@
+//! Names the running action for which a recovery waits.
+
+use std::cell::LazyCell;
+use std::collections::HashMap;
+
+use scheduler::Plan;
+use scheduler::held::{Busy, Held};
+use scheduler::text::base_id;
+
+use super::services::Service;
+use super::{Kind, Level, Problem, Subject};
+use crate::View;
+
+/// The operations that the CIB has as pending, and their names.
+fn pending(view: &View) -> (Vec<Busy<'_>>, Vec<&str>) {
+    let all = view.sched.rscs.iter().filter_map(|r| {
+        let node = Some(&view.sched.nodes[r.pending_node?]).filter(|it| it.online)?;
+        Some((Busy { resource: base_id(&r.id), node: &node.name }, r.pending_action.as_deref()?))
+    });
+    all.unzip()
+}
+
+pub(super) fn add<'a>(
+    problems: &mut [Problem],
+    view: &View,
+    plan: &dyn Fn() -> &'a Plan,
+    services: &[Service],
+) {
+    let (busy, tasks) = pending(view);
+    if busy.is_empty() {
+        return;
+    }
+    let held = LazyCell::new(|| Held::find(plan(), &busy));
+    let name =
+        |at: usize| format!("the {} of {} on {}", tasks[at], busy[at].resource, busy[at].node);
+    let own: HashMap<&str, usize> = busy.iter().map(|it| it.resource).zip(0..).collect();
+    let instances: HashMap<&str, &str> =
+        services.iter().map(|it| (&*it.id, &*view.sched.rscs[it.first()].id)).collect();
+    let wait_of = |problem: &Problem| match (&problem.subject, problem.kind) {
+        (Subject::Node(node), Kind::NodeLost) => {
+            let cause = held.cause_of_fencing(plan(), plan().cluster().node_by_name(node)?)?;
+            Some(format!("That may have to wait for {}.", name(cause)))
+        }
+        (Subject::Resource(id), Kind::ResourceStopped | Kind::NotPromoted) => {
+            let rsc = plan().cluster().find_resource(instances.get(&**id)?)?;
+            let goal = if problem.kind == Kind::NotPromoted { "promote" } else { "start" };
+            match own.get(&**id).copied().or_else(|| held.cause_of(plan(), rsc)) {
+                Some(at) if busy[at].resource == id && tasks[at] == goal => None,
+                Some(at) => Some(format!("That waits for {}.", name(at))),
+                // The CIB does not show whether the DC has a free job slot, or plans that early.
+                None => Some(format!(
+                    "That may have to wait for other resources, such as for {}.",
+                    name(0)
+                )),
+            }
+        }
+        _ => None,
+    };
+    for problem in problems.iter_mut().filter(|it| it.level == Level::Wait) {
+        if let Some((wait, now)) = wait_of(problem).zip(problem.now.as_mut()) {
+            *now += &format!(" {wait}");
+        }
+    }
+}
