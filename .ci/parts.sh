@@ -114,7 +114,8 @@ simulate() { # FIRST-SEED COUNT OPTION…
 # `known-seeds` runs these and many more.
 fixed_seeds() {
     simulate 0 150 && simulate 0 12 --knet && simulate 0 25 --gray &&
-        simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole
+        simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole &&
+        simulate 0 8 --whole --slow
 }
 
 # Each of these has found a fault in jobs.
@@ -147,7 +148,9 @@ whole_nodes() { # FIRST-SEED
     cargo run --quiet --profile checked --package sim --example sim -- \
         --whole --coverage --seeds "$1..$(($1 + 10000))" && echo "ok   10000 seeds from $1 --whole" &&
         cargo run --quiet --profile checked --package sim --example sim -- \
-            --whole --jobs --coverage --seeds "$1..$(($1 + 1000))" && echo "ok   1000 seeds from $1 --whole --jobs"
+            --whole --jobs --coverage --seeds "$1..$(($1 + 1000))" && echo "ok   1000 seeds from $1 --whole --jobs" &&
+        cargo run --quiet --profile checked --package sim --example sim -- \
+            --whole --slow --coverage --seeds "$1..$(($1 + 3000))" && echo "ok   3000 seeds from $1 --whole --slow"
 }
 
 fuzzing() {

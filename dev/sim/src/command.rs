@@ -6,7 +6,7 @@
 use crate::run::{Outcome, RunConfig, run_ring};
 use crate::stack::{StackConfig, run_stack};
 use crate::transport::Links;
-use crate::whole::{Coverage, WholeConfig, run_whole};
+use crate::whole::{Coverage, Extra, WholeConfig, run_whole};
 use base::Applet;
 use base::options::{self, Arg, Opt, UsageError, flag, hidden_alias, value};
 use knet::Policy;
@@ -39,6 +39,7 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
                     seed chooses the layout, the fencing and the faults. All safety rules must hold
   --witness         like --whole, but every layout has a witness
   --jobs            with --whole: also run jobs, such as a trial or a drain, two at a time
+  --slow            with --whole: also run ordered resources that crash, and start or stop slowly
   --coverage        with --whole: print how many runs reached each rare state, and fail if none did
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
                     20 ms to 12 s apart; with --whole, 8 that overlap
@@ -63,6 +64,7 @@ const OPTIONS: &[Opt] = &[
     flag("remotes", ' ', "", ""),
     flag("whole", ' ', "", ""),
     flag("jobs", ' ', "", ""),
+    flag("slow", ' ', "", ""),
     flag("coverage", ' ', "", ""),
     flag("witness", ' ', "", ""),
     flag("gray", ' ', "", ""),
@@ -88,7 +90,7 @@ struct Args {
     gray: bool,
     witness: bool,
     whole: bool,
-    jobs: bool,
+    extra: Extra,
     coverage: bool,
     stack: bool,
     fencing: bool,
@@ -158,7 +160,12 @@ impl Args {
             gray: parsed.has("gray"),
             witness: parsed.has("witness"),
             whole: parsed.has("whole") || parsed.has("witness"),
-            jobs: parsed.has("jobs"),
+            extra: match (parsed.has("jobs"), parsed.has("slow")) {
+                (false, false) => Extra::None,
+                (true, false) => Extra::Jobs,
+                (false, true) => Extra::SlowAgents,
+                (true, true) => return Err("give either --jobs or --slow".into()),
+            },
             coverage: parsed.has("coverage"),
             stack: parsed.has("stack"),
             fencing: parsed.has("fencing"),
@@ -207,8 +214,8 @@ impl Args {
                     .into(),
             );
         }
-        if settings.jobs && !settings.whole {
-            return Err("--jobs requires --whole".into());
+        if settings.extra != Extra::None && !settings.whole {
+            return Err(format!("{} requires --whole", settings.extra.option().trim()));
         }
         if settings.coverage && !settings.whole {
             return Err("--coverage requires --whole".into());
@@ -341,12 +348,12 @@ fn run(settings: &Args) -> Totals {
                 let outcome = crate::gray::run_gray(seed, settings.nodes, settings.verbose);
                 report_of(outcome, format!("quorate sim --gray --seed {seed}{nodes}"))
             } else if settings.whole {
-                let Args { witness: needs_witness, jobs: has_jobs, verbose, .. } = *settings;
+                let Args { witness: needs_witness, extra, verbose, .. } = *settings;
                 let faults = settings.faults.unwrap_or(8);
-                let config = WholeConfig { seed, faults, needs_witness, has_jobs, verbose };
+                let config = WholeConfig { seed, faults, needs_witness, extra, verbose };
                 let option = if needs_witness { "--witness" } else { "--whole" };
-                let jobs = if has_jobs { " --jobs" } else { "" };
-                let replay = format!("quorate sim {option}{jobs} --seed {seed} --faults {faults}");
+                let extra = extra.option();
+                let replay = format!("quorate sim {option}{extra} --seed {seed} --faults {faults}");
                 report_of(run_whole(&config, &mut coverage), replay)
             } else {
                 ring(&settings.ring_config(seed))
@@ -554,7 +561,7 @@ mod tests {
             gray: false,
             witness: false,
             whole: false,
-            jobs: false,
+            extra: Extra::None,
             coverage: false,
             stack: false,
             fencing: false,
@@ -576,6 +583,8 @@ mod tests {
             "--fencing",
             "--coverage",
             "--jobs",
+            "--slow",
+            "--whole --jobs --slow",
             "--whole --stack",
             "--stack --remotes",
         ] {

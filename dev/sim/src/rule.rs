@@ -48,6 +48,10 @@ pub enum Rule {
     ServiceDown,
     /// A service stays down because a node is excluded.
     ExclusionHarms,
+    /// Two actions that a constraint orders overlap or swap.
+    OrderBroken,
+    /// A recovery waits for a slow action on which it does not depend.
+    RecoveryWaits,
     /// An action repeats without a delay.
     ActionRepeats,
     /// A job neither ends nor is reported as stuck.

@@ -3,8 +3,8 @@
 //! a model.
 //!
 //! A seed draws a `mix` of layout and features, and `faults` that overlap. The `cluster` runs them,
-//! and the `judge` compares what the cores do with the `facts`. A `driver` adds jobs. A host is
-//! identified by its index, usually called `at`; host 0 is named `n1`.
+//! and the `judge` compares what the cores do with the `facts`. A `driver` adds jobs or slow
+//! agents. A host is identified by its index, usually called `at`; host 0 is named `n1`.
 
 mod availability;
 mod changes;
@@ -27,10 +27,11 @@ mod pacemakerd;
 mod report;
 mod run;
 mod sbd;
+mod slow_agents;
 mod tcp;
 mod voter;
 mod watch;
 mod witness;
 
 pub use coverage::Coverage;
-pub use run::{WholeConfig, run_whole};
+pub use run::{Extra, WholeConfig, run_whole};

@@ -1,5 +1,7 @@
 //! Tests recovery from failures of resources, the network and our own daemons.
 
+mod slow_action;
+
 use std::io;
 
 use super::handbook::same_cib;
@@ -27,6 +29,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     failures(runner)?;
     failure_in_a_transition(runner);
+    slow_action::run(runner)?;
     if runner.can("faults: a partition", FAILING_NETWORK) {
         partition(runner)?;
     }

@@ -306,6 +306,15 @@ impl Host {
         }
     }
 
+    /// The running resource agents that will end by themselves, each with that time.
+    pub(crate) fn agent_calls(&self) -> impl Iterator<Item = (Time, &Call)> {
+        let jobs = self.queues.range(Port::Job(0)..=Port::Job(u64::MAX)).flat_map(|it| it.1);
+        jobs.filter_map(|(end, entry)| match entry {
+            Queued::Ended(call) => Some((*end, &**call)),
+            _ => None,
+        })
+    }
+
     /// Discards the results of all resource agents.
     pub(crate) fn clear_jobs(&mut self) {
         self.queues.retain(|port, _| !matches!(port, Port::Job(_) | Port::Killed(_)));

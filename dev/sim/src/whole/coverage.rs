@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::run::Extra;
+
 macro_rules! states {
     ($($state:ident = $text:literal,)*) => {
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -55,12 +57,18 @@ states! {
     WitnessChanged = "the witness is added or removed",
     LostNodeRemoved = "a node is removed in its absence",
     NodeJoined = "a host joins the cluster",
+    // Only runs with slow agents reach the states from here on.
+    RecoveryPasses = "the service starts during a slow action of another resource",
+    FencingPasses = "a node is fenced during a slow action",
+    JoinPasses = "a node joins during a slow action",
+    OrderedCrash = "a resource is down while one that it is ordered with has a slow action",
+    TwoSlowActions = "two slow actions run at the same time",
 }
 
 #[derive(Debug, Default)]
 pub struct Coverage {
     runs: BTreeMap<Rare, u64>,
-    pub(super) has_jobs: bool,
+    pub(super) extra: Extra,
 }
 
 impl Coverage {
@@ -70,7 +78,7 @@ impl Coverage {
     }
 
     pub fn add(&mut self, other: &Coverage) {
-        self.has_jobs |= other.has_jobs;
+        self.extra = self.extra.max(other.extra);
         for (state, runs) in &other.runs {
             *self.runs.entry(*state).or_default() += runs;
         }
@@ -82,8 +90,10 @@ impl Coverage {
 
     /// The states that these runs are meant to reach.
     fn states(&self) -> impl Iterator<Item = &(Rare, &str)> {
-        ALL.iter().filter(|it| {
-            if self.has_jobs { it.0 >= Rare::JobOverdue } else { it.0 <= Rare::JobOverdue }
+        ALL.iter().filter(|it| match self.extra {
+            Extra::None => it.0 <= Rare::JobOverdue,
+            Extra::Jobs => (Rare::JobOverdue..Rare::RecoveryPasses).contains(&it.0),
+            Extra::SlowAgents => it.0 >= Rare::RecoveryPasses,
         })
     }
 }

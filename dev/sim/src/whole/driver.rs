@@ -1,4 +1,4 @@
-//! How jobs take part in a run.
+//! How jobs and slow agents take part in a run.
 
 use base::Time;
 use rand::RngExt;

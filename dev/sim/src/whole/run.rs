@@ -22,6 +22,7 @@ use super::faults::{self, Family, Fault, Planned};
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
 use super::node_jobs::NodeJobs;
+use super::slow_agents::SlowAgents;
 use crate::gray::Outcome;
 use crate::rule::Rule;
 use crate::stack::check::{Nodes, check};
@@ -36,20 +37,40 @@ const REACTION_MAX: Duration = seconds(45);
 /// More events at one instant mean that a core never rests.
 const EVENTS_AT_ONCE_MAX: u32 = 100_000;
 
+/// What a run has in addition to the faults.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub enum Extra {
+    #[default]
+    None,
+    Jobs,
+    SlowAgents,
+}
+
+impl Extra {
+    /// What to append to the command line.
+    pub fn option(self) -> &'static str {
+        match self {
+            Extra::None => "",
+            Extra::Jobs => " --jobs",
+            Extra::SlowAgents => " --slow",
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct WholeConfig {
     pub seed: u64,
     pub faults: usize,
     pub needs_witness: bool,
-    pub has_jobs: bool,
+    pub extra: Extra,
     pub verbose: bool,
 }
 
 pub(super) struct Run<D> {
     pub cluster: Cluster,
     pub driver: D,
-    /// Draws the jobs. The known seeds rely on the sequence of `cluster.random`.
-    job_random: Option<StdRng>,
+    /// Draws for the driver. The known seeds rely on the sequence of `cluster.random`.
+    driver_random: Option<StdRng>,
     judge: Judge,
     planned: Vec<Planned>,
     active: Vec<Planned>,
@@ -58,9 +79,10 @@ pub(super) struct Run<D> {
 
 /// Adds the rare states that the run has reached to `coverage`.
 pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
-    match config.has_jobs {
-        true => run_with(config, (CibJobs::default(), NodeJobs::default()), coverage),
-        false => run_with(config, (), coverage),
+    match config.extra {
+        Extra::SlowAgents => run_with(config, SlowAgents::default(), coverage),
+        Extra::Jobs => run_with(config, (CibJobs::default(), NodeJobs::default()), coverage),
+        Extra::None => run_with(config, (), coverage),
     }
 }
 
@@ -71,14 +93,14 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
     let families: Vec<Family> =
         (0..random.random_range(2..=5)).map(|_| pick(&mut random, &all)).collect();
     let cluster = Cluster::new(mix, random, config.verbose);
-    let mut run = Run::new(cluster, driver, config.has_jobs.then_some(!config.seed));
+    let mut run = Run::new(cluster, driver, config.extra, !config.seed);
     if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
         run.cluster
             .found
             .report(Rule::DaemonCrashed, "a core has panicked; see standard error".into());
     }
     let Cluster { found, world, .. } = run.cluster;
-    coverage.has_jobs = config.has_jobs;
+    coverage.extra = config.extra;
     coverage.add(&found.coverage);
     Outcome {
         summary: format!(
@@ -93,28 +115,28 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
 }
 
 impl<D: Driver> Run<D> {
-    fn new(mut cluster: Cluster, mut driver: D, job_seed: Option<u64>) -> Run<D> {
-        cluster.has_jobs = job_seed.is_some();
+    fn new(mut cluster: Cluster, mut driver: D, extra: Extra, extra_seed: u64) -> Run<D> {
+        cluster.has_jobs = extra == Extra::Jobs;
         // In every fourth run, the first node needs jobs in the form of release 0.3.0.
         for (at, host) in cluster.hosts.iter_mut().enumerate() {
-            host.finishes_jobs = job_seed.is_some_and(|seed| seed % 4 != 0 || at > 0);
+            host.finishes_jobs = cluster.has_jobs && (!extra_seed.is_multiple_of(4) || at > 0);
         }
         driver.prepare(&mut cluster);
         Run {
             judge: Judge::new(cluster.mix.nodes),
             cluster,
             driver,
-            job_random: job_seed.map(StdRng::seed_from_u64),
+            driver_random: (extra != Extra::None).then(|| StdRng::seed_from_u64(extra_seed)),
             planned: Vec::new(),
             active: Vec::new(),
             next_round: Time::ZERO,
         }
     }
 
-    /// Starts two jobs shortly before a fault.
-    fn draw_jobs(&mut self) {
+    /// Lets the driver act twice, shortly before a fault.
+    fn draw_for_driver(&mut self) {
         for _ in 0..2 {
-            let Some(random) = &mut self.job_random else { return };
+            let Some(random) = &mut self.driver_random else { return };
             self.driver.draw(&mut self.cluster, random);
             let most = pick(random, &[10, 2000, 10_000]);
             let pause = millis(random.random_range(0..most));
@@ -133,7 +155,7 @@ impl<D: Driver> Run<D> {
             self.await_calm();
         }
         for _ in 0..faults {
-            self.draw_jobs();
+            self.draw_for_driver();
             let family = pick(&mut self.cluster.random, families);
             self.planned.extend(faults::draw(&mut self.cluster, family));
             if self.cluster.has_jobs {
@@ -336,7 +358,7 @@ mod tests {
                 seed,
                 faults: 2,
                 needs_witness: true,
-                has_jobs: true,
+                extra: Extra::Jobs,
                 verbose: false,
             };
             let outcome = run_whole(&config, &mut Coverage::default());

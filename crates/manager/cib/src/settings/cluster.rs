@@ -108,6 +108,12 @@ options! {
         "Delay cluster recovery for this much time to allow for additional events to occur. Useful \
          if your configuration is sensitive to the order in which ping updates arrive.";
 
+    CONCURRENT_TRANSITIONS: bool = "concurrent-transitions", Some("true");
+        Controld [Controller] advanced;
+        "Whether a recovery may begin while slow actions of other resources run",
+        "If false, an aborted transition waits for all its running actions before the next one \
+         is planned. Only a DC that runs Quorate reads this option.";
+
     NO_QUORUM_POLICY: NoQuorum = "no-quorum-policy", Some("stop");
         Schedulerd [Scheduler, Controller];
         "What to do when the cluster does not have quorum";

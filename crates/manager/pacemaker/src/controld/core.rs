@@ -181,10 +181,11 @@ impl Controller {
         self.flags.is_dc
     }
 
-    /// The number of the transition that this controller executes, and its running actions.
+    /// The number of the oldest transition that this controller executes, and all running actions.
     pub fn transition(&self) -> Option<(i32, impl Iterator<Item = &GraphAction>)> {
-        let graph = self.engine.graph();
-        (self.flags.is_dc && self.engine.in_transition()).then(|| (graph.id, graph.running()))
+        let transitions = self.engine.transitions();
+        let oldest = transitions.active().next().filter(|_| self.flags.is_dc)?;
+        Some((oldest.id, transitions.running()))
     }
 
     pub(super) fn is_own(&self, name: &str) -> bool {
@@ -495,10 +496,11 @@ impl Controller {
                 Some(Delegated::Executors(request)) => self.operations().lrm_invoke(&request),
             }
             if initiated.is_done {
-                self.engine.confirm_action(id);
+                self.engine.confirm(id);
             }
         }
-        self.engine().end_pass();
+        let fencing_retry = self.fencing.retry_delay();
+        self.engine().end_pass(fencing_retry);
     }
 
     /// Shortens `dc-deadtime` when all configured nodes are present and quorate: no DC can still be

@@ -36,8 +36,10 @@ use super::transition::action::{GraphAction, Kind};
 use super::transition::graph::{Completion, Graph, INFINITY, Pass, SCORES_CHANGED};
 use super::transition::key::Key;
 use super::transition::planning::Planning;
+use super::transition::set::{ActionId, Transitions};
 use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
+use crate::schedulerd::PARTIAL;
 use drain::SickNode;
 use uncounted::UncountedFailures;
 
@@ -54,14 +56,14 @@ struct Timers {
     quorum_gained: Option<Time>,
     /// When changed promotion scores abort the current transition.
     scores: Option<Time>,
+    /// When the last of the running actions becomes slow.
+    slow: Option<Time>,
     /// The next load sample.
     load: Option<Time>,
 }
 
 pub(super) struct Engine {
-    graph: Graph,
-    /// The end of the graph has not been reported yet.
-    in_transition: bool,
+    transitions: Transitions,
     pass_requested: bool,
     planning: Planning,
     backoff: RetryBackoff,
@@ -76,8 +78,7 @@ pub(super) struct Engine {
 impl Engine {
     pub fn new(setup: &Setup) -> Engine {
         Engine {
-            graph: Graph::default(),
-            in_transition: false,
+            transitions: Transitions::default(),
             pass_requested: false,
             planning: Planning::default(),
             backoff: RetryBackoff::default(),
@@ -93,8 +94,13 @@ impl Engine {
         EngineHandler { engine: self, cx }
     }
 
+    /// The latest graph.
     pub fn graph(&self) -> &Graph {
-        &self.graph
+        self.transitions.latest()
+    }
+
+    pub fn transitions(&self) -> &Transitions {
+        &self.transitions
     }
 
     pub fn sick_node(&mut self) -> &mut SickNode {
@@ -102,11 +108,22 @@ impl Engine {
     }
 
     pub fn plan_again_afterwards(&mut self) {
-        self.graph.plan_again_afterwards();
+        self.transitions.latest_mut().plan_again_afterwards();
     }
 
     pub fn in_transition(&self) -> bool {
-        self.in_transition
+        !self.transitions.have_ended()
+    }
+
+    /// Whether the DC may plan, or complete a join, although a transition has not ended.
+    pub fn awaits_only_slow_actions(&self, cx: &Context<'_>) -> bool {
+        !self.pass_requested
+            && self.transitions.slow_from().is_some_and(|at| at <= cx.now.mono)
+            && self.allows_another_graph(cx.options)
+    }
+
+    fn allows_another_graph(&self, options: &Options) -> bool {
+        options.concurrent_transitions && self.transitions.allow_another()
     }
 
     /// Whether the latest scheduler input had a node with this id.
@@ -116,22 +133,27 @@ impl Engine {
 
     /// The executed action that takes a node down, if there is one.
     pub fn down_action(&self, uuid: &str) -> Option<DownAction> {
-        self.graph.down_action(uuid).map(|action| match action.task() {
+        self.graph().down_action(uuid).map(|action| match action.task() {
             "stonith" => DownAction::Fencing,
             _ => DownAction::Shutdown { id: action.id, is_confirmed: action.confirmed },
         })
     }
 
-    /// Marks an action as failed. It still has to be confirmed.
+    /// Marks an action of the latest graph as failed. It still has to be confirmed.
     pub fn fail_action(&mut self, id: i32) {
-        if let Some(action) = self.graph.action_mut(id) {
+        if let Some(action) = self.transitions.latest_mut().action_mut(id) {
             action.failed = true;
         }
     }
 
+    /// Completes an action of the latest graph.
+    pub fn confirm_action(&mut self, action: i32) {
+        self.confirm(ActionId { transition: self.graph().id, action });
+    }
+
     /// Completes an action. A failed action must be marked as failed first.
-    pub fn confirm_action(&mut self, id: i32) {
-        self.graph.finish(id);
+    pub fn confirm(&mut self, id: ActionId) {
+        self.transitions.finish(id);
         self.request_pass();
     }
 
@@ -171,11 +193,11 @@ impl Engine {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let Timers { recheck, transition, quorum_gained, scores, load } = self.timers;
-        [recheck, transition, quorum_gained, scores, load]
+        let Timers { recheck, transition, quorum_gained, scores, slow, load } = self.timers;
+        [recheck, transition, quorum_gained, scores, slow, load]
             .into_iter()
             .flatten()
-            .chain(self.graph.next_deadline())
+            .chain(self.transitions.active().filter_map(Graph::next_deadline))
             .chain(self.planning.next_deadline())
             .chain(self.backoff.next_deadline())
             .min()
@@ -203,10 +225,6 @@ impl EngineHandler<'_> {
             self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
-        if !self.engine.graph.complete {
-            self.abort("Transition Active");
-            return;
-        }
         if self.engine.timers.transition.is_some() {
             self.cx.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
@@ -214,7 +232,7 @@ impl EngineHandler<'_> {
         // Run previously failed actions last. Another failure aborts the transition, which would
         // starve the other actions when the job limit is low.
         let failed = |a: &GraphAction| self.engine.backoff.has_failed(a.full_key(), a.on_node());
-        let Some(graph) = Graph::unpack(xml, &source, failed) else {
+        let Some(mut graph) = Graph::unpack(xml, &source, failed) else {
             let text = format!(
                 "The scheduler returned an invalid transition graph; exiting. This is a bug; \
                  please report it with the scheduler input ({source})"
@@ -223,6 +241,26 @@ impl EngineHandler<'_> {
             self.cx.fsm.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
+        graph.is_partial = message.has(PARTIAL);
+        if !self.engine.transitions.may_start(&graph) {
+            self.abort("Transition Active");
+            // A scheduler that has ignored the busy resources would do so again.
+            if !graph.is_partial && self.engine.transitions.active().all(|it| it.is_awaited) {
+                self.engine.transitions.clear_plan_due();
+            }
+            return;
+        }
+        if let Some(slow) = self.engine.transitions.running().next() {
+            let text = format!(
+                "Transition {} leaves out what depends on running actions, such as {} on {}",
+                graph.id,
+                slow.full_key(),
+                slow.on_node()
+            );
+            self.cx.log(Priority::Notice, text);
+        } else {
+            self.engine.timers.scores = None;
+        }
         let text = format!(
             "Processing graph {} (ref={}) derived from {source}",
             graph.id,
@@ -230,20 +268,17 @@ impl EngineHandler<'_> {
         );
         self.cx.log(Priority::Info, text);
         let has_work = graph.actions().any(|action| action.kind != Kind::Pseudo);
-        self.engine.graph = graph;
+        self.engine.transitions.start(graph);
         if self.engine.sick_node.read_reply(message) && has_work {
             // Only the next run can confirm that the node is empty.
             self.engine.plan_again_afterwards();
         }
-        self.engine.timers.scores = None;
-        self.engine.in_transition = true;
         self.count_missed_failures();
         self.engine.request_pass();
     }
 
     pub fn reset_graph(&mut self) {
-        self.engine.graph = Graph::default();
-        self.engine.in_transition = false;
+        self.engine.transitions = Transitions::default();
         self.engine.sick_node.forget_answer();
         self.engine.backoff.reset();
         self.report_backoff();
@@ -264,63 +299,69 @@ impl EngineHandler<'_> {
 
     /// Returns the actions to [`initiate`](Self::initiate) before [`end_pass`](Self::end_pass), or
     /// `None` if no graph is being executed.
-    pub fn begin_pass(&mut self) -> Option<Vec<i32>> {
-        if self.is_inactive() || self.engine.graph.complete {
+    pub fn begin_pass(&mut self) -> Option<Vec<ActionId>> {
+        if self.is_inactive() || !self.engine.in_transition() {
             return None;
         }
-        let Engine { graph, throttle, .. } = &mut *self.engine;
-        let batch_limit = throttle.batch_limit(graph.batch_limit, self.cx.group.peers().n_active());
-        Some(graph.fire(batch_limit, |node| throttle.limit(node)))
+        let Engine { transitions, throttle, .. } = &mut *self.engine;
+        let n_peers = self.cx.group.peers().n_active();
+        let batch_limit = throttle.batch_limit(transitions.latest().batch_limit, n_peers);
+        Some(transitions.fire(batch_limit, |node| throttle.limit(node)))
     }
 
-    pub fn end_pass(&mut self) {
-        match self.engine.graph.outcome() {
-            // Each action requests another pass when it completes.
-            Pass::Active | Pass::Pending => {}
-            pass @ (Pass::Complete | Pass::Terminated) => self.graph_done(pass),
+    /// Each action requests another pass when it completes.
+    /// [`start_recheck_timer`](Self::start_recheck_timer) explains `fencing_retry`.
+    pub fn end_pass(&mut self, fencing_retry: Option<Duration>) {
+        for (transition, pass) in self.engine.transitions.end_pass() {
+            self.graph_done(transition, pass);
+        }
+        let (now, state) = (self.cx.now.mono, self.cx.fsm.state());
+        let Engine { transitions, timers, .. } = &mut *self.engine;
+        timers.slow = transitions.slow_from().filter(|at| now < *at);
+        if transitions.have_ended() {
+            self.all_graphs_done();
+        } else if transitions.is_plan_due() {
+            if self.engine.awaits_only_slow_actions(&self.cx) {
+                self.request_next_plan();
+            }
+        } else if timers.recheck.is_none()
+            && state == State::TransitionEngine
+            && self.engine.awaits_only_slow_actions(&self.cx)
+        {
+            self.start_recheck_timer(fencing_retry);
         }
     }
 
-    fn graph_done(&mut self, pass: Pass) {
-        let counts = self.engine.graph.counts();
+    fn graph_done(&mut self, transition: i32, pass: Pass) {
+        let graph = self.engine.transitions.graph(transition);
+        let counts = graph.counts();
         let (word, priority) = match pass {
             Pass::Terminated => ("Terminated", Priority::Warning),
             _ if counts.skipped > 0 => ("Stopped", Priority::Notice),
             _ => ("Complete", Priority::Notice),
         };
         let text = format!(
-            "Transition {} (Complete={}, Pending={}, Fired={}, Skipped={}, Incomplete={}, Source={}): {word}",
-            self.engine.graph.id,
+            "Transition {transition} (Complete={}, Pending={}, Fired={}, Skipped={}, Incomplete={}, Source={}): {word}",
             counts.completed,
             counts.pending,
             counts.fired,
             counts.skipped,
             counts.incomplete,
-            self.engine.graph.source
+            graph.source
         );
         self.cx.log(priority, text);
-        self.count_transition();
-        self.engine.in_transition = false;
-        let completion = std::mem::replace(&mut self.engine.graph.completion, Completion::Done);
-        let state = self.cx.fsm.state();
-        match completion {
+        self.count_transition(transition);
+    }
+
+    fn all_graphs_done(&mut self) {
+        let graph = self.engine.transitions.latest_mut();
+        match std::mem::replace(&mut graph.completion, Completion::Done) {
             Completion::Done | Completion::Wait => {
-                if state == State::TransitionEngine {
+                if self.cx.fsm.state() == State::TransitionEngine {
                     self.cx.fsm.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }
             }
-            Completion::Restart => {
-                if state == State::TransitionEngine {
-                    if self.cx.options.transition_delay.is_zero() {
-                        self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
-                    } else {
-                        self.engine.timers.transition =
-                            self.cx.after(self.cx.options.transition_delay);
-                    }
-                } else if state == State::PolicyEngine {
-                    self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
-                }
-            }
+            Completion::Restart => self.request_next_plan(),
             Completion::Shutdown => {
                 let input =
                     if self.cx.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
@@ -329,7 +370,23 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Starts no further actions of the current transition, and plans a new one.
+    fn request_next_plan(&mut self) {
+        self.engine.transitions.clear_plan_due();
+        let delay = self.cx.options.transition_delay;
+        match self.cx.fsm.state() {
+            State::TransitionEngine if delay.is_zero() => {
+                self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
+            }
+            State::TransitionEngine => self.engine.timers.transition = self.cx.after(delay),
+            State::PolicyEngine => {
+                self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+            }
+            // An election or a join ends with a plan.
+            _ => {}
+        }
+    }
+
+    /// Starts no further actions of the current transitions, and plans a new one.
     pub fn abort(&mut self, reason: &str) {
         self.abort_with(INFINITY, Completion::Restart, reason);
     }
@@ -341,13 +398,13 @@ impl EngineHandler<'_> {
             return;
         }
         self.engine.planning.invalidate();
-        if self.engine.graph.complete {
+        if !self.engine.in_transition() {
             // One CIB change can cause hundreds of aborts.
             if self.cx.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
             let text =
-                format!("Transition {} aborted: {reason} | complete=true", self.engine.graph.id);
+                format!("Transition {} aborted: {reason} | complete=true", self.engine.graph().id);
             self.cx.log(Priority::Info, text);
             if self.cx.options.transition_delay.is_zero() {
                 self.cx.fsm.queue_input(
@@ -360,17 +417,20 @@ impl EngineHandler<'_> {
             }
             return;
         }
-        let changed = self.engine.graph.abort(priority, completion, reason);
-        self.graph_aborted(changed, reason);
+        self.abort_graphs(completion, reason, |it| it.abort(priority, completion, reason));
     }
 
-    /// Requests a pass after an abort, and logs the abort if it `changed` the graph.
-    fn graph_aborted(&mut self, changed: bool, reason: &str) {
-        if changed {
+    /// Logs the graphs that `abort` changes, and requests a pass.
+    fn abort_graphs(
+        &mut self,
+        completion: Completion,
+        reason: &str,
+        abort: impl Fn(&mut Graph) -> bool,
+    ) {
+        for transition in self.engine.transitions.abort(completion, abort) {
             let text = format!(
-                "Transition {} aborted: {reason} | complete=false, action on completion: {}",
-                self.engine.graph.id,
-                self.engine.graph.completion.as_str()
+                "Transition {transition} aborted: {reason} | complete=false, action on completion: {}",
+                self.engine.graph().completion.as_str()
             );
             self.cx.log(Priority::Notice, text);
         }
@@ -379,7 +439,7 @@ impl EngineHandler<'_> {
 
     /// Fails the actions that a lost node can no longer complete.
     pub fn fail_incompletable(&mut self, uuid: &str, name: &str) {
-        if self.engine.graph.complete {
+        if !self.engine.in_transition() {
             return;
         }
         let by_name: BTreeMap<String, String> = self
@@ -389,10 +449,9 @@ impl EngineHandler<'_> {
             .iter()
             .filter_map(|peer| Some((peer.name.clone()?.to_ascii_lowercase(), peer.uuid())))
             .collect();
-        let n = self
-            .engine
-            .graph
-            .fail_node(uuid, |router| by_name.get(&router.to_ascii_lowercase()).cloned());
+        let router_uuid = |router: &str| by_name.get(&router.to_ascii_lowercase()).cloned();
+        let graphs = self.engine.transitions.active_mut();
+        let n: usize = graphs.map(|it| it.fail_node(uuid, router_uuid)).sum();
         if n > 0 {
             let text = format!(
                 "{n} actions on lost node {name} will never complete; treating them as failed"
@@ -403,12 +462,12 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Schedules the next scheduler run while idle: after `cluster-recheck-interval`, at the
-    /// graph's `recheck_by` time, or after `fencing_retry` (the delay until failed fencing has to
-    /// be retried), whichever is first.
+    /// Schedules the next scheduler run while the DC is idle or waits for slow actions: after
+    /// `cluster-recheck-interval`, at the graph's `recheck_by` time, or after `fencing_retry` (the
+    /// delay until failed fencing has to be retried), whichever is first.
     pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
         let mut period = self.cx.options.recheck_interval;
-        if let Some(recheck_by) = self.engine.graph.recheck_by {
+        if let Some(recheck_by) = self.engine.graph().recheck_by {
             let left = recheck_by.saturating_sub(self.cx.unix_seconds());
             let until =
                 if left == 0 { Duration::from_millis(500) } else { Duration::from_secs(left) };
@@ -440,11 +499,16 @@ impl EngineHandler<'_> {
     /// Handles the timers that start the next transition.
     pub fn on_planning_timeout(&mut self) {
         let (timers, now) = (&mut self.engine.timers, self.cx.now.mono);
-        if due(&mut timers.recheck, now) && self.cx.fsm.state() == State::Idle {
+        let must_recheck = due(&mut timers.recheck, now);
+        if due(&mut timers.transition, now) || must_recheck && self.cx.fsm.state() == State::Idle {
             self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
-        if due(&mut timers.transition, now) {
-            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
+        if due(&mut timers.slow, now) {
+            self.engine.request_pass();
+        }
+        if must_recheck && self.engine.in_transition() {
+            self.engine.transitions.plan_soon();
+            self.engine.request_pass();
         }
     }
 
@@ -454,7 +518,7 @@ impl EngineHandler<'_> {
         if due(&mut self.engine.timers.quorum_gained, now) {
             self.abort("Quorum gained");
         }
-        if due(&mut self.engine.timers.scores, now) && !self.engine.graph.complete {
+        if due(&mut self.engine.timers.scores, now) && self.engine.in_transition() {
             self.abort(SCORES_CHANGED);
         }
         if self.engine.planning.next_deadline().is_some_and(|at| at <= now) {

@@ -21,6 +21,8 @@ pub struct Options {
     pub finalization_timeout: Duration,
     /// How long to wait for more changes before asking the scheduler.
     pub transition_delay: Duration,
+    /// A transition may start while slow actions of earlier ones run.
+    pub concurrent_transitions: bool,
     /// How often to run the scheduler when nothing changes; zero disables this.
     pub recheck_interval: Duration,
     /// Concurrent jobs per node; 0 means twice the number of cores.
@@ -73,6 +75,7 @@ impl Options {
             integration_timeout: values.get(&settings::JOIN_INTEGRATION_TIMEOUT),
             finalization_timeout: values.get(&settings::JOIN_FINALIZATION_TIMEOUT),
             transition_delay: values.get(&settings::TRANSITION_DELAY),
+            concurrent_transitions: values.get(&settings::CONCURRENT_TRANSITIONS),
             recheck_interval: values.get(&settings::CLUSTER_RECHECK_INTERVAL),
             node_action_limit: to_u32(values.get(&settings::NODE_ACTION_LIMIT).0),
             load_threshold: u32::try_from(values.get(&settings::LOAD_THRESHOLD).0)

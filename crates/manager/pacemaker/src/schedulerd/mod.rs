@@ -17,6 +17,7 @@ use cib::settings::Values;
 use health::Drain;
 use scheduler::decision::Decision;
 use scheduler::drain::{self, Outcome};
+use scheduler::held::{Busy, Held};
 use scheduler::model::{Message, Severity};
 use scheduler::options::Options;
 use scheduler::{Input, PlanOptions};
@@ -27,6 +28,18 @@ use crate::cluster::envelope;
 /// In a request, the id of a sick node to drain. In the reply, the [`health::Answer`] about it.
 pub(crate) const DRAIN_NODE: &str = "quorate-drain-node";
 pub(crate) const DRAIN_ANSWER: &str = "quorate-drain";
+/// In a request, an element for each [`Busy`] action.
+const BUSY: &str = "quorate-busy";
+/// Set in a reply whose graph has only the actions that are independent of the busy ones.
+pub(crate) const PARTIAL: &str = "quorate-partial";
+
+pub(crate) fn add_busy(request: &mut Element, Busy { resource, node }: Busy<'_>) {
+    request.push(Element::new(BUSY).with("resource", resource).with("node", node));
+}
+
+fn read_busy(xml: &Element) -> Busy<'_> {
+    Busy { resource: xml.get("resource").unwrap_or(""), node: xml.get("node").unwrap_or("") }
+}
 
 /// A series of numbered files in which scheduler inputs are saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -136,11 +149,17 @@ impl Core {
         self.last_digest = Some(digest);
         let transition = self.next_transition;
         self.next_transition = self.next_transition.wrapping_add(1);
-        let plan = scheduler::schedule(
+        let mut plan = scheduler::schedule(
             cib,
             PlanOptions { input, transition_id: transition, compat_2_1: true },
         );
-        let decision = Decision::of(&plan, cib);
+        let mut decision = Decision::of(&plan, cib);
+        let busy: Vec<Busy<'_>> = request.children_named(BUSY).map(read_busy).collect();
+        if !busy.is_empty() {
+            let held = Held::find(&plan, &busy);
+            decision.mark_held(&plan, &held, &busy);
+            held.remove_from(&mut plan);
+        }
         let has = |severity| plan.messages.iter().any(|m| m.severity == severity);
         let flag = |value: bool| if value { "1" } else { "0" };
         let (errors, warnings) = (has(Severity::Error), has(Severity::Warning));
@@ -157,6 +176,9 @@ impl Core {
         reply.set("graph-warnings", flag(warnings));
         reply.set("config-errors", flag(has(Severity::ConfigError)));
         reply.set("config-warnings", flag(has(Severity::ConfigWarning)));
+        if !busy.is_empty() {
+            reply.set(PARTIAL, "1");
+        }
         if let Some(answer) = drained.as_ref().and_then(Drained::answer) {
             reply.set(DRAIN_ANSWER, answer.format());
         }

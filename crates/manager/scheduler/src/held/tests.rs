@@ -13,6 +13,10 @@ const SLOW: Busy<'_> = Busy { resource: "slow", node: "n1" };
 const RECOVERY: [&str; 2] = ["start it", "stop it"];
 const NOTHING: [&str; 0] = [];
 
+fn input() -> Input {
+    Input { now: 1000, ..Input::default() }
+}
+
 fn primitive(id: &str, inner: &str) -> String {
     format!("<primitive id='{id}' class='ocf' provider='x' type='y'>{inner}</primitive>")
 }
@@ -60,14 +64,18 @@ fn running(resources: &str, constraints: &str) -> Arc<Element> {
          <constraints>{homes}{constraints}</constraints><rsc_defaults>{defaults}</rsc_defaults>\
          </configuration><status>{states}</status></cib>"
     );
-    settle(&Arc::new(xml::parse(&text).unwrap()), SettleOptions::default()).cib
+    settle(
+        &Arc::new(xml::parse(&text).unwrap()),
+        SettleOptions { input: input(), ..SettleOptions::default() },
+    )
+    .cib
 }
 
 /// The actions that run at once, without monitors.
 fn free(mut cib: Arc<Element>, events: &Events, busy: Busy<'_>) -> Vec<String> {
-    let state = status(&cib, Input::default());
-    apply(&mut cib, events, &state, 0).unwrap();
-    let mut plan = schedule(&cib, PlanOptions::default());
+    let state = status(&cib, input());
+    apply(&mut cib, events, &state, input().now).unwrap();
+    let mut plan = schedule(&cib, PlanOptions { input: input(), ..PlanOptions::default() });
     assert!(!plan.changes.is_empty());
     Held::find(&plan, &[busy]).remove_from(&mut plan);
     let kept: BTreeSet<ActIx> = plan.graph.steps().map(|it| it.action).collect();

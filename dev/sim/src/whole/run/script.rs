@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-use super::{RECOVERY_MAX, Run};
+use super::{Extra, RECOVERY_MAX, Run};
 use crate::whole::cluster::Cluster;
 use crate::whole::driver::Driver;
 use crate::whole::faults::{self, Fault, Planned};
@@ -38,7 +38,7 @@ impl<D: Driver> Run<D> {
     pub fn scripted(mix: Mix, driver: D) -> Run<D> {
         let verbose = std::env::var_os("QUORATE_SIM_TALK").is_some();
         let mut run =
-            Run::new(Cluster::new(mix, StdRng::seed_from_u64(0), verbose), driver, Some(1));
+            Run::new(Cluster::new(mix, StdRng::seed_from_u64(0), verbose), driver, Extra::Jobs, 1);
         faults::apply(&mut run.cluster, &[]);
         run.await_calm();
         run

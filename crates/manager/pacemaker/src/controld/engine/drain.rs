@@ -6,7 +6,7 @@ use base::NodeId;
 use health::{Answer, Drain};
 use xml::Element;
 
-use crate::schedulerd::{DRAIN_ANSWER, DRAIN_NODE};
+use crate::schedulerd::{DRAIN_ANSWER, DRAIN_NODE, PARTIAL};
 
 #[derive(Debug, Default)]
 pub(in crate::controld) struct SickNode {
@@ -48,7 +48,12 @@ impl SickNode {
     pub fn read_reply(&mut self, reply: &Element) -> bool {
         if let Some(node) = self.question() {
             let answer = reply.get(DRAIN_ANSWER).and_then(Answer::parse);
-            self.drain = answer.filter(|it| it.node == node.0).map(|it| it.drain);
+            // A running action may be about to start a resource on the node.
+            let is_early = reply.has(PARTIAL) && self.drain != Some(Drain::Empty);
+            self.drain = answer.filter(|it| it.node == node.0).map(|it| match it.drain {
+                Drain::Empty if is_early => Drain::Moving,
+                drain => drain,
+            });
         }
         self.drain == Some(Drain::Moving)
     }

@@ -27,10 +27,12 @@ pub struct Initiated {
 }
 
 impl EngineHandler<'_> {
-    pub fn initiate(&mut self, id: i32) -> Initiated {
-        let Some(action) = self.engine.graph.action(id).cloned() else {
+    pub fn initiate(&mut self, ActionId { transition, action: id }: ActionId) -> Initiated {
+        let Some(action) = self.engine.transitions.graph_mut(transition).action_mut(id) else {
             return Initiated::default();
         };
+        action.initiated_at = self.cx.now.mono;
+        let action = action.clone();
         match action.kind {
             Kind::Pseudo => {
                 self.cx.log(
@@ -47,8 +49,8 @@ impl EngineHandler<'_> {
             Kind::Cluster if action.task() == "stonith" => {
                 Initiated { delegated: Some(Delegated::Fence(action)), is_done: false }
             }
-            Kind::Cluster => self.initiate_cluster(&action),
-            Kind::Resource => self.initiate_resource(&action),
+            Kind::Cluster => self.initiate_cluster(transition, &action),
+            Kind::Resource => self.initiate_resource(transition, &action),
         }
     }
 
@@ -58,17 +60,17 @@ impl EngineHandler<'_> {
         self.cx.send_peer(None, &request);
     }
 
-    fn action_key(&self, action: &GraphAction) -> String {
+    fn action_key(&self, transition: i32, action: &GraphAction) -> String {
         Key {
             action: action.id,
-            transition: self.engine.graph.id,
+            transition,
             target_rc: action.target_rc(),
             uuid: self.cx.setup.te_uuid.clone(),
         }
         .to_string()
     }
 
-    fn initiate_cluster(&mut self, action: &GraphAction) -> Initiated {
+    fn initiate_cluster(&mut self, transition: i32, action: &GraphAction) -> Initiated {
         let task = action.task().to_owned();
         let from_cib = action.xml.get("mode") == Some("cib");
         let node = action.on_node().to_owned();
@@ -87,14 +89,15 @@ impl EngineHandler<'_> {
         if task == "do_shutdown" {
             if own {
                 self.cx.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
-                self.engine.graph.completion = Completion::Shutdown;
-                self.engine.graph.abort_reason = "local shutdown".to_owned();
+                let graph = self.engine.transitions.latest_mut();
+                graph.completion = Completion::Shutdown;
+                graph.abort_reason = "local shutdown".to_owned();
                 return Initiated { delegated: None, is_done: true };
             }
             delegated =
                 self.cx.group.peers().by_name(&node).map(|peer| Delegated::ExpectDown(peer.id));
         }
-        let key = self.action_key(action);
+        let key = self.action_key(transition, action);
         let mut request =
             self.cx.request(&task, Some(&router), "crmd", "tengine", Some(action.xml.clone()));
         request.set("transition-key", key);
@@ -106,17 +109,17 @@ impl EngineHandler<'_> {
         if action.meta("CRM_meta_op_no_wait") == Some("true") {
             return Initiated { delegated, is_done: true };
         }
-        let timeout =
-            if action.timeout.is_zero() { self.engine.graph.network_delay } else { action.timeout };
-        let deadline = self.cx.now.mono + timeout + self.engine.graph.network_delay;
-        self.engine.graph.set_deadline(action.id, deadline);
+        let graph = self.engine.transitions.graph_mut(transition);
+        let timeout = if action.timeout.is_zero() { graph.network_delay } else { action.timeout };
+        let deadline = self.cx.now.mono + timeout + graph.network_delay;
+        graph.set_deadline(action.id, deadline);
         Initiated { delegated, is_done: false }
     }
 
-    fn initiate_resource(&mut self, action: &GraphAction) -> Initiated {
+    fn initiate_resource(&mut self, transition: i32, action: &GraphAction) -> Initiated {
         let router = action.router().to_owned();
         let own = self.cx.is_own(&router);
-        let key = self.action_key(action);
+        let key = self.action_key(transition, action);
         let no_wait = action.meta("CRM_meta_op_no_wait") == Some("true");
         let name = action.full_key();
         self.cx.log(
@@ -134,8 +137,9 @@ impl EngineHandler<'_> {
         xml.set("transition-key", key);
         let request = self.cx.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
         if !no_wait {
-            let deadline = self.cx.now.mono + action.timeout + self.engine.graph.network_delay;
-            self.engine.graph.set_deadline(action.id, deadline);
+            let graph = self.engine.transitions.graph_mut(transition);
+            let deadline = self.cx.now.mono + action.timeout + graph.network_delay;
+            graph.set_deadline(action.id, deadline);
         }
         let delegated = if own {
             Some(Delegated::Executors(request.with("src", self.cx.own_name())))
@@ -149,11 +153,13 @@ impl EngineHandler<'_> {
     /// Fails the actions whose result did not arrive in time. `escaping` is how the DC escapes
     /// special characters in parameter digests.
     pub fn fail_overdue_actions(&mut self, escaping: Escaping) {
-        if self.engine.graph.complete {
-            return;
-        }
-        for id in self.engine.graph.overdue(self.cx.now.mono) {
-            let Some(action) = self.engine.graph.action_mut(id) else { continue };
+        let overdue =
+            self.engine.transitions.active().flat_map(|graph| {
+                graph.overdue(self.cx.now.mono).into_iter().map(|id| (graph.id, id))
+            });
+        for (transition, id) in Vec::from_iter(overdue) {
+            let graph = self.engine.transitions.graph_mut(transition);
+            let Some(action) = graph.action_mut(id) else { continue };
             action.failed = true;
             let action = action.clone();
             let node = action.on_node().to_owned();
@@ -163,13 +169,13 @@ impl EngineHandler<'_> {
                 "Node {router} did not send {} result (via {}) within {}ms (action timeout plus cluster-delay)",
                 action.task(),
                 if own { "executor" } else { "controller" },
-                (action.timeout + self.engine.graph.network_delay).as_millis()
+                (action.timeout + graph.network_delay).as_millis()
             );
             self.cx.log(Priority::Error, text);
-            self.engine.graph.finish(id);
+            graph.finish(id);
             self.abort("Action lost");
             if action.kind == Kind::Resource && is_recordable(action.task()) {
-                self.record_lost(&action, &node, own, &router, escaping);
+                self.record_lost(transition, &action, &node, own, &router, escaping);
             }
         }
     }
@@ -178,6 +184,7 @@ impl EngineHandler<'_> {
     /// that was to execute it, and `own` is whether that is the local node.
     fn record_lost(
         &mut self,
+        transition: i32,
         action: &GraphAction,
         node: &str,
         own: bool,
@@ -195,7 +202,7 @@ impl EngineHandler<'_> {
             call_id: -1,
             rc: 1,
             status: status::TIMEOUT,
-            key: Some(self.action_key(action)),
+            key: Some(self.action_key(transition, action)),
             run_time: self.cx.now.unix_seconds,
             rc_change: self.cx.now.unix_seconds,
             params: [("crm_feature_set".to_owned(), self.cx.feature_set.current().to_string())]

@@ -13,18 +13,18 @@ impl EngineHandler<'_> {
         let is_settled =
             matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine);
         self.engine.uncounted.note_counts(diff);
-        if !self.cx.flags.is_dc || self.engine.graph.complete && !is_settled {
+        if !self.cx.flags.is_dc || !self.engine.in_transition() && !is_settled {
             return self.engine.uncounted.note_failures(diff);
         }
         // A failed operation is recorded twice: as the last operation and as the last failure.
         let mut seen = std::collections::BTreeSet::new();
         // Set by an abort that supersedes the rest of the patch. From then on, only results of
-        // running actions matter.
-        let mut only_awaited = false;
+        // running actions matter. A joining node's CIB has failures that its DC has counted.
+        let mut only_awaited = state == State::FinalizeJoin && !diff::is_one_update(diff);
         for reaction in diff::reactions(diff) {
             match reaction {
                 Reaction::OpRemoved { node, rsc, op } => {
-                    if !only_awaited || self.engine.graph.cancellation(&node, &op).is_some() {
+                    if !only_awaited || self.engine.transitions.cancellation(&node, &op).is_some() {
                         self.op_removed(node, rsc, &op);
                     }
                 }
@@ -36,8 +36,9 @@ impl EngineHandler<'_> {
                     if only_awaited => {}
                 Reaction::HistoryRemoved { node, rsc } => {
                     let removal = Removal { node, rsc, what: Removed::History };
-                    let is_known = self.engine.graph.take_expected_removal(&removal);
-                    if !is_known && self.engine.graph.down_action(&removal.node).is_none() {
+                    let is_known =
+                        self.engine.transitions.latest_mut().take_expected_removal(&removal);
+                    if !is_known && self.engine.graph().down_action(&removal.node).is_none() {
                         self.count_event(&removal.rsc, &removal.node, true);
                         self.abort("Resource state removal");
                     }
@@ -53,7 +54,7 @@ impl EngineHandler<'_> {
                     only_awaited = last;
                 }
                 Reaction::AbortUnlessDown { reason, node, what, removed, last } => {
-                    if !removed || self.engine.graph.down_action(&node).is_none() {
+                    if !removed || self.engine.graph().down_action(&node).is_none() {
                         match &what {
                             Attribute::None => self.count_event(reason, &node, removed),
                             Attribute::Other(id) | Attribute::PromotionScore(id) => {
@@ -69,7 +70,7 @@ impl EngineHandler<'_> {
                     only_awaited = last;
                 }
                 Reaction::HistoryRefresh => {
-                    if self.engine.graph.running().next().is_none() {
+                    if self.engine.transitions.running().next().is_none() {
                         self.abort("History refresh");
                     }
                 }
@@ -96,9 +97,10 @@ impl EngineHandler<'_> {
         const ACTIONS_MIN: usize = 100;
         const PER_ACTION: Duration = Duration::from_millis(2);
         const DELAY_MAX: Duration = Duration::from_secs(5);
-        let Engine { graph, timers, .. } = &mut *self.engine;
+        let Engine { transitions, timers, .. } = &mut *self.engine;
+        let graph = transitions.latest_mut();
         let left = graph.counts().incomplete;
-        if graph.complete || left < ACTIONS_MIN {
+        if graph.complete || graph.is_partial || graph.is_awaited || left < ACTIONS_MIN {
             return false;
         }
         graph.outdate_scores();
@@ -110,22 +112,24 @@ impl EngineHandler<'_> {
     /// Whether a history entry is the result of a running graph action.
     fn awaits(&self, op: &Element) -> bool {
         let key = op.get("transition-key").and_then(Key::parse);
-        key.is_some_and(|key| self.engine.graph.awaits(&self.cx.setup.te_uuid, &key))
+        let (transitions, te_uuid) = (&self.engine.transitions, &self.cx.setup.te_uuid);
+        key.is_some_and(|key| transitions.graph(key.transition).awaits(te_uuid, &key))
     }
 
     fn op_removed(&mut self, node: String, rsc: String, op: &str) {
-        if let Some(id) = self.engine.graph.cancellation(&node, op) {
+        if let Some(id) = self.engine.transitions.cancellation(&node, op) {
             let text = format!(
-                "Cancellation of {op} on {} confirmed | action {id}",
-                self.name_of_uuid(&node)
+                "Cancellation of {op} on {} confirmed | action {}",
+                self.name_of_uuid(&node),
+                id.action
             );
             self.cx.log(Priority::Info, text);
-            self.engine.confirm_action(id);
+            self.engine.confirm(id);
             return;
         }
         let is_failure = op.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
         let removal = Removal { node, rsc, what: Removed::Failure };
-        if !is_failure || !self.engine.graph.take_expected_removal(&removal) {
+        if !is_failure || !self.engine.transitions.latest_mut().take_expected_removal(&removal) {
             self.count_event(op, &removal.node, true);
             self.abort("Resource operation removal");
         }
@@ -160,20 +164,21 @@ impl EngineHandler<'_> {
                 return;
             }
         };
-        let kind = self.engine.graph.classify(&self.cx.setup.te_uuid, node, &record);
+        let graph = self.engine.transitions.graph(record.key.transition);
+        let kind = graph.classify(&self.cx.setup.te_uuid, &record);
         // The removal of the operation's entry may have confirmed its cancellation already.
         if op.get("operation") == Some("cancel") && !self.awaits(op) {
             return;
         }
-        if matches!(kind, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
+        if matches!(kind, ResultKind::Unexpected(_) | ResultKind::Cancelled) {
             self.count_event(&record.op_key, node, false);
         }
         let mut ignores = false;
         match kind {
             ResultKind::AlreadyConfirmed => return,
-            ResultKind::Cancelled(wanted_by) => {
-                if let Some(id) = wanted_by {
-                    self.engine.confirm_action(id);
+            ResultKind::Cancelled => {
+                if let Some(id) = self.engine.transitions.cancellation(node, &record.op_key) {
+                    self.engine.confirm(id);
                 }
                 return;
             }
@@ -183,6 +188,10 @@ impl EngineHandler<'_> {
             }
             ResultKind::Unexpected(reason) => {
                 self.abort(reason);
+                // This origin marks history that a node sent again, such as for a join.
+                if op.get("crm-debug-origin") == Some("build_active_RAs") {
+                    return;
+                }
             }
             ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
@@ -191,13 +200,15 @@ impl EngineHandler<'_> {
         }
         // An operation that was not attempted (`INVALID`) does not count as a failure.
         if record.status != status::INVALID && record.is_failure() {
-            self.count_failure(node, op, &record, ignores);
+            self.count_failure(node, &record, ignores);
         }
     }
 
     fn action_ended(&mut self, record: &Record, ignores_failure: bool) {
-        let id = record.key.action;
-        let Some(action) = self.engine.graph.action_mut(id) else { return };
+        let (transition, id) = (record.key.transition, record.key.action);
+        let graph = self.engine.transitions.graph_mut(transition);
+        let priority = graph.priority_of(id).saturating_add(1);
+        let Some(action) = graph.action_mut(id) else { return };
         // Executors of Quorate 0.3.0 report failed notifications. The CIB does not record them, so
         // the next transition would be the same.
         let has_notified = action.task() == "notify"
@@ -206,25 +217,23 @@ impl EngineHandler<'_> {
         let (failed, node) = (action.failed, action.on_node().to_owned());
         // 0 is "running", 8 is "running promoted".
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);
-        self.engine.confirm_action(id);
+        self.engine.confirm(ActionId { transition, action: id });
         let text = format!(
-            "Transition {} action {id} ({} on {node}): expected '{}' and got '{}'",
-            self.engine.graph.id,
+            "Transition {transition} action {id} ({} on {node}): expected '{}' and got '{}'",
             record.op_key,
             base::agent_status_text(record.key.target_rc),
             base::agent_status_text(record.rc)
         );
         self.cx.log(Priority::Info, text);
         if failed {
-            let priority = self.engine.graph.priority_of(id).saturating_add(1);
-            if finds_it_active && !self.engine.graph.complete {
-                let reason = "Event failed";
+            let (completion, reason) = (Completion::Restart, "Event failed");
+            if finds_it_active {
                 self.engine.planning.invalidate();
-                let changed =
-                    self.engine.graph.abort_except_probes(priority, Completion::Restart, reason);
-                self.graph_aborted(changed, reason);
+                self.abort_graphs(completion, reason, |it| {
+                    it.abort_except_probes(priority, completion, reason)
+                });
             } else {
-                self.abort_with(priority, Completion::Restart, "Event failed");
+                self.abort_with(priority, completion, reason);
             }
         }
     }
@@ -237,26 +246,22 @@ impl EngineHandler<'_> {
                 && record.status != status::INVALID
                 && record.is_failure()
             {
-                self.count_failure(&node, &op, &record, false);
+                self.count_failure(&node, &record, false);
             }
         }
     }
 
     /// Updates the fail count and the last-failure time after a failed operation. With `ignore`
     /// (`on-fail=ignore`), only the time is updated.
-    fn count_failure(&mut self, node: &str, op: &Element, record: &Record, ignore: bool) {
-        // This origin marks history that a node sent again, such as for a join, not a new failure.
-        if op.get("crm-debug-origin") == Some("build_active_RAs") {
-            return;
-        }
+    fn count_failure(&mut self, node: &str, record: &Record, ignore: bool) {
         let Some((rsc, task)) = split_key(&record.op_key) else { return };
         let (rc, interval) = (record.rc, record.interval_ms);
         let value = if interval != 0 || matches!(task, "promote" | "demote") {
             "value++"
         } else if task == "start" {
-            offset(&self.engine.graph.failed_start_offset)
+            offset(&self.engine.graph().failed_start_offset)
         } else if task == "stop" {
-            offset(&self.engine.graph.failed_stop_offset)
+            offset(&self.engine.graph().failed_stop_offset)
         } else if record.key.transition == -1 {
             "value++"
         } else {

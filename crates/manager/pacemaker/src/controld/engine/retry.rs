@@ -8,11 +8,10 @@ use crate::controld::context::AttributeFlags;
 
 impl EngineHandler<'_> {
     /// Records the actions of the finished graph.
-    pub(super) fn count_transition(&mut self) {
-        let fenced = self.engine.graph.actions().any(|action| action.task() == "stonith");
-        let occurrences: Vec<Occurrence> = self
-            .engine
-            .graph
+    pub(super) fn count_transition(&mut self, transition: i32) {
+        let graph = self.engine.transitions.graph(transition);
+        let fenced = graph.actions().any(|action| action.task() == "stonith");
+        let occurrences: Vec<Occurrence> = graph
             .actions()
             .filter(|action| !fenced && action.kind != Kind::Pseudo && action.confirmed)
             .map(|action| Occurrence::Action {
@@ -21,6 +20,10 @@ impl EngineHandler<'_> {
                 failed: action.failed,
             })
             .collect();
+        // The cluster is not idle if everything waits for a slow action.
+        if graph.is_partial && !fenced && occurrences.is_empty() {
+            return;
+        }
         // `transition-delay` must not count as idle time.
         self.engine
             .backoff

@@ -5,6 +5,7 @@
 use super::*;
 use crate::controld::output::{CibRequest, Service};
 use crate::controld::transition::planning::{Blocker, Reply};
+use crate::schedulerd::add_busy;
 
 pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -106,6 +107,10 @@ impl EngineHandler<'_> {
         }
         let mut request = self.cx.request("pe_calc", None, "pengine", "dc", Some(cib));
         self.engine.sick_node.add_question(&mut request);
+        if self.engine.allows_another_graph(self.cx.options) {
+            self.engine.transitions.clear_plan_due();
+            self.engine.transitions.busy().into_iter().for_each(|it| add_busy(&mut request, it));
+        }
         let deadline = self.cx.now.mono + SCHEDULER_TIMEOUT;
         self.engine.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
         self.cx.out.push(Output::Scheduler(request));

@@ -20,9 +20,7 @@ impl UncountedFailures {
     /// Adds the new failures in a patch that the transition engine does not process.
     pub(super) fn note_failures(&mut self, diff: &Element) {
         // Another partition's CIB has failures that its DC has counted.
-        let is_one_update = patch::versions(diff).is_none_or(|(from, to)| {
-            from.epoch == to.epoch && from.num_updates.saturating_add(1) == to.num_updates
-        });
+        let is_one_update = diff::is_one_update(diff);
         for reaction in diff::reactions(diff).into_iter().filter(|_| is_one_update) {
             if let Reaction::Event { node, op } = reaction
                 && let Some(rsc) = op.id().and_then(|id| id.strip_suffix("_last_failure_0"))

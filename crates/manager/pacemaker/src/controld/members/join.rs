@@ -359,7 +359,9 @@ impl JoinHandler<'_> {
         }
         // A pending update would overtake the distributed CIB, which all nodes would then reject as
         // outdated.
-        if self.engine.in_transition() || self.cx.out.n_cib_writes() > 0 {
+        let is_busy =
+            self.engine.in_transition() && !self.engine.awaits_only_slow_actions(&self.cx);
+        if is_busy || self.cx.out.n_cib_writes() > 0 {
             self.cx.stall(Action::DcJoinFinalize);
             return;
         }

@@ -129,7 +129,9 @@ fn begun_after_change(attribute: &str, task: &str, span: Duration) -> usize {
         patch(&mut cluster, created(&format!("{state}/lrm[@id='2']/lrm_resources"), op));
         begun += 1;
     }
-    assert_eq!(cluster.next_graph, planned + 1, "the scheduler runs once more");
+    // It also runs during a slow start. This one ignores the busy resources, so that plan is dropped.
+    let runs = if span.is_zero() { 1 } else { 2 };
+    assert_eq!(cluster.next_graph, planned + runs, "the scheduler runs again");
     begun
 }
 

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use base::Time;
 use xml::Element;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,6 +26,7 @@ pub struct GraphAction {
     pub timeout: Duration,
     /// It was initiated.
     pub executed: bool,
+    pub initiated_at: Time,
     /// Its result is known.
     pub confirmed: bool,
     pub failed: bool,
@@ -64,6 +66,7 @@ impl GraphAction {
             kind,
             timeout: Duration::from_millis(timeout),
             executed: false,
+            initiated_at: Time::ZERO,
             confirmed: false,
             failed: false,
             can_fail: xml
@@ -81,6 +84,11 @@ impl GraphAction {
 
     pub fn task(&self) -> &str {
         self.xml.get("operation").unwrap_or("")
+    }
+
+    /// The id of its resource. That of an anonymous clone's instance has no number.
+    pub fn resource(&self) -> Option<&str> {
+        self.xml.child("primitive")?.id()
     }
 
     /// The target node's name.

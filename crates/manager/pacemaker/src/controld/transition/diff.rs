@@ -78,6 +78,13 @@ pub fn reactions(diff: &Element) -> Vec<Reaction> {
     found
 }
 
+/// Whether the patch is a single update of the status, unlike a CIB that replaces ours.
+pub fn is_one_update(diff: &Element) -> bool {
+    ::cib::patch::versions(diff).is_none_or(|(from, to)| {
+        from.epoch == to.epoch && from.num_updates.saturating_add(1) == to.num_updates
+    })
+}
+
 /// The first changed path, if the patch changes no other configuration than the section `nodes`.
 pub fn node_change(diff: &Element) -> Option<&str> {
     let paths = diff.children_named("change").filter_map(|change| change.get("path"));

@@ -16,7 +16,7 @@ use xml::Element;
 
 use super::action::{GraphAction, Kind, Removal, number, span};
 use super::cost::count_visit;
-use super::job_slots::{JobSlots, Queue};
+use super::job_slots::{JobSlots, Limit, Queue};
 
 /// The highest abort priority.
 pub const INFINITY: i32 = 1_000_000;
@@ -82,7 +82,7 @@ impl Completion {
 pub enum Pass {
     /// Something started.
     Active,
-    /// Waiting for running actions.
+    /// Waiting for running actions, or for a slot that another graph occupies.
     Pending,
     /// No further action can run.
     Complete,
@@ -126,6 +126,10 @@ pub struct Graph {
     /// Nothing is left to do.
     pub complete: bool,
     pub completion: Completion,
+    /// The scheduler has left out what depends on the actions of earlier graphs.
+    pub is_partial: bool,
+    /// The scheduler has left out of a later plan what depends on this graph's actions.
+    pub is_awaited: bool,
     /// Actions of a lower priority do not start any more.
     pub abort_priority: i32,
     /// The abort priority for probes, which continue after another probe's unexpected result.
@@ -165,6 +169,8 @@ impl Default for Graph {
             recheck_by: None,
             complete: true,
             completion: Completion::Restart,
+            is_partial: false,
+            is_awaited: false,
             abort_priority: 0,
             abort_reason: String::new(),
             has_old_scores: false,
@@ -277,28 +283,33 @@ impl Graph {
 
     /// Marks all startable actions as executed and returns their ids in order. `job_limit` gives a
     /// node's limit for resource actions. The caller must initiate each action and finish those
-    /// that complete immediately.
-    pub fn fire(&mut self, batch_limit: usize, job_limit: impl Fn(&str) -> usize) -> Vec<i32> {
+    /// that complete immediately. The running actions of the `others` count towards all limits.
+    pub fn fire(
+        &mut self,
+        batch_limit: usize,
+        job_limit: impl Fn(&str) -> usize,
+        others: &[&Graph],
+    ) -> Vec<i32> {
         let mut started = Vec::new();
         self.counts.fired = 0;
-        let limits = self.slots.limits(job_limit);
-        let migrations_max = self.migration_limit.unwrap_or(usize::MAX);
-        while batch_limit == 0 || self.counts.pending < batch_limit {
-            let Some(at) = self.slots.next(&limits, migrations_max) else { break };
+        let migrations = self.migration_limit.unwrap_or(usize::MAX);
+        let limit = |node: &str| Limit { jobs: job_limit(node), migrations };
+        let limits = self.slots.limits(limit, others.iter().map(|it| &it.slots));
+        let n_others: usize = others.iter().map(|it| it.counts.pending).sum();
+        let has_room = |pending| batch_limit == 0 || pending < batch_limit;
+        while has_room(self.counts.pending) {
+            // Fencing needs no slot, so it does not wait for other graphs.
+            let limits = if has_room(self.counts.pending + n_others) { &limits[..] } else { &[] };
+            let Some(at) = self.slots.next(limits) else { break };
             if self.has_old_scores
                 && self.synapses[at].actions.iter().any(GraphAction::changes_role)
             {
                 self.abort(INFINITY, Completion::Restart, SCORES_CHANGED);
             }
+            let may_start = self.may_start(at);
             let synapse = &mut self.synapses[at];
             self.slots.dequeue(synapse.queue, at);
-            let is_work = synapse.actions.iter().any(|action| action.kind != Kind::Pseudo);
-            let abort_priority = if synapse.actions.iter().all(GraphAction::is_probe) {
-                self.probes_abort_priority
-            } else {
-                self.abort_priority
-            };
-            if is_work && synapse.priority < abort_priority {
+            if !may_start {
                 synapse.stage = Stage::Skipped;
                 self.counts.skipped += 1;
                 continue;
@@ -317,12 +328,44 @@ impl Graph {
         started
     }
 
+    /// Whether no abort keeps the synapse from starting.
+    fn may_start(&self, at: usize) -> bool {
+        let Synapse { actions, priority, .. } = &self.synapses[at];
+        let abort_priority = if actions.iter().all(GraphAction::is_probe) {
+            self.probes_abort_priority
+        } else {
+            self.abort_priority
+        };
+        abort_priority <= *priority || actions.iter().all(|action| action.kind == Kind::Pseudo)
+    }
+
+    /// The running actions, followed by those that will start if nothing fails. After an abort,
+    /// these are mostly notifications.
+    pub fn unfinished(&self) -> Vec<&GraphAction> {
+        let ready = self.slots.queued().filter(|at| self.may_start(*at));
+        let mut all: Vec<&GraphAction> =
+            self.running().chain(ready.flat_map(|at| &self.synapses[at].actions)).collect();
+        let (mut next, mut inputs_met) = (0, BTreeMap::<usize, usize>::new());
+        while let Some(action) = all.get(next) {
+            next += 1;
+            for at in self.dependents.get(&action.id).into_iter().flatten() {
+                count_visit();
+                let met = inputs_met.entry(*at).or_default();
+                *met += 1;
+                if self.synapses[*at].stage == Stage::Blocked(*met) && self.may_start(*at) {
+                    all.extend(&self.synapses[*at].actions);
+                }
+            }
+        }
+        all
+    }
+
     /// The outcome of the last pass, including actions confirmed since.
     pub fn outcome(&mut self) -> Pass {
         if self.counts.fired > 0 {
             return Pass::Active;
         }
-        if self.counts.pending > 0 {
+        if self.counts.pending > 0 || self.slots.queued().any(|at| self.may_start(at)) {
             return Pass::Pending;
         }
         self.complete = true;
@@ -499,7 +542,7 @@ impl Graph {
 /// A node that rejoins may still have the promoted instance, but the scheduler orders only starts
 /// after probes. A probe that waits for other actions is left out, because it may wait for this one.
 fn promote_after_probes(synapses: &mut [Synapse]) {
-    let resource = |action: &GraphAction| Some(action.xml.child("primitive")?.id()?.to_owned());
+    let resource = |action: &GraphAction| action.resource().map(str::to_owned);
     let is_promotion = |action: &&GraphAction| action.task() == "promote";
     let promotions = synapses.iter().flat_map(|it| &it.actions).filter(is_promotion);
     let mut probes: BTreeMap<String, Vec<i32>> =

@@ -26,6 +26,13 @@ struct Node {
     migrating: BTreeSet<usize>,
 }
 
+/// How many actions a graph may run on a node.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limit {
+    pub jobs: usize,
+    pub migrations: usize,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct JobSlots {
     nodes: Vec<Node>,
@@ -80,17 +87,36 @@ impl JobSlots {
         }
     }
 
-    /// The job limit of each node, by node index.
-    pub(super) fn limits(&self, limit: impl Fn(&str) -> usize) -> Vec<usize> {
-        self.nodes.iter().map(|node| limit(&node.name)).collect()
+    /// The limit of each node, by node index, without the slots that `others` occupy.
+    pub(super) fn limits<'a>(
+        &self,
+        limit: impl Fn(&str) -> Limit,
+        others: impl Iterator<Item = &'a JobSlots> + Clone,
+    ) -> Vec<Limit> {
+        let left = |node: &Node| {
+            let all = others.clone().flat_map(|it| &it.nodes);
+            let same = all.filter(|it| it.name.eq_ignore_ascii_case(&node.name));
+            same.fold(limit(&node.name), |limit, other| Limit {
+                jobs: limit.jobs.saturating_sub(other.n_jobs),
+                migrations: limit.migrations.saturating_sub(other.n_migrations),
+            })
+        };
+        self.nodes.iter().map(left).collect()
     }
 
-    /// The first synapse in graph order for which a slot is free.
-    pub(super) fn next(&self, limits: &[usize], migrations_max: usize) -> Option<usize> {
+    /// All queued synapses.
+    pub(super) fn queued(&self) -> impl Iterator<Item = usize> {
+        let jobs = self.nodes.iter().flat_map(|it| it.waiting.iter().chain(&it.migrating));
+        jobs.chain(&self.free).copied()
+    }
+
+    /// The first synapse in graph order for which a slot is free. A node that is not in `limits`
+    /// has none.
+    pub(super) fn next(&self, limits: &[Limit]) -> Option<usize> {
         let all = self.nodes.iter().inspect(|_| count_visit());
-        let on_nodes = all.zip(limits).filter(|(node, limit)| node.n_jobs < **limit);
-        let jobs = on_nodes.filter_map(|(node, _)| {
-            let migrating = node.migrating.first().filter(|_| node.n_migrations < migrations_max);
+        let on_nodes = all.zip(limits).filter(|(node, limit)| node.n_jobs < limit.jobs);
+        let jobs = on_nodes.filter_map(|(node, limit)| {
+            let migrating = node.migrating.first().filter(|_| node.n_migrations < limit.migrations);
             node.waiting.first().into_iter().chain(migrating).min()
         });
         jobs.chain(self.free.first()).min().copied()

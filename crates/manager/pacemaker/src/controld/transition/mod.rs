@@ -2,7 +2,8 @@
 //! messages; `engine` does the sending and logging.
 //!
 //! [`graph`] tracks actions, [`result`] classifies their results, [`diff`] reads CIB changes,
-//! [`planning`] decides when to call the scheduler, and [`throttle`] limits jobs per node.
+//! [`planning`] decides when to call the scheduler, and [`throttle`] limits jobs per node. [`set`]
+//! has the graphs that run at the same time.
 //!
 //! The cost of an event depends on the actions that it affects, not on the size of the graph.
 //! `controld/tests/growth.rs` checks this.
@@ -15,4 +16,5 @@ mod job_slots;
 pub mod key;
 pub mod planning;
 pub mod result;
+pub mod set;
 pub mod throttle;

@@ -64,17 +64,17 @@ pub enum ResultKind {
         /// The action has `on-fail=ignore`.
         ignores_failure: bool,
     },
-    /// A recurring operation was cancelled, by the graph action with this id if there is one.
-    Cancelled(Option<i32>),
+    /// A recurring operation was cancelled.
+    Cancelled,
     /// Not caused by this graph; abort with this reason.
     Unexpected(&'static str),
     NotInGraph,
 }
 
 impl Graph {
-    /// Classifies a result from a node. `te_uuid` is the UUID that this
+    /// Classifies a result. `te_uuid` is the UUID that this
     /// controller's transition engine writes into its transition keys.
-    pub fn classify(&self, te_uuid: &str, node_id: &str, record: &Record) -> ResultKind {
+    pub fn classify(&self, te_uuid: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
             return ResultKind::Unexpected("Unexpected event");
@@ -90,9 +90,7 @@ impl Graph {
                 0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
                 0 if self.complete => ResultKind::Unexpected("Inactive graph"),
                 0 => ResultKind::AlreadyConfirmed,
-                _ if record.status == status::CANCELLED => {
-                    ResultKind::Cancelled(self.cancellation(node_id, &record.op_key))
-                }
+                _ if record.status == status::CANCELLED => ResultKind::Cancelled,
                 _ => ResultKind::Unexpected("Change in recurring result"),
             };
         }

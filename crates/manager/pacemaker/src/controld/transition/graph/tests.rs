@@ -23,7 +23,7 @@ fn graph() -> Graph {
 /// Starts all ready actions, with no batch limit and a job limit of 100 per node. Returns their ids
 /// and the graph's state.
 fn pass(graph: &mut Graph) -> (Vec<i32>, Pass) {
-    let fired = graph.fire(0, |_| 100);
+    let fired = graph.fire(0, |_| 100, &[]);
     (fired, graph.outcome())
 }
 
@@ -78,11 +78,11 @@ fn failures_are_cleared_before_other_actions_start() {
 #[test]
 fn a_batch_limit_holds_back() {
     let mut graph = graph();
-    assert_eq!(graph.fire(1, |_| 100), [1]);
+    assert_eq!(graph.fire(1, |_| 100, &[]), [1]);
     assert_eq!(graph.outcome(), Pass::Active);
-    assert_eq!(graph.fire(1, |_| 100), [0; 0]);
+    assert_eq!(graph.fire(1, |_| 100, &[]), [0; 0]);
     graph.finish(1);
-    assert_eq!(graph.fire(1, |_| 100), [2]);
+    assert_eq!(graph.fire(1, |_| 100, &[]), [2]);
 }
 
 #[test]
@@ -109,14 +109,14 @@ fn an_unexpected_probe_result_aborts_all_but_probes() {
         action(4, "monitor")
     );
     let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
-    assert_eq!(graph.fire(0, |_| 1), [1]);
+    assert_eq!(graph.fire(0, |_| 1, &[]), [1]);
     graph.action_mut(1).unwrap().failed = true;
     graph.finish(1);
     graph.abort_except_probes(1, Completion::Restart, "Event failed");
-    assert_eq!(graph.fire(0, |_| 1), [3]);
+    assert_eq!(graph.fire(0, |_| 1, &[]), [3]);
     graph.finish(3);
     graph.abort(1, Completion::Restart, "Event failed");
-    assert_eq!(graph.fire(0, |_| 1), [0; 0]);
+    assert_eq!(graph.fire(0, |_| 1, &[]), [0; 0]);
     assert_eq!((graph.outcome(), graph.counts().skipped), (Pass::Complete, 2));
 }
 
@@ -138,11 +138,45 @@ fn a_node_at_its_job_limit_does_not_block_others() {
         action(5, "start", "b")
     );
     let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
-    assert_eq!(graph.fire(0, |_| 2), [1, 3, 5]);
+    assert_eq!(graph.fire(0, |_| 2, &[]), [1, 3, 5]);
     graph.finish(3);
-    assert_eq!(graph.fire(0, |_| 2), [4]);
+    assert_eq!(graph.fire(0, |_| 2, &[]), [4]);
     graph.finish(1);
-    assert_eq!(graph.fire(0, |_| 2), [2]);
+    assert_eq!(graph.fire(0, |_| 2, &[]), [2]);
+}
+
+#[test]
+fn the_actions_of_other_graphs_count_towards_each_limit() {
+    let text = TEXT.replace("'stop'", "'migrate_to'");
+    let limited = text.replace("batch-limit='0'", "migration-limit='1'");
+    for (text, batch_limit, job_limit) in [(&text, 1, 9), (&text, 0, 1), (&limited, 0, 9)] {
+        let mut earlier = Graph::unpack(&xml::parse(text).unwrap(), "", |_| false).unwrap();
+        let mut later = earlier.clone();
+        pass(&mut earlier);
+        earlier.finish(4);
+        assert_eq!(later.fire(batch_limit, |_| job_limit, &[&earlier]), [4]);
+        later.finish(4);
+        assert_eq!(later.fire(batch_limit, |_| job_limit, &[&earlier]), [0; 0]);
+        assert_eq!(later.outcome(), Pass::Pending);
+        let mut aborted = later.clone();
+        aborted.abort(INFINITY, Completion::Restart, "");
+        assert_eq!(aborted.outcome(), Pass::Complete);
+        earlier.finish(1);
+        assert_eq!(later.fire(batch_limit, |_| job_limit, &[&earlier]), [1]);
+    }
+}
+
+#[test]
+fn after_an_abort_only_actions_of_a_high_priority_remain_unfinished() {
+    let unfinished = |graph: &Graph| Vec::from_iter(graph.unfinished().iter().map(|it| it.id));
+    for (priority, left) in [(0, &[1, 4][..]), (INFINITY, &[1, 4, 2, 3])] {
+        let text = TEXT.replace("<synapse id='1'", &format!("<synapse priority='{priority}'"));
+        let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
+        assert_eq!(unfinished(&graph), [1, 4, 2, 3]);
+        pass(&mut graph);
+        graph.abort(INFINITY, Completion::Restart, "");
+        assert_eq!(unfinished(&graph), left);
+    }
 }
 
 #[test]
@@ -191,7 +225,7 @@ fn a_promotion_waits_for_the_probes_of_its_resource() {
     let text =
         format!("<transition_graph cluster-delay='60s' transition_id='1'>{all}</transition_graph>");
     let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
-    assert_eq!(graph.fire(0, |_| 10), [2, 3]);
+    assert_eq!(graph.fire(0, |_| 10, &[]), [2, 3]);
     graph.finish(2);
-    assert_eq!(graph.fire(0, |_| 10), [1]);
+    assert_eq!(graph.fire(0, |_| 10, &[]), [1]);
 }

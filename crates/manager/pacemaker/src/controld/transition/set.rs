@@ -1,0 +1,181 @@
+//! The transitions that the DC executes at the same time.
+//!
+//! Usually there is one. If it is aborted and only slow actions keep it from ending, the DC plans
+//! again and names the [busy](Transitions::busy) resources. The scheduler then returns a *partial*
+//! graph, without what depends on them (`scheduler::held`). A complete plan follows when all graphs
+//! have ended.
+//!
+//! An abort applies to all graphs. The end of an action aborts none: two clones with slow
+//! notifications would interrupt each other for ever.
+//!
+//! No graph starts while fencing, a shutdown or another action of a controller is unfinished, so
+//! these always belong to the [latest](Transitions::latest) graph. Starts wait for fencing anyway.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use base::Time;
+use scheduler::held::Busy;
+
+use super::action::{GraphAction, Kind};
+use super::graph::{Completion, Graph, Pass};
+
+/// An action is slow after this time. Waiting for the quick ones saves scheduler runs, and by now
+/// the CIB has the others as pending.
+const SLOW: Duration = Duration::from_millis(400);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ActionId {
+    pub transition: i32,
+    pub action: i32,
+}
+
+#[derive(Debug, Default)]
+pub struct Transitions {
+    /// Oldest first. Those that have ended stay until the next graph starts.
+    earlier: Vec<Graph>,
+    /// Its `completion` says what follows the end of all graphs.
+    latest: Graph,
+    /// A new plan may differ from the last one, or hold less.
+    is_plan_due: bool,
+}
+
+impl Transitions {
+    pub fn latest(&self) -> &Graph {
+        &self.latest
+    }
+
+    pub fn latest_mut(&mut self) -> &mut Graph {
+        &mut self.latest
+    }
+
+    /// The graph with this number, or else the latest.
+    pub fn graph(&self, transition: i32) -> &Graph {
+        self.earlier.iter().find(|it| it.id == transition).unwrap_or(&self.latest)
+    }
+
+    pub fn graph_mut(&mut self, transition: i32) -> &mut Graph {
+        self.earlier.iter_mut().find(|it| it.id == transition).unwrap_or(&mut self.latest)
+    }
+
+    /// The graphs that have not ended, oldest first.
+    pub fn active(&self) -> impl Iterator<Item = &Graph> {
+        self.earlier.iter().chain([&self.latest]).filter(|it| !it.complete)
+    }
+
+    pub fn active_mut(&mut self) -> impl Iterator<Item = &mut Graph> {
+        self.earlier.iter_mut().chain([&mut self.latest]).filter(|it| !it.complete)
+    }
+
+    pub fn have_ended(&self) -> bool {
+        self.active().next().is_none()
+    }
+
+    pub fn running(&self) -> impl Iterator<Item = &GraphAction> {
+        self.active().flat_map(Graph::running)
+    }
+
+    /// A restarted scheduler may repeat the number of a graph that still runs.
+    pub fn may_start(&self, graph: &Graph) -> bool {
+        self.active().all(|it| graph.is_partial && it.id != graph.id)
+    }
+
+    pub fn start(&mut self, mut graph: Graph) {
+        if graph.is_partial {
+            graph.plan_again_afterwards();
+        }
+        self.earlier.push(std::mem::replace(&mut self.latest, graph));
+        self.earlier.retain(|it| !it.complete);
+    }
+
+    /// [`Graph::fire`] for each graph. The oldest gets a free slot first.
+    pub fn fire(&mut self, batch_limit: usize, job_limit: impl Fn(&str) -> usize) -> Vec<ActionId> {
+        let (mut graphs, mut started) = (Vec::from_iter(self.active_mut()), Vec::new());
+        for _ in 0..graphs.len() {
+            let graph = graphs.remove(0);
+            let others = Vec::from_iter(graphs.iter().map(|it| &**it));
+            let actions = graph.fire(batch_limit, &job_limit, &others).into_iter();
+            started.extend(actions.map(|action| ActionId { transition: graph.id, action }));
+            graphs.push(graph);
+        }
+        started
+    }
+
+    /// Returns the numbers of the graphs that the last pass has ended.
+    pub fn end_pass(&mut self) -> Vec<(i32, Pass)> {
+        let outcomes = self.active_mut().map(|it| (it.id, it.outcome()));
+        let ended =
+            Vec::from_iter(outcomes.filter(|it| matches!(it.1, Pass::Complete | Pass::Terminated)));
+        if ended.iter().any(|(id, _)| self.graph(*id).is_awaited) {
+            self.plan_soon();
+        }
+        ended
+    }
+
+    pub fn finish(&mut self, id: ActionId) {
+        let graph = self.graph_mut(id.transition);
+        graph.finish(id.action);
+        // Without an abort, the graph itself runs what follows the action.
+        if graph.is_awaited && graph.abort_priority > 0 {
+            self.plan_soon();
+        }
+    }
+
+    /// The running action that cancels a recurring operation.
+    pub fn cancellation(&self, node_id: &str, op_key: &str) -> Option<ActionId> {
+        self.active().find_map(|it| {
+            Some(ActionId { transition: it.id, action: it.cancellation(node_id, op_key)? })
+        })
+    }
+
+    /// Applies `abort` to each graph, and returns the numbers of those that it has changed.
+    pub fn abort(
+        &mut self,
+        completion: Completion,
+        abort: impl Fn(&mut Graph) -> bool,
+    ) -> Vec<i32> {
+        let changed = self.active_mut().filter_map(|it| abort(it).then_some(it.id)).collect();
+        self.latest.completion = self.latest.completion.max(completion);
+        self.is_plan_due |= completion == Completion::Restart;
+        changed
+    }
+
+    /// Requests a plan for when only slow actions run, or none.
+    pub fn plan_soon(&mut self) {
+        self.is_plan_due = true;
+        self.latest.plan_again_afterwards();
+    }
+
+    pub fn is_plan_due(&self) -> bool {
+        self.is_plan_due
+    }
+
+    pub fn clear_plan_due(&mut self) {
+        self.is_plan_due = false;
+    }
+
+    /// From when all running actions are slow.
+    pub fn slow_from(&self) -> Option<Time> {
+        self.running().map(|it| it.initiated_at + SLOW).max()
+    }
+
+    pub fn allow_another(&self) -> bool {
+        self.latest.completion != Completion::Shutdown
+            && self.latest.unfinished().iter().all(|it| it.kind != Kind::Cluster)
+    }
+
+    /// The resources and nodes of the unfinished actions, for a request to the scheduler.
+    pub fn busy(&mut self) -> Vec<Busy<'_>> {
+        self.active_mut().for_each(|it| it.is_awaited = true);
+        let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+        for action in self.active().flat_map(Graph::unfinished) {
+            let Some(resource) = action.resource() else { continue };
+            let ends = ["CRM_meta_migrate_source", "CRM_meta_migrate_target"];
+            let ends = ends.into_iter().filter_map(|name| action.meta(name));
+            let busy =
+                [action.on_node()].into_iter().chain(ends).map(|node| Busy { resource, node });
+            all.extend(busy.filter(|it| seen.insert(*it)));
+        }
+        all
+    }
+}

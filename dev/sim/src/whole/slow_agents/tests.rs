@@ -1,0 +1,82 @@
+use cib::Op;
+use generate::parts::pairs;
+
+use super::*;
+use crate::stack::admin;
+use crate::stack::host::ADMIN;
+use crate::whole::mix::Mix;
+use crate::whole::run::Run;
+
+const DELAY: Duration = seconds(19);
+
+/// `resource` has just begun a slow start.
+fn during_a_start_of(resource: &'static str, options: &[(&str, &str)]) -> Run<SlowAgents> {
+    let mut run = Run::scripted(Mix { token_ms: 1000, ..Mix::plain(5) }, SlowAgents::default());
+    let set = pairs("cluster_property_set", "more", options);
+    run.cluster.with_host(0, |host, env| {
+        admin::configure(host, env, ADMIN, Op::Create, "crm_config", set)
+    });
+    run.run_for(KNOWN_AFTER + seconds(1));
+    begin_slow_start(&mut run, resource, DELAY);
+    run
+}
+
+fn begin_slow_start(run: &mut Run<SlowAgents>, resource: &'static str, delay: Duration) {
+    run.driver.delays.insert((resource, Task::Start), delay);
+    run.driver.crash(&mut run.cluster, resource);
+    run.wait_for(|it| is_slow(it, resource));
+}
+
+fn is_slow(run: &Run<SlowAgents>, resource: &str) -> bool {
+    run.driver.slow(&run.cluster).any(|it| it.resource == resource)
+}
+
+fn wait_until_running(run: &mut Run<SlowAgents>, resource: &str) {
+    run.wait_for(|it| it.cluster.all().any(|at| it.cluster.runs(at, resource)));
+}
+
+#[test]
+fn only_an_independent_resource_recovers_during_a_slow_start() {
+    for (resource, is_independent) in [(SERVICE, true), ("db", true), ("disk", false)] {
+        let mut run = during_a_start_of("vm", &[]);
+        run.driver.crash(&mut run.cluster, resource);
+        wait_until_running(&mut run, resource);
+        assert_eq!(is_slow(&run, "vm"), is_independent, "{resource}");
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn a_node_is_fenced_and_joins_again_during_a_slow_start() {
+    let mut run = during_a_start_of("vm", &[]);
+    let is_spare = |at: &usize| {
+        !run.cluster.hosts[*at].is_dc() && run.driver.running.iter().all(|it| it.at != *at)
+    };
+    let at = run.cluster.all().find(is_spare).unwrap();
+    run.inject(Fault::PowerCut(at), seconds(1));
+    run.wait_for(|it| it.cluster.hosts.iter().any(|host| host.is_fencing()));
+    assert!(is_slow(&run, "vm"));
+    run.wait_for(|it| has_joined(&it.cluster, at));
+    assert!(is_slow(&run, "vm"));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn what_follows_one_slow_action_does_not_wait_for_another() {
+    let mut run = during_a_start_of("vm", &[]);
+    begin_slow_start(&mut run, "db", seconds(6));
+    run.inject(Fault::Change, Duration::ZERO);
+    wait_until_running(&mut run, "app");
+    assert!(is_slow(&run, "vm"));
+    assert_eq!(run.end(), None);
+}
+
+/// This also shows that the rule finds a wait.
+#[test]
+fn the_option_and_a_limit_make_a_recovery_wait() {
+    for option in [("concurrent-transitions", "false"), ("batch-limit", "1")] {
+        let mut run = during_a_start_of("vm", &[option]);
+        run.driver.crash(&mut run.cluster, SERVICE);
+        assert!(run.end().unwrap().contains("a waits for the start of vm"), "{option:?}");
+    }
+}
