@@ -7,8 +7,10 @@ use crate::files::{Files, Loaded};
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
 use corosync::daemon::RING_SEQ_AHEAD;
+use corosync::death::Hindrance;
 use corosync::health::{Host, check};
 use corosync_conf::cmap::Map;
+use health::death::{self, Runs};
 use health::{Local, Monitor, Verdict};
 use std::collections::BTreeSet;
 use totem::{
@@ -98,6 +100,12 @@ pub struct Node {
     pub(crate) policy: Policy,
     pub(crate) monitor: Option<Monitor>,
     pub(crate) services: Option<Services>,
+    /// `None` without services or a monitor.
+    pub(crate) runs: Option<Runs>,
+    pub(crate) hindrance: Option<Hindrance>,
+    pub(crate) has_watchdog: bool,
+    /// The nodes whose reported death it has accepted, each with the ring of that time.
+    pub(crate) deaths: Vec<(NodeId, RingId)>,
     /// Its own files, which replace the settings of the `World`.
     pub(crate) files: Option<Files>,
     pub(crate) loaded: Option<Loaded>,
@@ -139,6 +147,10 @@ impl Node {
             policy: Policy::Report,
             monitor: None,
             services: None,
+            runs: None,
+            hindrance: None,
+            has_watchdog: false,
+            deaths: Vec::new(),
             files: None,
             loaded: None,
             verdicts: Vec::new(),
@@ -180,6 +192,9 @@ impl Node {
             self.files.as_ref().zip(knet).map(|(files, knet)| Loaded::new(now, files, knet));
         self.monitor = (self.policy != Policy::None).then(Monitor::default);
         self.services = conf.map(|map| Services::new(now, self.id, map));
+        let secret = std::array::from_fn(|at| seed.to_le_bytes()[at % 8]);
+        self.runs =
+            (self.monitor.is_some() && self.services.is_some()).then(|| Runs::new(self.id, secret));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -191,6 +206,7 @@ impl Node {
         }
         (self.transport, self.monitor, self.services) = (None, None, None);
         (self.frozen, self.unstored_seq, self.loaded) = (false, None, None);
+        (self.runs, self.hindrance, self.has_watchdog) = (None, None, false);
         self.inbox.clear();
         self.wakeup = None;
         self.remaining_pings = 0;
@@ -251,6 +267,9 @@ impl Node {
         while let Some(output) = self.next_output(now) {
             if let Some(services) = &mut self.services {
                 services.on_ring_output(now, &output);
+            }
+            if let Some(runs) = &mut self.runs {
+                runs.handle_input(&output);
             }
             if let Some(monitor) = &mut self.monitor {
                 monitor.handle_input(
@@ -328,6 +347,15 @@ impl Node {
         packet: &[u8],
     ) -> Vec<Datagram> {
         let mut out = Vec::new();
+        if let (Some(runs), Some(srp), Some(_)) =
+            (&mut self.runs, &mut self.srp, death::subject(packet))
+        {
+            if self.hindrance.is_none() {
+                let ring = srp.ring_id();
+                self.deaths.extend(runs.handle_packet(now, srp, packet).map(|node| (node, ring)));
+            }
+            return out;
+        }
         let Some(transport) = &mut self.transport else { return out };
         let message = transport.receive(now, from, link, packet, &mut out);
         if let (Some(srp), Some(message)) = (&mut self.srp, message) {
@@ -374,6 +402,9 @@ impl Node {
         let (Some(monitor), Some(srp)) = (&mut self.monitor, &mut self.srp) else { return };
         if now < monitor.next_deadline() {
             return;
+        }
+        if let (Some(runs), Some(it)) = (&mut self.runs, &self.services) {
+            self.hindrance = corosync::death::check(now, runs, &it.core, srp, self.has_watchdog);
         }
         let (acts, disk_hangs) = (self.policy == Policy::Exclude, self.disk_hangs);
         let links = self.transport.as_mut().and_then(Transport::knet).map(|it| &*it);

@@ -12,6 +12,7 @@ mod cib_jobs;
 mod cluster;
 mod commands;
 mod coverage;
+mod death;
 mod driver;
 mod facts;
 mod faults;

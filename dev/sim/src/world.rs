@@ -236,6 +236,14 @@ impl World {
         self.arrive((index + 1) % self.nodes.len(), index, 0, packet);
     }
 
+    /// Sends a datagram from another process of a host. The network delays it by `delay`.
+    pub(crate) fn post_late(&mut self, from: usize, datagram: Datagram, delay: Duration) {
+        let now = self.now;
+        self.now = now + delay;
+        self.post(from, datagram);
+        self.now = now;
+    }
+
     /// Runs a node's due timers.
     fn wake(&mut self, index: usize) {
         let now = self.now;

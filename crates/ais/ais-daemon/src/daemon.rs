@@ -86,6 +86,7 @@ pub(crate) fn run(max_locks: usize, max_clients: usize) -> Result<(), String> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT]).map_err(system_error)?;
     let configuration = engine.configuration().map_err(engine_error)?;
     let mut node = Node::new(clock(), engine.process, configuration, max_locks);
+    engine.publish_fencing(fencing.is_enabled()).map_err(engine_error)?;
     fencing.inputs(engine.process.node).for_each(|it| node.handle_input(clock(), it));
 
     let events = Loop::new().map_err(system_error)?;
@@ -223,7 +224,10 @@ impl Daemon {
                 for update in self.sources.take() {
                     let mut handle = |input| self.node.handle_input(clock(), input);
                     match update {
-                        Update::Fencing(it) => it.inputs(self.engine.process.node).for_each(handle),
+                        Update::Fencing(it) => {
+                            self.engine.publish_fencing(it.is_enabled()).map_err(engine_error)?;
+                            it.inputs(self.engine.process.node).for_each(handle);
+                        }
                         Update::Event(content) => handle(Input::ClusterEvent(content)),
                     }
                 }

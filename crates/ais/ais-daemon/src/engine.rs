@@ -37,6 +37,8 @@ pub(crate) struct Engine {
     cpg: Cpg,
     quorum: Quorum,
     cmap: Cmap,
+    /// The last argument of [`Engine::publish_fencing`].
+    has_fencing: Option<bool>,
     pub process: Process,
     booted: Stamp,
     /// Messages that the engine has not accepted yet.
@@ -55,7 +57,15 @@ impl Engine {
         with_retries(|| quorum.track_start(TRACK_CURRENT | TRACK_CHANGES))?;
         with_retries(|| cpg.join(GROUP, cpg::DELIVER_INITIAL_TOTEM_CONF))?;
         let booted = Stamp(read_clock(ClockId::Realtime) - read_clock(ClockId::Boottime));
-        Ok(Engine { cpg, quorum, cmap, process, booted, unsent: VecDeque::new() })
+        Ok(Engine {
+            cpg,
+            quorum,
+            cmap,
+            has_fencing: None,
+            process,
+            booted,
+            unsent: VecDeque::new(),
+        })
     }
 
     pub fn fds(&self) -> [BorrowedFd<'_>; 3] {
@@ -110,6 +120,16 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Without fencing, the holders of locks need the ring's timeouts to end, so the host must not
+    /// report the death of its engine.
+    pub(crate) fn publish_fencing(&mut self, is_enabled: bool) -> Result<(), CsError> {
+        if self.has_fencing.replace(is_enabled) == Some(is_enabled) {
+            return Ok(());
+        }
+        let value = cmap::Value::U32(is_enabled.into());
+        with_retries(|| self.cmap.set(corosync_client::LOCKS_FENCED_KEY, &value))
     }
 
     fn dispatch_group(&mut self, mut handle: impl FnMut(ClusterInput<'_>)) -> Result<(), CsError> {

@@ -39,6 +39,10 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.fencing.is_enabled
+    }
+
     fn of(mut cib: Element) -> Reading {
         let down = cib::presence::confirmed_down(&cib).collect();
         let expected = cib::presence::expected(&cib).collect();

@@ -120,6 +120,8 @@ host_paths! {
     SECOND_KEY = "/var/lib/corosync/quorate-second-key";
     /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
+    /// What this host sends to its peers if the engine dies.
+    DEATH_REPORT = "/run/quorate-death-report";
     /// Why the engine has exited, unless it was stopped or has started since.
     COROSYNC_EXIT = "/run/corosync.exit";
     /// On a node: the certificates of the cluster and of its witness.

@@ -40,6 +40,10 @@ fn has_variable(pid: u32, variable: &[u8]) -> bool {
 /// Kills all processes of the host whose root folder is `root`. If the calling process is among
 /// them, it is killed last.
 pub fn kill(root: &Path) {
+    // The processes end one by one, but a host without power cannot report its engine's death.
+    if let Ok(report) = paths::DEATH_REPORT.path().strip_prefix(paths::root()) {
+        let _ = fs::remove_file(root.join(report.strip_prefix("/").unwrap_or(report)));
+    }
     let own = std::process::id();
     loop {
         let all = of(root);

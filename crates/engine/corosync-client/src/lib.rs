@@ -38,3 +38,6 @@ pub const TRACK_CHANGES_ONLY: u32 = 4;
 
 /// This key exists in cmap while the engine takes its own node out of the ring, or keeps it out.
 pub const LEAVING_KEY: &str = "runtime.quorate.leaving";
+
+/// `quorate-ais` sets this `u32` to 1 while the locks of a lost node are kept until it is fenced.
+pub const LOCKS_FENCED_KEY: &str = "quorate.locks_fenced";

@@ -142,6 +142,7 @@ const SWITCHES: &[(&str, &str)] = &[
     ("totem", "block_unlisted_ips"),
     ("totem", "cancel_token_hold_on_retransmit"),
     ("totem", "exclude_sick_nodes"),
+    ("totem", "report_engine_death"),
     ("totem.interface", "broadcast"),
 ];
 
@@ -172,6 +173,7 @@ const STRINGS: &[(&str, &[&str])] = &[
             "block_unlisted_ips",
             "cancel_token_hold_on_retransmit",
             "exclude_sick_nodes",
+            "report_engine_death",
             "knet_compression_model",
         ],
     ),

@@ -39,12 +39,7 @@ impl Timeouts {
     /// the watchdog leaves room for one, so that adding it needs no restart.
     pub fn of_map(map: &Map, nodes: usize) -> Timeouts {
         let Timing { token, consensus, .. } = Timing::read(map, nodes);
-        let given = |key| map.get_u32(&format!("quorum.device.{key}")).filter(|ms| *ms > 0);
-        let device = map.get("quorum.device.model").map(|_| {
-            let sync = given("sync_timeout").unwrap_or(DEVICE_SYNC_TIMEOUT_MS);
-            (given("timeout").unwrap_or(DEVICE_TIMEOUT_MS), sync)
-        });
-        Timeouts::new(token, consensus, device)
+        Timeouts::new(token, consensus, device_timeouts(map))
     }
 
     /// As [`Timeouts::of_map`].
@@ -81,6 +76,20 @@ impl Timeouts {
             .saturating_add(self.witness)
             .saturating_add(SBD_DELAY_MS)
     }
+}
+
+/// `timeout` and `sync_timeout` of the quorum device, if there is one.
+fn device_timeouts(map: &Map) -> Option<(u32, u32)> {
+    let given = |key| map.get_u32(&format!("quorum.device.{key}")).filter(|ms| *ms > 0);
+    map.get("quorum.device.model").map(|_| {
+        let sync = given("sync_timeout").unwrap_or(DEVICE_SYNC_TIMEOUT_MS);
+        (given("timeout").unwrap_or(DEVICE_TIMEOUT_MS), sync)
+    })
+}
+
+/// Whether the witness may need longer to drop a silent client than a new membership waits.
+pub fn witness_outlasts_sync(map: &Map) -> bool {
+    device_timeouts(map).is_some_and(|(timeout, sync)| timeout.saturating_add(timeout / 5) >= sync)
 }
 
 /// `stonith-watchdog-timeout` and sbd's `msgwait`: a lost node counts as reset after this time.

@@ -11,6 +11,7 @@
 //! | [`engine`] | routing, synchronisation after a membership change, reload | core |
 //! | [`services`] | cmap, cfg, cpg, quorum, votequorum: one state machine each | core |
 //! | [`health`] | connects the search for sick nodes to the engine | pure |
+//! | [`death`] | decides whether the death of an engine is reported | pure |
 //! | [`wire`] | the C structs of IPC and cluster messages, read and written at offsets | pure |
 //! | [`transport`] | sockets for knet, UDP multicast and UDP unicast | shell |
 //! | [`daemon`] | the daemon: files, sockets, clients, the loop | shell |
@@ -26,6 +27,7 @@ use base::Applet;
 pub use corosync_conf::{self as config, cmap};
 
 pub mod daemon;
+pub mod death;
 pub mod engine;
 pub mod health;
 mod notifyd;

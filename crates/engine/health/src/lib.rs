@@ -6,6 +6,7 @@
 //! [`Monitor`] connects these to the ring and the links; it has no I/O.
 
 mod action;
+pub mod death;
 mod drain;
 mod judge;
 mod monitor;

@@ -5,6 +5,8 @@ use std::io;
 use super::wait::wait_for;
 use super::{Runner, fencing};
 
+const UNKNOWN: &str = "unknown: run";
+
 pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     let conf = lab::demo::engine_conf_with_token(3, std::time::Duration::from_secs(5));
     (1..=3).try_for_each(|n| runner.lab.reset(n, &conf))?;
@@ -23,28 +25,45 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     fence_and_return(
         runner,
         "a power cut",
+        UNKNOWN,
         &["had stopped at once", "evidence*Last sign of life"],
     )?;
     runner.lab.partition(&[3])?;
-    fence_and_return(runner, "a cut network", &["network or a firewall", "has received no token"])?;
+    fence_and_return(
+        runner,
+        "a cut network",
+        UNKNOWN,
+        &["network or a firewall", "has received no token"],
+    )?;
     runner.lab.sh(3, "kill -KILL $(pidof corosync)")?;
     fence_and_return(
         runner,
         "a dead engine",
+        "evidence*as its host reports",
         &["engine of pacemaker03 had ended", "evidence*corosync"],
     )?;
     runner.lab.sh(3, "kill -STOP $(pidof corosync)")?;
-    fence_and_return(runner, "an engine that hangs until the fencing", &["unknown: no record"])?;
+    fence_and_return(
+        runner,
+        "an engine that hangs until the fencing",
+        UNKNOWN,
+        &["unknown: no record"],
+    )?;
     ran_twice(runner);
     freeze(runner);
     Ok(())
 }
 
-fn fence_and_return(runner: &mut Runner, fault: &str, expected: &[&str]) -> io::Result<()> {
+fn fence_and_return(
+    runner: &mut Runner,
+    fault: &str,
+    first: &str,
+    expected: &[&str],
+) -> io::Result<()> {
     wait_for(|| fencing::serve_power_requests(runner).is_ok_and(|it| it == [3]));
     let step =
-        runner.step(&format!("{fault}: the cause is unknown at first"), 1, "quorate incident");
-    step.has(&["and fenced. app runs on", "unknown: run"]).eventually().check();
+        runner.step(&format!("{fault}: what the other nodes have recorded"), 1, "quorate incident");
+    step.has(&["and fenced. app runs on", first]).eventually().check();
     runner.lab.heal()?;
     runner.start_all()?;
     let step =

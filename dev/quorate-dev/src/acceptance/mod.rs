@@ -21,6 +21,7 @@ mod database;
 mod doctor;
 mod earlier_files;
 mod engine;
+mod engine_death;
 mod events;
 mod faults;
 mod fence_agents;
@@ -111,6 +112,7 @@ const SCENARIOS: &[Scenario] = &[
     ("access-control", "access control of the daemons", access_control::run),
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("incidents", "all outputs give the downtime that a client saw, and no secret", web::incidents::run),
+    ("engine-death", "a host reports its dead engine, on each transport and next to Debian's", engine_death::run),
     ("lost-nodes", "incidents name why a node was lost, and a service that ran twice", lost_nodes::run),
     ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
@@ -166,6 +168,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("resources", "a network interface"),
+    ("engine-death", FAILING_NETWORK),
     ("lost-nodes", FAILING_NETWORK),
     ("merges", FAILING_NETWORK),
     ("gray", FAILING_NETWORK),

@@ -286,6 +286,7 @@ impl Cluster {
         let now = self.now();
         while let Some(services) = &mut self.world.nodes[at].services {
             if services.has_exited {
+                super::death::report(self, at);
                 return self.end_engine(at);
             } else if services.events.is_empty() {
                 return;

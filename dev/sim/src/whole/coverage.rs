@@ -40,6 +40,7 @@ states! {
     LockWithoutAll = "a lock is held while a node is away",
     RecoveredInFault = "a service starts while a split lasts",
     StatusChecked = "the status is read while a service stays down",
+    DeathReported = "a node accepts the report of a dead engine",
     JobOverdue = "a job is overdue",
     // Only runs with jobs reach the states from here on.
     TwoJobs = "two jobs are stored at the same time",

@@ -235,7 +235,7 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
         Fault::DaemonKilled(at, daemon) if cluster.responds(at) => {
             cluster.with_pacemakerd(at, |it, env, host| it.kill(env, host, daemon))
         }
-        Fault::EngineKilled(at) if cluster.responds(at) => cluster.end_engine(at),
+        Fault::EngineKilled(at) if cluster.responds(at) => super::death::kill(cluster, at),
         Fault::Frozen(at) if cluster.responds(at) => cluster.hosts[at].frozen_until = planned.until,
         Fault::DiskHangs(at) => cluster.hosts[at].disk_busy_until = planned.until,
         Fault::ClockStep(at, step) => cluster.hosts[at].clock.step(step),

@@ -10,7 +10,8 @@ use ais::replica::{Availability, ClusterInput, Manager, Ring};
 use base::Time;
 use corosync::engine::{ConnId, ServiceId};
 use corosync_client::cpg::{self, Event};
-use corosync_client::quorum;
+use corosync_client::{LOCKS_FENCED_KEY, quorum};
+use corosync_conf::cmap::Value;
 
 use super::groups::track_quorum;
 use super::mix::{Mix, Votes, seconds};
@@ -55,6 +56,11 @@ impl Locks {
 
     pub fn has_failed(&self) -> bool {
         self.daemon.has_failed
+    }
+
+    pub fn publish_fencing(&self, engine: &mut Services) {
+        let is_enabled = self.fencing.as_ref().is_some_and(|it| it.is_enabled);
+        engine.core.map_mut().put(LOCKS_FENCED_KEY, Value::U32(is_enabled.into()));
     }
 
     pub fn next_event(&self) -> Option<Time> {

@@ -11,6 +11,7 @@ use qb::log::Logger;
 use qb::mainloop::{Event, Interest, Loop, Signals, Token, now};
 use totem::Srp;
 
+use super::death::Reporter;
 use super::disk::Disk;
 use super::files;
 use super::ipc::Ipc;
@@ -105,6 +106,8 @@ pub(super) struct Daemon {
     /// The last times the process was not scheduled: when (ms since 1970), how long (ms).
     pub(super) sched_misses: VecDeque<(u64, f32)>,
     pub(super) is_memory_locked: bool,
+    /// Dropping it sends the report, so it is last: the sockets must close first.
+    pub(super) reporter: Reporter,
 }
 
 impl Daemon {
@@ -163,6 +166,8 @@ impl Daemon {
         let sibling = |name| config_path.parent().unwrap_or(Path::new(".")).join(name);
         let nozzle = Nozzle::new(sibling("updown.d"));
         let engine = Engine::new(config.node_id, map);
+        let reporter = Reporter::new(config.node_id)
+            .map_err(|error| fatal("Can't read random numbers", error))?;
         let mut daemon = Daemon {
             lp,
             signals,
@@ -198,6 +203,7 @@ impl Daemon {
             nozzle,
             sched_misses: VecDeque::new(),
             is_memory_locked,
+            reporter,
         };
         daemon.watch_ring();
         daemon.configure_nozzle();
@@ -443,9 +449,12 @@ impl Daemon {
         if self.srp.next_deadline().is_some_and(|at| at <= now) {
             self.srp.handle_timeout(now);
         }
+        let mut reports = Vec::new();
         for index in 0..count {
             let (packet, from) = self.transport.packet(index);
-            if let Err(error) = self.srp.handle_packet(now, packet)
+            if health::death::subject(packet).is_some() {
+                reports.push(packet.to_vec());
+            } else if let Err(error) = self.srp.handle_packet(now, packet)
                 && self
                     .bad_packet_logged_at
                     .is_none_or(|at| now.since(at) >= BAD_PACKET_LOG_INTERVAL)
@@ -459,6 +468,7 @@ impl Daemon {
             }
         }
         self.pump(now);
+        reports.iter().for_each(|report| self.on_death_report(now, report));
     }
 
     fn signal(&mut self) {
@@ -511,6 +521,7 @@ impl Daemon {
         self.srp.leave(now);
         self.drain_ring(now);
         self.transport.flush();
+        self.reporter.cancel();
         self.exit = Some(status::OK);
     }
 

@@ -22,6 +22,8 @@ impl Daemon {
             ));
         }
         self.record_obstacles(now);
+        let feeds_watchdog = self.watchdog.is_open();
+        self.reporter.check(now, &self.engine, &mut self.srp, &self.transport, feeds_watchdog);
         let host =
             Host { acts: self.config.timing.exclude_sick_nodes, disk_hangs: self.disk.hangs(now) };
         let links = self.transport.knet().map(|knet| knet.core());
@@ -29,6 +31,23 @@ impl Daemon {
             check(now, &mut self.monitor, &mut self.engine, &mut self.srp, links, host)
         {
             self.record_verdicts(&before);
+        }
+    }
+
+    pub(super) fn on_death_report(&mut self, now: Time, report: &[u8]) {
+        let ring = self.srp.ring_id();
+        if self.reporter.accepts_reports()
+            && let Some(node) = self.reporter.runs.handle_packet(now, &mut self.srp, report)
+        {
+            let name = self.name_of(node);
+            let text = format!("corosync on {name} has died, as its host reports.");
+            base::warning!(sub: "TOTEM", "{text} Forming a new configuration.");
+            // That host may be fenced before its own record reaches the disk.
+            let daemon = "corosync".into();
+            let data = EventData::DaemonEnded { daemon, signal: None, status: None, result: None };
+            let draft = Draft::new(data).shared(format!("engine {name}"), ring.to_string());
+            self.record(draft.on(name).with_text(text));
+            self.pump(now);
         }
     }
 

@@ -10,6 +10,7 @@
 mod clients;
 mod command_line;
 mod crash;
+mod death;
 mod descriptors;
 mod disk;
 mod event_loop;

@@ -12,7 +12,7 @@ use base::{paths, systemd};
 use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
 use super::names::{Names, Resolved, is_host_name};
-use super::{command_line, crash, exit_reason, logs, process, status};
+use super::{command_line, crash, death, exit_reason, logs, process, status};
 use crate::cmap::Map;
 use crate::config::host::Host;
 use crate::config::logging;
@@ -31,6 +31,12 @@ const LOOKUP_TIME_MAX: Duration = Duration::from_secs(300);
 pub(super) fn run(args: &[String]) -> i32 {
     if args.last().is_some_and(|it| it == super::unit_result::OPTION) {
         super::unit_result::record();
+        // systemd may have killed the waiting process together with the engine.
+        death::send::run();
+        return status::OK;
+    }
+    if args.last().is_some_and(|it| it == death::send::OPTION) {
+        death::send::run();
         return status::OK;
     }
     let options = match command_line::parse(args) {

@@ -32,6 +32,10 @@ pub(super) struct Watchdog {
 }
 
 impl Watchdog {
+    pub(super) fn is_open(&self) -> bool {
+        self.device.is_some()
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Time> {
         self.next
     }

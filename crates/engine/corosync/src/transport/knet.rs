@@ -10,13 +10,13 @@
 //!
 //! Source: `spec/knet.md` §8, §9.
 
-use super::Link;
 use super::ethernet::destination;
 use super::outbox::Outbox;
 use super::sctp::{Receiver, Sctp};
 use super::sockets::{set_dscp, socket_addr, udp_socket_with};
 use super::sys::RecvBatch;
 use super::sys_errors::{self, Report};
+use super::{Link, Route};
 use base::{NodeId, Time};
 use knet::{Carrier, Config, Crypto, Knet as Core, LinkConfig, Message, Output, Packet, Slot, To};
 use qb::mainloop::now;
@@ -491,6 +491,16 @@ impl Knet {
         self.links.iter().map(|open| open.socket.as_raw_fd()).chain(sctp).collect()
     }
 
+    pub(super) fn routes(&self, node: NodeId) -> Vec<Route> {
+        let udp = self.links.iter().map(|open| (Carrier::Udp, (open.number, open.local)));
+        let sctp = self.sctp.iter().flat_map(Sctp::links).map(|link| (Carrier::Sctp, link));
+        let route = |(carrier, (number, from))| {
+            let to = self.core.link(node.0.try_into().ok()?, number)?.remote?;
+            Some(Route { carrier, from, to })
+        };
+        udp.chain(sctp).filter_map(route).collect()
+    }
+
     pub(super) fn link(&self) -> Link {
         let udp = self.links.iter().map(|open| (open.number, open.local));
         match udp.chain(self.sctp.iter().flat_map(Sctp::links)).min() {
@@ -527,14 +537,19 @@ impl Inbox {
     /// Hands a packet to the core, and keeps the message that is now complete.
     fn take(&mut self, core: &mut Core, now: Time, from: IpAddr, packet: &[u8]) {
         let me = core.me();
-        let Some(message) = core.handle_packet(now, from, packet) else { return };
-        if !is_for(&message, me) {
-            return;
-        }
+        // The report of a dead engine is not a knet packet. The daemon verifies it.
+        let (channel, data) = if health::death::subject(packet).is_some() {
+            (RING, packet)
+        } else {
+            match core.handle_packet(now, from, packet) {
+                Some(message) if is_for(&message, me) => (message.channel, message.data),
+                _ => return,
+            }
+        };
         let start = self.arena.len();
-        self.arena.extend_from_slice(message.data);
+        self.arena.extend_from_slice(data);
         let place = start..self.arena.len();
-        match message.channel {
+        match channel {
             FRAMES => self.frames.push(place),
             _ => self.messages.push((place, from)),
         }

@@ -13,6 +13,7 @@ pub mod ethernet;
 mod knet;
 mod node_id;
 mod outbox;
+mod route;
 mod sctp;
 mod sockets;
 mod source_filter;
@@ -26,6 +27,7 @@ pub use self::knet::{Knet, KnetLink, is_for};
 use corosync_conf::host::LocalAddress;
 use corosync_conf::interfaces::{find_interface, interfaces};
 pub use node_id::node_id_from_address;
+pub(crate) use route::Route;
 pub use udp::{Udp, UdpConfig};
 pub use udpu::{Udpu, UdpuConfig};
 
@@ -228,6 +230,15 @@ impl Transport {
         match self {
             Transport::Udp(udp) => udp.learned(node),
             Transport::Knet(_) | Transport::Udpu(_) => None,
+        }
+    }
+
+    /// One route to a node for each link.
+    pub(crate) fn routes(&self, node: NodeId) -> Vec<Route> {
+        match self {
+            Transport::Knet(knet) => knet.routes(node),
+            Transport::Udp(udp) => Vec::from_iter(udp.route(node)),
+            Transport::Udpu(udpu) => Vec::from_iter(udpu.route(node)),
         }
     }
 

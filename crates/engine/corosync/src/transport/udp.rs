@@ -12,7 +12,7 @@ use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
 use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{Link, LocalAddress, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
+use super::{Link, LocalAddress, Member, REJECTED_BATCHES_MAX, Route, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -170,10 +170,20 @@ impl Udp {
         }
     }
 
+    fn address_of(&self, node: NodeId) -> Option<IpAddr> {
+        let listed = self.config.members.iter().find(|m| m.node == node).map(|m| m.addr);
+        listed.or_else(|| self.learned(node))
+    }
+
+    pub(super) fn route(&self, node: NodeId) -> Option<Route> {
+        let index = self.sockets.as_ref()?.index;
+        let at = |addr| socket_addr(addr, self.config.port, index).as_socket();
+        let (from, to) = (at(self.link.addr()?)?, at(self.address_of(node)?)?);
+        Some(Route { carrier: knet::Carrier::Udp, from, to })
+    }
+
     pub(super) fn send_token(&mut self, to: NodeId, packet: Bytes) {
-        let listed = self.config.members.iter().find(|m| m.node == to).map(|m| m.addr);
-        let addr = listed.or_else(|| self.learned.get(&to).copied());
-        if let (Some(addr), Some(sockets)) = (addr, &self.sockets) {
+        if let (Some(addr), Some(sockets)) = (self.address_of(to), &self.sockets) {
             self.outbox.push(socket_addr(addr, self.config.port, sockets.index), packet);
         }
     }

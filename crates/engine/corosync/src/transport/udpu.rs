@@ -7,7 +7,7 @@ use super::outbox::Outbox;
 use super::sockets::{socket_addr, udp_socket};
 use super::source_filter::SourceFilter;
 use super::sys::RecvBatch;
-use super::{Link, Member, REJECTED_BATCHES_MAX, find_interface, interfaces};
+use super::{Link, Member, REJECTED_BATCHES_MAX, Route, find_interface, interfaces};
 use base::NodeId;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -123,6 +123,11 @@ impl Udpu {
         if let Some(to) = self.targets.get(&to) {
             self.outbox.push(to.clone(), packet);
         }
+    }
+
+    pub(super) fn route(&self, node: NodeId) -> Option<Route> {
+        let from = socket_addr(self.link.addr()?, self.config.port, self.index).as_socket()?;
+        Some(Route { carrier: knet::Carrier::Udp, from, to: self.targets.get(&node)?.as_socket()? })
     }
 
     pub(super) fn flush(&mut self) -> usize {

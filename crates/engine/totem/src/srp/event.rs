@@ -43,6 +43,8 @@ pub enum GatherReason {
     InterfaceChange = 15,
     /// A member is sick. Upstream has no such reason.
     Exclusion = 16,
+    /// A member's host has reported the death of its engine. Upstream has no such reason.
+    Death = 17,
 }
 
 impl GatherReason {
@@ -64,6 +66,7 @@ impl GatherReason {
             GatherReason::JoinCommit => "join during commit state",
             GatherReason::JoinRecovery => "join during recovery",
             GatherReason::Exclusion => "exclusion of a sick node",
+            GatherReason::Death => "reported death of an engine",
             GatherReason::InterfaceChange => "interface change",
         }
     }

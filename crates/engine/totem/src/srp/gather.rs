@@ -30,7 +30,7 @@ impl Srp {
             self.timers.set(Timer::SendJoin, now + delay);
         }
         self.timers.set(Timer::Join, now + self.config.join);
-        self.timers.set(Timer::Consensus, now + self.config.consensus);
+        self.start_consensus_timer(now);
         for timer in [
             Timer::TokenRetransmit,
             Timer::EarlyRetransmit,
@@ -47,6 +47,40 @@ impl Srp {
         self.stats.gather_entered += 1;
         if reason == GatherReason::ConsensusExpired {
             self.stats.continuous_gather += 1;
+        }
+    }
+
+    fn start_consensus_timer(&mut self, now: Time) {
+        let from = now.max(self.gathering.consensus_from);
+        self.timers.set(Timer::Consensus, from + self.config.consensus);
+    }
+
+    /// Forms a ring without a member whose engine is known to have ended. To the other members and
+    /// to the services, this is an ordinary failure. Returns false, and does nothing, if the node's
+    /// next engine may be taking part already.
+    pub fn fail_member(&mut self, now: Time, node: NodeId) -> bool {
+        if !matches!(self.state, State::Operational | State::Gather)
+            || node == self.me
+            || !self.memb.contains(&node)
+            || self.gathering.in_other_ring.contains(&node)
+        {
+            return false;
+        }
+        // Another member may be paused or cut off. It keeps both of its timeouts.
+        self.gathering.consensus_from = self.visited_at.unwrap_or(now) + self.config.token;
+        if !self.gathering.failed_list.contains(&node) {
+            self.gathering.fail(node);
+            self.enter_gather(now, GatherReason::Death);
+            self.drain_loopback(now);
+        } else if now < self.gathering.consensus_from {
+            self.start_consensus_timer(now);
+        }
+        true
+    }
+
+    fn note_other_ring(&mut self, node: NodeId) {
+        if self.memb.contains(&node) {
+            self.gathering.in_other_ring.insert(node);
         }
     }
 
@@ -89,6 +123,12 @@ impl Srp {
             return;
         }
         self.gathering.highest_ring_seq = self.gathering.highest_ring_seq.max(join.ring_seq);
+        // In OPERATIONAL, a lower number is a late message from the forming of this ring.
+        if join.ring_seq > self.old_ring_id.seq
+            || (join.ring_seq < self.old_ring_id.seq && self.state == State::Gather)
+        {
+            self.note_other_ring(join.system_from);
+        }
         self.review_join(now, header_nodeid == 0, &mut join);
         let committed =
             self.new_memb.contains(&join.system_from) && join.ring_seq >= self.ring_id.seq;
@@ -215,6 +255,7 @@ impl Srp {
         if from == self.me || from == NodeId(0) || self.is_barred(from) {
             return;
         }
+        self.note_other_ring(from);
         match self.state {
             State::Operational if self.exclusion.standing.is_waiting() => {}
             State::Operational

@@ -4,7 +4,7 @@
 
 use crate::Config;
 use crate::wire::{Join, MAX_PROCESSORS};
-use base::NodeId;
+use base::{NodeId, Time};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
@@ -46,6 +46,10 @@ pub(super) struct Gathering {
     rng: StdRng,
     /// Members that sent a leave message.
     pub(super) leavers: BTreeSet<NodeId>,
+    /// Members that have sent from another ring, and so may have restarted.
+    pub(super) in_other_ring: BTreeSet<NodeId>,
+    /// The consensus timeout begins at this time at the earliest.
+    pub(super) consensus_from: Time,
     pub(super) highest_ring_seq: u64,
 }
 
@@ -60,6 +64,8 @@ impl Gathering {
             join_interval: Duration::ZERO,
             rng: StdRng::seed_from_u64(seed),
             leavers: BTreeSet::new(),
+            in_other_ring: BTreeSet::new(),
+            consensus_from: Time::ZERO,
             highest_ring_seq: ring_seq,
         }
     }
@@ -75,6 +81,8 @@ impl Gathering {
         self.proc_list = members.to_vec();
         self.failed_list.clear();
         self.consensus.clear();
+        self.in_other_ring.clear();
+        self.consensus_from = Time::ZERO;
     }
 
     pub(super) fn processors(&self) -> &[NodeId] {

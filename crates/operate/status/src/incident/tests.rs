@@ -43,8 +43,8 @@ fn events(lines: &str) -> Vec<Event> {
             }
             ["link", peer] => (words[1], EventData::Link { peer: peer.into(), link: 0, up: false }),
             ["paused", for_s] => (words[1], EventData::Paused { for_s: for_s.parse().unwrap() }),
-            ["killed", daemon] => (
-                words[1],
+            ["killed", daemon, ref node @ ..] => (
+                *node.first().unwrap_or(&words[1]),
                 EventData::DaemonEnded {
                     daemon: daemon.into(),
                     signal: Some("KILL".into()),

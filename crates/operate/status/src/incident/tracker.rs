@@ -87,6 +87,8 @@ impl Tracker {
                 self.last_tokens.retain(|at| now - at <= 10 * GAP_MS);
                 self.last_tokens.push(now - ms(*after_s));
             }
+            // A peer has received the report of a dead engine, so no token will time out.
+            EventData::DaemonEnded { .. } if !event.id.is_from(node) => self.last_tokens.push(now),
             EventData::Node { state: NodeState::Lost } => self.on_loss(event, now),
             EventData::Node { state: NodeState::Online } => {
                 self.joined.insert(node.clone(), now);

@@ -10,6 +10,7 @@ use super::{Cause, Cluster, Event};
 use crate::stack::document::REMOTE;
 use crate::stack::power::PowerAction;
 use crate::whole::coverage::Rare;
+use crate::whole::death;
 use crate::whole::facts::ring_of;
 use crate::whole::locks::Locks;
 use crate::whole::machine::{Condition, Keys, Machine, Power, Units};
@@ -55,6 +56,8 @@ impl Cluster {
         if self.machines[at].engine_at <= now && self.setups[at].units != Units::Disabled {
             self.world.start(at);
         }
+        self.world.nodes[at].has_watchdog |= self.machines[at].sbd.is_some();
+        death::check(self, at);
         if self.engine(at).is_some_and(|it| it.is_ipc_allowed()) {
             self.run_voter(at);
             self.run_locks(at);
@@ -139,7 +142,10 @@ impl Cluster {
             self.world.with_services(at, |engine| match locks.take_if(|it| it.has_failed()) {
                 Some(failed) => failed.conns.into_iter().for_each(|conn| engine.disconnect(conn)),
                 None => match locks {
-                    Some(it) => it.poll(now, host, &self.mix),
+                    Some(it) => {
+                        it.poll(now, host, &self.mix);
+                        it.publish_fencing(engine);
+                    }
                     None => *locks = Some(Locks::start(now, engine, host, &self.mix)),
                 },
             });

@@ -86,3 +86,10 @@ fn a_service_that_ran_twice_is_an_incident_and_stays_until_its_cleanup() {
         assert_eq!(ran_twice(&events(&format!("{lines}; 60 n1 cleanup {ids}"))).len(), left);
     }
 }
+
+#[test]
+fn a_reported_death_is_not_dated_by_an_earlier_token_loss() {
+    let all =
+        incidents("0 n1 online n1; 50 n2 token 5; 100 n2 killed corosync n1; 100.1 n2 lost n1");
+    assert_eq!(all[0].causes[0].kind, CauseKind::EngineEnded);
+}
