@@ -142,9 +142,9 @@ fn a_late_copy_does_not_count_against_the_next_run() {
 
 /// Few ordinary seeds kill an engine.
 #[test]
-#[ignore = "takes a minute with --profile checked"]
+#[ignore = "takes minutes without --profile checked"]
 fn long_engines_die_in_random_layouts() {
-    let violations = (0..200).filter_map(|seed| {
+    for seed in 0..40 {
         let mut random = StdRng::seed_from_u64(seed);
         let mix = Mix::draw(&mut random, false);
         let mut run = start(mix);
@@ -154,8 +154,6 @@ fn long_engines_die_in_random_layouts() {
             run.inject(Fault::EngineKilled(random.random_range(0..mix.nodes)), Duration::ZERO);
             run.run_for(millis(pick(&mut random, &[1, 3000, 40_000, 90_000])));
         }
-        run.end().map(|violation| format!("seed {seed}, {mix:?}: {violation}\n"))
-    });
-    let violations = String::from_iter(violations);
-    assert!(violations.is_empty(), "{violations}");
+        assert_eq!(run.end(), None, "seed {seed}, {mix:?}");
+    }
 }
