@@ -12,7 +12,6 @@ mod cib_jobs;
 mod cluster;
 mod commands;
 mod coverage;
-mod death;
 mod driver;
 mod facts;
 mod faults;

@@ -1,5 +1,6 @@
 //! The event loop, which connects the parts of each node. `units` starts and ends them.
 
+pub(super) mod death;
 mod units;
 
 use base::{CrmExit, NodeId, Time};
@@ -286,7 +287,7 @@ impl Cluster {
         let now = self.now();
         while let Some(services) = &mut self.world.nodes[at].services {
             if services.has_exited {
-                super::death::report(self, at);
+                death::report(self, at);
                 return self.end_engine(at);
             } else if services.events.is_empty() {
                 return;

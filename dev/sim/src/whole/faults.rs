@@ -7,7 +7,7 @@ use base::Time;
 use pacemaker::pacemakerd::Daemon;
 use rand::RngExt;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, death};
 use super::commands::{self, Setting};
 use super::machine::Condition;
 use super::mix::{Cloned, Fencing, Mix, SERVICE, millis, pick, seconds};
@@ -235,7 +235,7 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
         Fault::DaemonKilled(at, daemon) if cluster.responds(at) => {
             cluster.with_pacemakerd(at, |it, env, host| it.kill(env, host, daemon))
         }
-        Fault::EngineKilled(at) if cluster.responds(at) => super::death::kill(cluster, at),
+        Fault::EngineKilled(at) if cluster.responds(at) => death::kill(cluster, at),
         Fault::Frozen(at) if cluster.responds(at) => cluster.hosts[at].frozen_until = planned.until,
         Fault::DiskHangs(at) => cluster.hosts[at].disk_busy_until = planned.until,
         Fault::ClockStep(at, step) => cluster.hosts[at].clock.step(step),

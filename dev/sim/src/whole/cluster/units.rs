@@ -6,11 +6,10 @@ use pacemaker::controld::core::Input as ControldInput;
 use pacemaker::pacemakerd::core::Input;
 use rand::RngExt;
 
-use super::{Cause, Cluster, Event};
+use super::{Cause, Cluster, Event, death};
 use crate::stack::document::REMOTE;
 use crate::stack::power::PowerAction;
 use crate::whole::coverage::Rare;
-use crate::whole::death;
 use crate::whole::facts::ring_of;
 use crate::whole::locks::Locks;
 use crate::whole::machine::{Condition, Keys, Machine, Power, Units};

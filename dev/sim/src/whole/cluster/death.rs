@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::cluster::Cluster;
-use super::coverage::Rare;
-use super::mix::{millis, pick};
+use super::Cluster;
 use crate::node::Seen;
 use crate::rule::Rule;
 use crate::transport::Datagram;
+use crate::whole::coverage::Rare;
+use crate::whole::mix::{millis, pick};
 
 /// What a host would send if its engine died now.
 struct Prepared {
@@ -53,7 +53,7 @@ pub(super) fn report(cluster: &mut Cluster, at: usize) {
 }
 
 /// Some units start the engine again at once.
-pub(super) fn kill(cluster: &mut Cluster, at: usize) {
+pub fn kill(cluster: &mut Cluster, at: usize) {
     report(cluster, at);
     cluster.end_engine(at);
     if cluster.world.random.random_bool(0.3) {
