@@ -18,6 +18,7 @@ mod faults;
 mod fencing;
 mod findings;
 mod groups;
+mod host_events;
 mod judge;
 mod locks;
 mod machine;

@@ -190,7 +190,7 @@ impl Call {
     fn plan_lsb(&self, agent_dirs: &AgentDirs) -> Plan {
         let (action, rules) = match self.action.as_str() {
             "monitor" | "status" => ("status", Rules::LsbStatus),
-            "meta-data" | "notify" | "validate-all" | systemd::WATCH => {
+            "meta-data" | "notify" | "validate-all" | systemd::WATCH | systemd::FIND_COPY => {
                 return Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported));
             }
             other => (other, Rules::Lsb),
@@ -206,6 +206,9 @@ impl Call {
             let mut command = Command::new(&helper, &["systemd-unit", action, &unit]);
             let timeout_ms = self.timeout.as_millis().to_string();
             command.env.push((crate::unit::TIMEOUT_VARIABLE.into(), timeout_ms));
+            if let Some(interval) = self.params.get("CRM_meta_interval") {
+                command.env.push((crate::unit::INTERVAL_VARIABLE.into(), interval.clone()));
+            }
             Plan::Steps(vec![Step::Run(command)], Rules::Systemd)
         };
         let with_reload = |first: Step, action: &str| {
@@ -222,7 +225,7 @@ impl Call {
             "monitor" | "status" => run("monitor"),
             "start" => with_reload(Step::Write { path: drop_in, text }, "start"),
             "stop" => with_reload(Step::Remove(drop_in), "stop"),
-            action @ ("restart" | systemd::WATCH) => run(action),
+            action @ ("restart" | systemd::WATCH | systemd::FIND_COPY) => run(action),
             _ => Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }

@@ -5,6 +5,7 @@
 //! plan of processes, and [`exit_status`] maps their results to OCF exit codes. [`process`] runs
 //! one process without blocking, for daemons; [`run`] runs a whole plan synchronously, for tools.
 //! [`unit`] controls systemd units over D-Bus. [`stall`] finds out why an agent has timed out.
+//! [`watch`] reports changes of the host that are a reason to run a monitor.
 //!
 //! Source: `spec/agents.md`.
 
@@ -26,6 +27,7 @@ pub mod stall;
 pub mod start;
 pub mod systemd;
 pub mod unit;
+pub mod watch;
 
 pub use call::{Call, Plan};
 pub use class::{AgentName, Class};

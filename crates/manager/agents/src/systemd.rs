@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use crate::exit_status::{ExecStatus, Outcome, ocf};
 use crate::unit;
-pub use crate::unit::{WATCH, WATCH_TIME};
+pub use crate::unit::{FIND_COPY, WATCH, WATCH_TIME};
 
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 

@@ -14,10 +14,12 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4.
 
+mod copy;
 mod definition;
 mod log;
 mod service;
 mod shutdown;
+pub(crate) mod signals;
 mod stop;
 mod waiting;
 
@@ -41,6 +43,12 @@ pub const TIMED_OUT: i32 = 124;
 pub const WATCH: &str = "watch";
 /// A unit that ends within this time has failed to start. Pacemaker 2.1 checks after the same time.
 pub const WATCH_TIME: Duration = Duration::from_secs(2);
+/// The action that succeeds if the unit runs without the cluster, and no other unit needs it.
+pub const FIND_COPY: &str = "find-copy";
+/// A monitor with an interval. Unlike a probe, it waits for a queued job.
+const RECURRING_MONITOR: &str = "recurring-monitor";
+/// The variable that has the operation's interval in milliseconds.
+pub(crate) const INTERVAL_VARIABLE: &str = "OCF_RESKEY_CRM_meta_interval";
 /// The variable that has the operation's timeout in milliseconds.
 pub(crate) const TIMEOUT_VARIABLE: &str = "OCF_RESKEY_CRM_meta_timeout";
 /// The name of the drop-in of a unit that the cluster has started.
@@ -86,6 +94,8 @@ type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 /// Runs the command: `systemd-unit ACTION [UNIT]`.
 pub fn main(args: &[String]) -> i32 {
     let action = args.get(1).map_or("", String::as_str);
+    let is_recurring = std::env::var(INTERVAL_VARIABLE).is_ok_and(|it| it != "0");
+    let action = if action == "monitor" && is_recurring { RECURRING_MONITOR } else { action };
     let unit = args.get(2).map_or("", String::as_str);
     let timeout_ms = std::env::var(TIMEOUT_VARIABLE).ok().and_then(|it| it.parse::<u32>().ok());
     let timeout = Duration::from_millis(timeout_ms.unwrap_or(20_000).into());
@@ -133,7 +143,12 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Dur
             Ok(end) => return end,
             Err(error) if !is_unavailable(&error) => return failure(&error),
             // The executor retries until the operation times out.
-            Err(error) if matches!(action, "monitor" | "status" | WATCH) => {
+            Err(error)
+                if matches!(
+                    action,
+                    "monitor" | "status" | RECURRING_MONITOR | WATCH | FIND_COPY
+                ) =>
+            {
                 return (PENDING, format!("systemd is temporarily unavailable: {error}; retrying"));
             }
             Err(error) if tries == 0 => return failure(&error),
@@ -256,6 +271,8 @@ impl Systemd<'_> {
         };
         match action {
             "monitor" | "status" => self.monitor(unit, &path),
+            RECURRING_MONITOR => self.monitor_unless_restarting(unit, &path),
+            FIND_COPY => self.find_copy(unit, &path),
             WATCH => self.watch(unit, &path, progress.deadline),
             "start" => self.job("StartUnit", unit, &path),
             "stop" => self.stop(unit, &path, progress),
@@ -277,11 +294,24 @@ impl Systemd<'_> {
         })
     }
 
+    /// Between the two halves of a restart, a unit is inactive or failed, and has a job.
+    fn monitor_unless_restarting(&mut self, unit: &str, path: &str) -> Result<Exit, CallError> {
+        let end = self.monitor(unit, path)?;
+        if end.0 != ocf::NOT_RUNNING {
+            return Ok(end);
+        }
+        // One call reads both, because the job may end between two calls.
+        let now = self.properties(path)?;
+        let has_job = matches!(now.list("Job"), [Value::U32(1..), _]);
+        let has_changed = !end.1.starts_with(now.text("ActiveState"));
+        Ok(if has_job || has_changed { (PENDING, "restarting".into()) } else { end })
+    }
+
     fn watch(&mut self, unit: &str, path: &str, deadline: Instant) -> Result<Exit, CallError> {
         let until = Instant::now() + WATCH_TIME;
         loop {
             std::thread::sleep(CHECK_INTERVAL);
-            let end = self.monitor(unit, path)?;
+            let end = self.monitor_unless_restarting(unit, path)?;
             match end.0 {
                 ocf::OK if Instant::now() < until => {}
                 // A unit that has died may still be running its stop commands.

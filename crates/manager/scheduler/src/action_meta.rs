@@ -1,6 +1,8 @@
 //! Computes an operation's meta attributes from its definition and the operation defaults.
 //! Source: `spec/scheduler-actions.md` §2.
 
+use std::sync::Arc;
+
 use ecow::{EcoString, eco_format};
 use xml::Element;
 
@@ -36,9 +38,10 @@ pub(crate) fn action_meta(
     }
     if probe
         && !meta.contains_key("timeout")
-        && let Some(timeout) = quickest_monitor_timeout(state, rsc)
+        && let Some(monitor) = quickest_monitor(state, rsc)
+        && let Some(timeout) = monitor.get("timeout")
     {
-        meta.insert("timeout".into(), timeout);
+        meta.insert("timeout".into(), timeout.into());
     }
     if let Some(defaults) = &state.op_defaults {
         unpack_blocks(defaults, "meta_attributes", None, &input, false, &mut meta);
@@ -68,18 +71,17 @@ pub(crate) fn action_meta(
     meta
 }
 
-/// The timeout of the enabled recurring monitor with the shortest interval.
-fn quickest_monitor_timeout(state: &Cluster, rsc: RscIx) -> Option<EcoString> {
-    let ops = state.ops(rsc);
-    let quickest = ops
-        .iter()
+/// The enabled recurring monitor with the shortest interval.
+pub(crate) fn quickest_monitor(state: &Cluster, rsc: RscIx) -> Option<Arc<Element>> {
+    state
+        .ops(rsc)
+        .into_iter()
         .filter(|op| {
             op.get("name") == Some("monitor")
                 && op.get("enabled").and_then(parse_bool) != Some(false)
                 && parse_interval(op.get("interval")) > 0
         })
-        .min_by_key(|op| parse_interval(op.get("interval")))?;
-    quickest.get("timeout").map(EcoString::from)
+        .min_by_key(|op| parse_interval(op.get("interval")))
 }
 
 /// Removes an `on-fail` value that is invalid for the task, and sets the implied value for `demote`

@@ -33,6 +33,7 @@ pub mod options;
 pub mod rules;
 pub mod score;
 pub mod scores;
+pub mod second_copy;
 pub mod simulate;
 pub mod status_text;
 pub mod survive;

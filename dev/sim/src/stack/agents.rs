@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
-use agents::{Call, Outcome};
+use agents::{Call, Outcome, systemd};
 
 use super::document::CLONED;
 
@@ -32,6 +32,11 @@ pub(crate) struct Running {
     is_promoted: bool,
     /// The resources that have crashed, and on which only their recurring monitor has run since.
     crashed: BTreeSet<String>,
+    /// The units that were started by hand. The cluster is not to blame for them, so they are not
+    /// among `resources`, and they end before a probe could adopt them.
+    copies: BTreeSet<String>,
+    /// The resources whose changes the executor has asked for.
+    watched: BTreeSet<String>,
     /// How often each resource was stopped while it ran.
     stops: BTreeMap<String, u32>,
     /// Action and resource of each call since the last `take_actions`. Monitors, metadata,
@@ -71,6 +76,23 @@ impl Running {
         self.resources.remove(resource)
     }
 
+    /// Starts a unit by hand. Returns false if it was running.
+    pub(crate) fn start_copy(&mut self, resource: &str) -> bool {
+        !self.resources.contains(resource) && self.copies.insert(resource.to_owned())
+    }
+
+    pub(crate) fn has_copy(&self, resource: &str) -> bool {
+        self.copies.contains(resource)
+    }
+
+    pub(crate) fn set_watched(&mut self, resource: String, is_watched: bool) {
+        _ = if is_watched { self.watched.insert(resource) } else { self.watched.remove(&resource) };
+    }
+
+    pub(crate) fn is_watched(&self, resource: &str) -> bool {
+        self.watched.contains(resource)
+    }
+
     /// Sets or clears the fault for an action of a resource.
     pub(crate) fn set_fault(&mut self, resource: &str, action: &str, fault: Option<AgentFault>) {
         let key = (resource.to_owned(), action.to_owned());
@@ -101,11 +123,20 @@ impl Running {
 
     /// Performs an action.
     pub(crate) fn act(&mut self, call: &Call) -> Outcome {
+        if matches!(call.action.as_str(), systemd::WATCH | systemd::FIND_COPY) {
+            // As for a unit that was found running, no drop-in marks the cluster's own copy.
+            let runs = self.has_copy(&call.resource) || self.resources.contains(&call.resource);
+            let is_ok = runs || call.action == systemd::WATCH;
+            return Outcome::new(if is_ok { ocf::OK } else { ocf::NOT_RUNNING }, ExecStatus::Done);
+        }
         if call.params.get("CRM_meta_interval").is_none_or(|interval| interval == "0") {
             self.crashed.remove(&call.resource);
         }
         if self.fault(call) == Some(AgentFault::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
+        }
+        if self.copies.remove(&call.resource) && call.action == "stop" {
+            return Outcome::new(ocf::OK, ExecStatus::Done);
         }
         // As in our own agents, an invalid parameter fails neither a stop nor a probe that finds
         // nothing.
@@ -150,6 +181,7 @@ impl Running {
     }
 
     fn start(&mut self, resource: &str) {
+        self.copies.remove(resource);
         if self.resources.insert(resource.to_owned()) && resource == CLONED {
             self.is_promoted = false;
         }

@@ -252,6 +252,7 @@ impl Host {
             | Output::Alert(_)
             | Output::CheckWatchdog(_)
             | Output::Discarded { .. }
+            | Output::RanTwice { .. }
             | Output::OpenIpc
             | Output::CloseIpc
             | Output::Client(..) => {}

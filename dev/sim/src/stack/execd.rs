@@ -5,6 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
+use agents::watch::Change;
 use agents::{Call, Outcome};
 use pacemaker::controld::core::Input as ControldInput;
 use pacemaker::controld::output::Service;
@@ -51,7 +52,7 @@ impl Host {
     /// Kills the executor with its agents, and starts another.
     pub(crate) fn restart_executor(&mut self, env: &mut Env<'_>) {
         let Some(daemons) = &mut self.daemons else { return };
-        (daemons.executor, daemons.fencer_requests) = (Core::new(), None);
+        (daemons.executor, daemons.fencer_requests) = (Core::new().following_changes(), None);
         daemons.faulty_jobs.clear();
         self.clear_jobs();
         self.clear_queues(&[Port::FromExecutor, Port::ToFencer(EXECD), Port::FromFencer(EXECD)]);
@@ -62,6 +63,14 @@ impl Host {
     pub(crate) fn executor_timeout(&mut self, env: &mut Env<'_>) {
         if let Some(daemons) = &mut self.daemons {
             daemons.executor.handle_timeout(env.clocks());
+        }
+        self.drain_executor(env);
+    }
+
+    /// Passes a change to the executor, if that has asked for it.
+    pub(crate) fn report_change(&mut self, env: &mut Env<'_>, resource: &str, change: Change) {
+        if let Some(daemons) = self.daemons.as_mut().filter(|_| self.running.is_watched(resource)) {
+            daemons.executor.handle_input(env.clocks(), Input::Changed { resource, change });
         }
         self.drain_executor(env);
     }
@@ -80,6 +89,9 @@ impl Host {
                 Output::Start { job, call } => self.run_agent(env, job, call),
                 Output::Fence { job, call } => self.forward_to_fencer(env, job, call),
                 Output::Kill { job, .. } => self.kill_agent(env, job),
+                Output::Watch { resource, subjects } => {
+                    self.running.set_watched(resource, !subjects.is_empty());
+                }
                 Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
                 // These only occur on remote nodes.

@@ -369,7 +369,7 @@ impl Host {
             attrd: None,
             controld: None,
             fenced: None,
-            executor: Executor::new(),
+            executor: Executor::new().following_changes(),
             fencer_requests: None,
             faulty_jobs: BTreeMap::new(),
             scheduler: Scheduler::default(),

@@ -95,6 +95,7 @@ impl Remote {
                 }
                 Output::Fence { .. }
                 | Output::Kill { .. }
+                | Output::Watch { .. }
                 | Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
                 // Simulated remote nodes run no tools, so no IPC is proxied.

@@ -9,6 +9,7 @@ use rand::RngExt;
 
 use super::cluster::{Cluster, death};
 use super::commands::{self, Setting};
+use super::host_events::HostEvent;
 use super::machine::Condition;
 use super::mix::{Cloned, Fencing, Mix, SERVICE, millis, pick, seconds};
 use super::witness::State;
@@ -41,7 +42,9 @@ pub(super) enum Fault {
     DiskHangs(usize),
     ClockStep(usize, i64),
     DevicesFail(usize),
+    /// Only its monitor notices.
     ServiceDies,
+    Event(HostEvent),
     Agent(usize, &'static str, &'static str, AgentFault),
     RemoteCrash,
     Setting(Setting),
@@ -198,6 +201,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
             let stop = if mix.fencing == Fencing::None { "start" } else { "stop" };
             lasting(Fault::Agent(at, SERVICE, pick(random, &["start", stop, stop, "monitor"]), how))
         }
+        (Family::Service, 5 | 6) => once(Fault::Event(HostEvent::draw_crash(random, &mix))),
         (Family::Service, _) => once(Fault::ServiceDies),
         (Family::Maintenance, _) => {
             let setting = pick(
@@ -242,6 +246,7 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
         Fault::ServiceDies => {
             cluster.hosts.iter_mut().for_each(|host| _ = host.running.kill(SERVICE))
         }
+        Fault::Event(event) => event.happen(cluster),
         Fault::RemoteCrash => cluster.remotes.power_off(now, REMOTE),
         Fault::Setting(setting) => setting.set(cluster, true),
         Fault::Unset(setting) => setting.set(cluster, false),

@@ -112,6 +112,7 @@ impl Judge {
         }
         let is_harmless = match planned.fault {
             Fault::Change => true,
+            Fault::Event(event) => event.is_harmless(),
             Fault::DaemonKilled(..) | Fault::Frozen(_) => {
                 self.daemon_failed = self.daemon_failed.max(Some(planned.until));
                 false

@@ -91,6 +91,8 @@ pub(super) struct Mix {
     pub cloned: Cloned,
     pub has_remote: bool,
     pub has_locks: bool,
+    /// Whether [`SERVICE`] is a systemd unit.
+    pub has_unit: bool,
     pub older: Older,
 }
 
@@ -147,6 +149,7 @@ impl Mix {
                 2 | 3 if matches!(votes, Ffsplit | Lms) => Older::Witness,
                 _ => Older::None,
             },
+            has_unit: random.random_bool(0.4),
         }
     }
 
@@ -242,6 +245,9 @@ impl Mix {
         };
         let mut resources: Vec<Element> =
             self.services().map(|id| dummy(id, &["monitor 10s 20s"])).collect();
+        if self.has_unit {
+            resources[0] = parts::primitive(SERVICE, "systemd::a", &[], &[], &["monitor 10s 20s"]);
+        }
         resources.extend(devices.resources(self.nodes));
         let mut constraints = vec![location(SERVICE, self.first_node, "1")];
         constraints.extend(devices.locations());

@@ -19,6 +19,7 @@ use super::coverage::Coverage;
 use super::driver::Driver;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
+use super::host_events::HostEvent;
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
 use super::node_jobs::NodeJobs;
@@ -140,6 +141,11 @@ impl<D: Driver> Run<D> {
             self.driver.draw(&mut self.cluster, random);
             let most = pick(random, &[10, 2000, 10_000]);
             let pause = millis(random.random_range(0..most));
+            if self.cluster.random.random_bool(0.3) {
+                let event = HostEvent::draw_harmless(&mut self.cluster.random, &self.cluster.mix);
+                let at = self.cluster.now() + pause / 2;
+                self.planned.push(Planned::new(Fault::Event(event), at, Duration::ZERO));
+            }
             self.run_for(pause);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-pub(super) struct Process {
+pub(crate) struct Process {
     pub pid: i32,
     pub parent: u32,
     /// The kernel's name for it, of at most 15 bytes.
@@ -12,7 +12,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    fn read(pid: i32) -> Option<Process> {
+    pub(crate) fn read(pid: i32) -> Option<Process> {
         let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // `PID (NAME) STATE PARENT …`. The name may contain spaces and parentheses.
@@ -34,7 +34,7 @@ impl Process {
     }
 }
 
-pub(super) fn all() -> impl Iterator<Item = Process> {
+pub(crate) fn all() -> impl Iterator<Item = Process> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     entries.filter_map(|entry| Process::read(entry.file_name().to_str()?.parse().ok()?))
 }

@@ -31,20 +31,20 @@ const IFA_F_SECONDARY: u8 = 1;
 const IFA_F_PERMANENT: u8 = 0x80;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Interface {
-    pub(super) index: u32,
-    pub(super) name: String,
+pub(crate) struct Interface {
+    pub(crate) index: u32,
+    pub(crate) name: String,
     /// Its Ethernet address, if it has one.
     pub(super) mac: Option<[u8; 6]>,
     /// It is enabled and has a link.
-    pub(super) is_up: bool,
+    pub(crate) is_up: bool,
 }
 
 /// An address of an interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Address {
-    pub(super) interface: u32,
-    pub(super) address: IpAddr,
+pub(crate) struct Address {
+    pub(crate) interface: u32,
+    pub(crate) address: IpAddr,
     pub(super) prefix: u8,
     pub(super) flags: Flags,
 }
@@ -82,19 +82,19 @@ pub(super) struct Route {
     gateway: Option<IpAddr>,
 }
 
-pub(super) struct Rtnetlink(Netlink);
+pub(crate) struct Rtnetlink(Netlink);
 
 impl Rtnetlink {
-    pub(super) fn open() -> io::Result<Rtnetlink> {
+    pub(crate) fn open() -> io::Result<Rtnetlink> {
         Netlink::open().map(Rtnetlink)
     }
 
-    pub(super) fn interfaces(&mut self) -> io::Result<Vec<Interface>> {
+    pub(crate) fn interfaces(&mut self) -> io::Result<Vec<Interface>> {
         let answers = self.0.request(Message::new(RTM_GETLINK, Operation::List, &[0; 16]))?;
         Ok(answers.iter().filter_map(|(kind, body)| link(*kind, body)).collect())
     }
 
-    pub(super) fn addresses(&mut self) -> io::Result<Vec<Address>> {
+    pub(crate) fn addresses(&mut self) -> io::Result<Vec<Address>> {
         let answers = self.0.request(Message::new(RTM_GETADDR, Operation::List, &[0; 8]))?;
         Ok(answers.iter().filter_map(|(kind, body)| address(*kind, body)).collect())
     }
@@ -126,7 +126,7 @@ impl Rtnetlink {
 }
 
 /// Parses a reply whose `body` is a `struct ifinfomsg` (16 bytes) followed by attributes.
-fn link(kind: u16, body: &[u8]) -> Option<Interface> {
+pub(crate) fn link(kind: u16, body: &[u8]) -> Option<Interface> {
     if kind != RTM_NEWLINK {
         return None;
     }
@@ -155,7 +155,7 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
 }
 
 /// Parses a reply whose `body` is a `struct ifaddrmsg` (8 bytes) followed by attributes.
-fn address(kind: u16, body: &[u8]) -> Option<Address> {
+pub(crate) fn address(kind: u16, body: &[u8]) -> Option<Address> {
     if kind != RTM_NEWADDR {
         return None;
     }

@@ -13,7 +13,7 @@ use crate::exit_status::ocf;
 
 /// The properties that name a unit's parts. systemd stops these with the unit, but the unit's job
 /// may end first. Debian's `postgresql.service` has its servers in such parts.
-const PARTS: [&str; 3] = ["ConsistsOf", "BoundBy", "PropagatesStopTo"];
+pub(super) const PARTS: [&str; 3] = ["ConsistsOf", "BoundBy", "PropagatesStopTo"];
 
 struct Unit {
     name: String,

@@ -154,6 +154,9 @@ impl Controller {
             CibCall::Rejoined { node } => {
                 self.operations().on_rejoined_history(&node, output.filter(|_| rc == 0))
             }
+            CibCall::SecondCopy { node, rsc } => {
+                self.operations().judge_copy(&node, &rsc, output.filter(|_| rc == 0))
+            }
             CibCall::Executor { node, kind } => self.operations().on_cib_reply(&node, kind, rc),
         }
         let readiness = self.readiness();

@@ -4,6 +4,7 @@
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/remote-and-fencing.md` §4.
 
 mod cleanup;
+mod copies;
 mod remote;
 
 use std::collections::BTreeMap;
@@ -200,6 +201,8 @@ impl OperationsHandler<'_> {
     }
 
     pub fn on_executor_notification(&mut self, event: &Element) {
+        let node = self.cx.own_name().to_owned();
+        self.check_for_copy(&node, event);
         self.state.executors.local.handle_notification(self.cx.now, event);
         self.drain_outputs();
     }
@@ -227,7 +230,10 @@ impl OperationsHandler<'_> {
                 Some("lrmd_rsc_poke") => remote.connection.handle_poke_reply(self.cx.now),
                 Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.cx.now),
                 _ if remote.connection.is_handed_over() => {}
-                _ => remote.executor.handle_notification(self.cx.now, event),
+                _ => {
+                    remote.executor.handle_notification(self.cx.now, event);
+                    self.check_for_copy(node, event);
+                }
             }
         }
         self.drain_outputs();

@@ -41,6 +41,8 @@ pub(super) enum CibCall {
     Adopted { node: String },
     /// Reads a remote node's history after this node rejoined.
     Rejoined { node: String },
+    /// Reads the whole CIB in order to decide on a unit that was started outside the cluster.
+    SecondCopy { node: String, rsc: String },
     /// A request on behalf of a node's executor.
     Executor { node: String, kind: CibRequestKind },
 }

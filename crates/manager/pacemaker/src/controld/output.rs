@@ -127,6 +127,11 @@ impl CibRequest {
 /// What the shell has to do.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
+    /// Record in the journal that a resource runs on these nodes at once.
+    RanTwice {
+        resource: String,
+        nodes: Vec<String>,
+    },
     /// Connect to a daemon and return `Input::ConnectResult`.
     Connect(Service),
     Disconnect(Service),

@@ -296,6 +296,9 @@ impl Shell {
                 self.wire.leave();
             }
             Output::Cib(tag, request) => self.send_to_cib(tag, &request),
+            Output::RanTwice { resource, nodes } => {
+                self.record(Some(Draft::new(EventData::RanTwice { resource, nodes })))
+            }
             Output::Attrd(update) => {
                 self.attrd_queue.push_back(update);
                 self.send_attributes();

@@ -14,6 +14,18 @@ use super::wire;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct JobId(pub u64);
 
+/// Why an action runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Cause {
+    Request,
+    /// A change of the host has advanced this run of a monitor from its `regular` time.
+    Change {
+        regular: Time,
+    },
+    /// It stops a copy that the cluster has not started.
+    Copy,
+}
+
 /// A requested action. A recurring one is kept between runs.
 #[derive(Clone, Debug)]
 pub struct Cmd {
@@ -46,6 +58,7 @@ pub struct Cmd {
     pub job: Option<JobId>,
     /// The action was cancelled while running.
     pub cancelled: bool,
+    pub cause: Cause,
 
     /// Result of the last run.
     pub outcome: Outcome,
@@ -94,6 +107,7 @@ impl Cmd {
             deadline: None,
             job: None,
             cancelled: false,
+            cause: Cause::Request,
             outcome: Outcome::new(ocf::OK, ExecStatus::Unknown),
             output: String::new(),
             run_epoch: 0,
@@ -115,6 +129,10 @@ impl Cmd {
 
     pub fn has_action_and_interval(&self, action: &str, interval_ms: u32) -> bool {
         self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
+    }
+
+    pub fn is_recurring_monitor(&self) -> bool {
+        self.interval_ms > 0 && matches!(self.action.as_str(), "monitor" | "status")
     }
 
     /// Records the start of a run.

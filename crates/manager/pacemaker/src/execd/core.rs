@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use agents::class::{AgentName, Class};
+use agents::watch::{Change, Subject};
 use agents::{Call, Outcome};
 use base::{Now, Time};
 use pacemaker_client::remote::proxy::FORWARD;
@@ -17,6 +18,7 @@ use xml::Element;
 
 use super::clients::{Clients, NodeKind, Transport};
 use super::command::{Cmd, JobId};
+use super::event_state::Budget;
 use super::queue::expire;
 use super::resources::{Resource, Resources};
 use super::wire::{self, EACCES, EINPROGRESS, EINVAL, ENODEV, EOPNOTSUPP};
@@ -55,6 +57,11 @@ pub enum Input<'a> {
     },
     /// The connection to the fencer was lost, so the state of its devices is unknown.
     FencerLost,
+    /// One of the resource's subjects has changed.
+    Changed {
+        resource: &'a str,
+        change: Change,
+    },
 }
 
 #[derive(Debug, PartialEq)]
@@ -85,6 +92,11 @@ pub enum Output {
         group: bool,
         /// True if the job timed out, false if it was cancelled.
         is_late: bool,
+    },
+    /// From now on, report changes of only these subjects of the resource with [`Input::Changed`].
+    Watch {
+        resource: String,
+        subjects: Vec<Subject>,
     },
     /// Run an alert agent. The result is not reported back.
     Alert {
@@ -124,6 +136,8 @@ pub struct Core {
     last_alert: u32,
     pub(super) last_job: u64,
     pub(super) outputs: VecDeque<Output>,
+    pub(super) follows_changes: bool,
+    pub(super) budgets: BTreeMap<Change, Budget>,
 }
 
 impl Core {
@@ -134,6 +148,12 @@ impl Core {
     /// Creates the executor of a remote node. `start_state` is `PCMK_node_start_state`.
     pub fn of_remote_node(started: Time, start_state: Option<String>) -> Core {
         Core { clients: Clients::of_remote_node(started, start_state), ..Core::default() }
+    }
+
+    /// Makes the executor act on changes of its host.
+    #[must_use]
+    pub fn following_changes(self) -> Core {
+        Core { follows_changes: true, ..self }
     }
 
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
@@ -151,6 +171,7 @@ impl Core {
             Input::Request { client, request } => self.on_request(now, client, request),
             Input::Ended { job, outcome, output } => self.on_ended(now, job, outcome, output),
             Input::FencerLost => self.on_fencer_lost(now),
+            Input::Changed { resource, change } => self.on_change(now, resource, change),
         }
     }
 
@@ -173,6 +194,7 @@ impl Core {
                 expire(now, cmd, &mut self.outputs);
             }
             self.run_next(now, &id);
+            self.check_copy(now, &id);
         }
         for cmd in &mut self.orphans {
             expire(now, cmd, &mut self.outputs);
@@ -237,7 +259,7 @@ impl Core {
         self.outputs.push_back(Output::Respond { client, reply });
     }
 
-    fn broadcast(&mut self, event: &Element) {
+    pub(super) fn broadcast(&mut self, event: &Element) {
         for client in self.clients.listeners() {
             self.outputs.push_back(Output::Notify { client, event: event.clone() });
         }
@@ -335,6 +357,12 @@ impl Core {
                     }
                 };
             }
+            wire::STOP_COPY => match rsc {
+                Some(rsc) => {
+                    self.stop_copy(now, Cmd::from_request(now, client, call_id, request, rsc))
+                }
+                None => rc = EINVAL,
+            },
             "lrmd_rsc_poke" => notify = true,
             "lrmd_check" => {
                 let value = request
@@ -383,6 +411,9 @@ impl Core {
             return ENODEV;
         }
         let Some(rsc) = self.resources.remove(id) else { return 0 };
+        if self.follows_changes {
+            self.outputs.push_back(Output::Watch { resource: id.to_owned(), subjects: Vec::new() });
+        }
         for mut cmd in rsc.pending.into_iter().chain(rsc.recurring) {
             self.report_cancelled(now, &mut cmd, true);
         }

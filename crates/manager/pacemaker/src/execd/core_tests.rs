@@ -1,5 +1,7 @@
 //! Tests of the executor's core with a simulated clock.
 
+mod changes;
+
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
 use base::{Now, Time};
@@ -86,6 +88,7 @@ impl Harness {
                 Output::Forward { client, message } => {
                     format!("forward {client} {}", message.to_text())
                 }
+                Output::Watch { subjects, .. } => format!("watch {}", subjects.len()),
                 Output::Alert { path, .. } => format!("alert {path}"),
                 Output::CheckWatchdog { value } => format!("watchdog {value}"),
             })

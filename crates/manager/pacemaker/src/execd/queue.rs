@@ -10,7 +10,7 @@ use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 use base::{Now, Time};
 
-use super::command::{Cmd, JobId};
+use super::command::{Cause, Cmd, JobId};
 use super::core::{Core, Output};
 use super::resources::{DeviceState, Resource};
 
@@ -68,6 +68,8 @@ impl Core {
             params: cmd.params.clone(),
             timeout: cmd.timeout(),
         };
+        self.update_subjects(&cmd, &call);
+        let Some(rsc) = self.resources.get_mut(id) else { return };
         rsc.active = Some(cmd);
         match known {
             Some(outcome) => self.on_ended(now, job, outcome, String::new()),
@@ -80,7 +82,7 @@ impl Core {
         let id = self.running.remove(&job);
         if let Some(at) = self.orphans.iter().position(|cmd| cmd.job == Some(job)) {
             let mut cmd = self.orphans.remove(at);
-            let cancelled = cmd.cancelled;
+            let cancelled = cmd.cancelled || cmd.cause == Cause::Copy;
             cmd.end(now, outcome, output);
             if cancelled {
                 self.report_cancelled(now, &mut cmd, true);
@@ -94,7 +96,31 @@ impl Core {
         if rsc.unit.is_watched_by(job) {
             return self.on_watch_ended(now, &id, &outcome);
         }
-        let Some(mut cmd) = rsc.active.take_if(|cmd| cmd.job == Some(job)) else { return };
+        let Some(mut cmd) = rsc.active.take_if(|cmd| cmd.job == Some(job)) else {
+            return self.on_copy_checked(now, &id, job, &outcome);
+        };
+        match std::mem::replace(&mut cmd.cause, Cause::Request) {
+            Cause::Copy => {
+                cmd.end(now, outcome, output);
+                self.on_copy_stopped(now, cmd);
+            }
+            // An early run must not start the timeout for a unit that is restarting.
+            Cause::Change { regular }
+                if outcome.status == ExecStatus::Pending && !cmd.cancelled =>
+            {
+                (cmd.not_before, cmd.job) = (Some(regular), None);
+                rsc.recurring.push(cmd);
+            }
+            Cause::Request | Cause::Change { .. } => self.conclude(now, cmd, outcome, output),
+        }
+        self.follow_up(now, &id);
+        self.run_next(now, &id);
+    }
+
+    /// Reports the result of a run, and schedules the next run.
+    fn conclude(&mut self, now: Now, mut cmd: Cmd, outcome: Outcome, output: String) {
+        let id = cmd.rsc.clone();
+        let Some(rsc) = self.resources.get_mut(&id) else { return };
         let mut outcome = rsc.unit.correct(&cmd.action, outcome);
         if rsc.agent.class == Class::Stonith {
             if cmd.action == "stop" && outcome.status == ExecStatus::NotConnected {
@@ -129,6 +155,7 @@ impl Core {
         } else {
             self.notify_completion(&mut cmd, false);
             self.follow_unit(now, &cmd);
+            self.note_standby(&cmd);
             if cmd.interval_ms > 0
                 && let Some(rsc) = self.resources.get_mut(&id)
             {
@@ -136,7 +163,6 @@ impl Core {
                 rsc.recurring.push(cmd);
             }
         }
-        self.run_next(now, &id);
     }
 
     // --- cancelling -------------------------------------------------------------------------
@@ -238,6 +264,7 @@ fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
     known.params = cmd.params.clone();
     known.timeout_ms = cmd.timeout_ms;
     known.reported = None;
+    known.cause = Cause::Request;
     if known.job.is_none() {
         known.not_before = None;
     }

@@ -9,6 +9,7 @@ use agents::class::AgentName;
 use base::Time;
 
 use super::command::Cmd;
+use super::event_state::EventState;
 use super::unit_state::UnitState;
 
 /// What is known about a fence device's state, for probes.
@@ -35,6 +36,7 @@ pub(super) struct Resource {
     pub(super) recurring: Vec<Cmd>,
     pub(super) device: DeviceState,
     pub(super) unit: UnitState,
+    pub(super) events: EventState,
     /// The resource's current key in the deadline index.
     indexed_at: Option<Time>,
 }
@@ -49,6 +51,7 @@ impl Resource {
             recurring: Vec::new(),
             device: DeviceState::Inactive,
             unit: UnitState::Settled,
+            events: EventState::default(),
             indexed_at: None,
         }
     }
@@ -61,7 +64,8 @@ impl Resource {
             None => (None, self.pending.front()),
         };
         let first = first.map(|cmd| cmd.not_before.unwrap_or_default());
-        waiting.chain(late).chain(first).min()
+        let copy = self.events.standby.as_ref().and_then(|it| it.due());
+        waiting.chain(late).chain(first).chain(copy).min()
     }
 }
 

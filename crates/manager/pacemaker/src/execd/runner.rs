@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use agents::call::{Command, Step};
 use agents::exit_status::{ExecStatus, Rules, ocf};
+use agents::watch::Watcher;
 use agents::{AgentDirs, Call, Outcome, Plan};
 use base::Now;
 use base::log::Priority;
@@ -22,10 +23,12 @@ use super::core::{Core, Input, Output as CoreOutput};
 use super::fencer::{self, Fencer};
 use super::job::Job;
 use super::secrets;
+use super::triggers::is_running;
 use crate::journal::drafts;
 use crate::watchdog;
 
 const FENCER: Token = Token(1);
+const WATCHER: Token = Token(2);
 /// The event loop token of a job or an alert is this value plus its number.
 const JOBS: u64 = 1000;
 /// The numbers of alerts start here, above those of all jobs.
@@ -67,6 +70,8 @@ struct Operation {
 pub struct Runner {
     lp: Loop,
     core: Core,
+    /// `None` if the administrator has turned it off.
+    watcher: Option<Watcher>,
     agent_dirs: AgentDirs,
     jobs: BTreeMap<u64, Job>,
     /// Labels for the log: `RESOURCE ACTION`, or `alert ID`.
@@ -99,9 +104,13 @@ impl Runner {
 
     fn new(core: Core, has_fencer: bool) -> io::Result<Runner> {
         make_agents_directory();
+        let lp = Loop::new()?;
+        let watcher = monitors_on_events().then(Watcher::new).transpose()?;
+        watcher.iter().try_for_each(|watcher| lp.add(watcher, WATCHER, Interest::READ))?;
         Ok(Runner {
-            lp: Loop::new()?,
-            core,
+            lp,
+            core: if watcher.is_some() { core.following_changes() } else { core },
+            watcher,
             agent_dirs: AgentDirs::system(),
             jobs: BTreeMap::new(),
             labels: BTreeMap::new(),
@@ -117,7 +126,8 @@ impl Runner {
     /// When to call [`handle_ready`](Self::handle_ready) even if the descriptor is not readable.
     pub fn next_deadline(&self) -> Option<Time> {
         let alerts = self.alert_deadlines.values().min().copied();
-        self.core.next_deadline().into_iter().chain(alerts).min()
+        let watcher = self.watcher.as_ref().and_then(Watcher::next_deadline);
+        self.core.next_deadline().into_iter().chain(alerts).chain(watcher).min()
     }
 
     /// Passes an input to the core: a client's request, or a result of an agent or the fencer. Drain
@@ -143,6 +153,15 @@ impl Runner {
                 FENCER => self.on_fencer(),
                 Token(token) if token >= JOBS => self.on_job(token - JOBS),
                 Token(_) => {}
+            }
+        }
+        if let Some(watcher) = &mut self.watcher
+            && (events.iter().any(|event| event.token == WATCHER)
+                || watcher.next_deadline().is_some_and(|due| due <= qb::mainloop::now()))
+        {
+            for (resource, change) in watcher.take(qb::mainloop::now())? {
+                base::debug!("Event for {resource}: {change:?}");
+                self.core.handle_input(now(), Input::Changed { resource: &resource, change });
             }
         }
         self.core.handle_timeout(now());
@@ -177,6 +196,11 @@ impl Runner {
                         let why = if is_late { "timed out" } else { "was cancelled" };
                         base::warning!("Killing the agent of {label} because the action {why}");
                         running.kill(group);
+                    }
+                }
+                CoreOutput::Watch { resource, subjects } => {
+                    if let Some(watcher) = &mut self.watcher {
+                        watcher.set(&resource, subjects);
                     }
                 }
                 CoreOutput::Alert { id, path, env, timeout } => self.alert(&id, path, env, timeout),
@@ -252,9 +276,19 @@ impl Runner {
             Some(mut end) => {
                 self.jobs.remove(&number);
                 // What the agent printed goes into logs, the CIB and events.
-                if let Some(Operation { secrets, .. }) = self.operations.remove(&number) {
+                if let Some(Operation { resource, action, secrets }) =
+                    self.operations.remove(&number)
+                {
                     for text in end.outcome.reason.iter_mut().chain([&mut end.stderr]) {
                         *text = base::secrets::redact(text, &secrets);
+                    }
+                    let watcher = self.watcher.as_mut().filter(|_| is_running(end.outcome.rc));
+                    match (watcher, action.as_str(), before) {
+                        (Some(it), "start" | "migrate_from", Some(pid)) => {
+                            it.note_start(&resource, pid)
+                        }
+                        (Some(it), "monitor" | "status", _) => it.note_running(&resource),
+                        _ => {}
                     }
                 }
                 let label = self.labels.remove(&number).unwrap_or_default();
@@ -307,6 +341,9 @@ impl Runner {
     /// # Errors
     /// Polling failed.
     pub fn finish_alerts(&mut self) -> io::Result<()> {
+        if let Some(watcher) = self.watcher.take() {
+            self.lp.remove(&watcher)?;
+        }
         if let Some(fencer) = self.fencer.take() {
             self.lp.remove(fencer.fd())?;
         }
@@ -405,6 +442,15 @@ fn make_agents_directory() {
             base::paths::AGENTS_RUN
         );
     }
+}
+
+fn monitors_on_events() -> bool {
+    const NAME: &str = "PCMK_monitor_on_events";
+    let Some(value) = std::env::var(NAME).ok().filter(|it| !it.is_empty()) else { return true };
+    base::value::parse_bool(value.trim()).unwrap_or_else(|| {
+        base::warning!("Ignoring the invalid value '{value}' of {NAME}: expected yes or no");
+        true
+    })
 }
 
 /// Monitors are frequent, so they are logged only at debug priority.

@@ -15,7 +15,7 @@ use super::core::{Core, Output};
 use super::unit_state::UnitState;
 
 /// The DC ignores a second result for a start. Transition -1 marks an event outside its graph.
-const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+pub(super) const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 impl Core {
     /// Updates the state after the result of `cmd` was reported.

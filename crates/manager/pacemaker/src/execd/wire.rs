@@ -51,6 +51,20 @@ pub fn generic_notify(rc: i32, call_id: u32, op: &str, rsc: &str) -> Element {
     event
 }
 
+/// The request to stop a copy. Only an executor that has sent [`copy_found`] receives it.
+pub const STOP_COPY: &str = "quorate_stop_copy";
+const COPY_FOUND: &str = "quorate_copy_found";
+
+/// Reports a unit that runs although the cluster has not started it. For other controllers than
+/// ours, it is a repeated notification of the resource's registration.
+pub fn copy_found(rsc: &str) -> Element {
+    generic_notify(0, 0, "lrmd_rsc_register", rsc).with(COPY_FOUND, "true")
+}
+
+pub fn resource_with_copy(event: &Element) -> Option<&str> {
+    event.get("lrmd_rsc_id").filter(|_| event.has(COPY_FOUND))
+}
+
 /// Sent to all other clients when a controller connects over the network.
 pub fn new_client() -> Element {
     Element::new("lrmd_notify")

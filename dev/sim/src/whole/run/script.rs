@@ -28,6 +28,7 @@ impl Mix {
             cloned: Cloned::None,
             has_remote: false,
             has_locks: false,
+            has_unit: false,
             older: Older::None,
         }
     }

@@ -484,6 +484,14 @@ impl Executor {
         self.command("lrmd_rsc_exec", NOTIFY_CHANGES_ONLY, exec, Call::Exec { op, lock });
     }
 
+    /// Lets the daemon stop the second copy that it has reported.
+    pub fn stop_copy(&mut self, rsc: &str, timeout_ms: u32) {
+        let stop = Element::new("lrmd_rsc")
+            .with("lrmd_rsc_id", rsc)
+            .with("lrmd_timeout", timeout_ms.to_string());
+        self.command(crate::execd::wire::STOP_COPY, 0, stop, Call::Plain);
+    }
+
     fn register(&mut self, info: &RscInfo) {
         let mut register = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_register_rsc")

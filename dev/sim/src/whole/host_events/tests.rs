@@ -1,0 +1,112 @@
+use std::time::Duration;
+
+use super::*;
+use crate::stack::agents::AgentFault;
+use crate::whole::cib_jobs::CibJobs;
+use crate::whole::commands::Setting;
+use crate::whole::faults::Fault;
+use crate::whole::mix::{millis, seconds};
+use crate::whole::run::Run;
+
+fn cluster(has_unit: bool) -> Run<CibJobs> {
+    Run::scripted(Mix { has_unit, ..Mix::plain(3) }, CibJobs::default())
+}
+
+fn happen(run: &mut Run<CibJobs>, event: HostEvent, then: Duration) {
+    run.inject(Fault::Event(event), Duration::ZERO);
+    run.run_for(then);
+}
+
+fn copies(run: &Run<CibJobs>) -> Vec<usize> {
+    run.cluster.all().filter(|at| run.cluster.hosts[*at].running.has_copy(SERVICE)).collect()
+}
+
+#[track_caller]
+fn assert_untouched(mut run: Run<CibJobs>) {
+    assert_eq!(run.end(), None);
+    assert!(run.cluster.runs(0, SERVICE));
+    assert_eq!(run.cluster.hosts[0].running.stops(SERVICE), 0);
+}
+
+#[test]
+fn a_reported_crash_does_not_wait_for_the_interval() {
+    for (has_unit, change) in [(false, Change::ProcessEnded), (true, Change::UnitFailed)] {
+        let mut run = cluster(has_unit);
+        for _ in 0..2 {
+            // Each of the three actions takes up to 300 ms.
+            happen(&mut run, HostEvent::Crash(change), millis(1100));
+            assert!(run.cluster.runs(0, SERVICE), "{change:?}");
+            run.run_for(seconds(2));
+        }
+        run.inject(Fault::ServiceDies, Duration::ZERO);
+        run.run_for(seconds(3));
+        assert!(!run.cluster.runs(0, SERVICE));
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn spurious_events_stop_nothing() {
+    let mut run = cluster(true);
+    for change in [Change::UnitFailed, Change::UnitActive, Change::UnitInactive].repeat(30) {
+        happen(&mut run, HostEvent::Spurious(change), millis(130));
+    }
+    assert_untouched(run);
+}
+
+#[test]
+fn only_the_new_copies_are_stopped() {
+    let mut run = cluster(true);
+    for _ in 0..2 {
+        happen(&mut run, HostEvent::Copies, millis(1));
+        assert_eq!(copies(&run), [1, 2]);
+        run.run_for(seconds(1));
+        assert!(copies(&run).is_empty());
+    }
+    assert_untouched(run);
+}
+
+#[test]
+fn a_copy_stays_while_the_cluster_does_not_manage_the_service() {
+    for (setting, staying) in [
+        (Setting::Maintenance, &[1, 2][..]),
+        (Setting::Unmanaged, &[1, 2]),
+        (Setting::NodeMaintenance(0), &[1, 2]),
+        (Setting::NodeMaintenance(1), &[1]),
+        (Setting::Disabled, &[0, 1, 2]),
+        (Setting::Standby(1), &[]),
+    ] {
+        let mut run = cluster(true);
+        run.inject(Fault::Setting(setting), seconds(90));
+        run.run_for(seconds(3));
+        happen(&mut run, HostEvent::Copies, seconds(10));
+        assert_eq!(copies(&run), staying, "{setting:?}");
+        run.inject(Fault::Unset(setting), Duration::ZERO);
+        run.run_for(seconds(30));
+        assert!(copies(&run).is_empty(), "{setting:?}");
+    }
+}
+
+#[test]
+fn a_copy_that_fails_to_stop_is_retried_without_fencing() {
+    let mut run = cluster(true);
+    run.inject(Fault::Agent(1, SERVICE, "stop", AgentFault::Fails), seconds(20));
+    happen(&mut run, HostEvent::Copies, seconds(30));
+    assert_eq!(copies(&run), [1]);
+    run.run_for(seconds(40));
+    assert!(copies(&run).is_empty());
+    assert_untouched(run);
+}
+
+#[test]
+fn the_stop_of_a_copy_never_follows_the_clusters_start() {
+    for delay_ms in (1..700).step_by(100) {
+        let mut run = cluster(true);
+        run.inject(Fault::Setting(Setting::Standby(0)), seconds(20));
+        run.run_for(millis(delay_ms));
+        happen(&mut run, HostEvent::Copies, seconds(10));
+        assert!(copies(&run).is_empty());
+        assert!((1..3).any(|at| run.cluster.runs(at, SERVICE)));
+        assert!((1..3).all(|at| run.cluster.hosts[at].running.stops(SERVICE) == 0));
+    }
+}
