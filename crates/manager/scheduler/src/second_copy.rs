@@ -36,3 +36,47 @@ pub fn stop(state: &Cluster, resource: &str, node: &str) -> Option<Stop> {
     let timeout_ms = meta.get("timeout")?.parse().ok()?;
     is_allowed.then(|| Stop { active_node: state.nodes[active].name.to_string(), timeout_ms })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CIB: &str = "<cib have-quorum='1'><configuration>
+        <crm_config><cluster_property_set id='o'>
+          <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>
+        <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>
+        <resources><group id='g'><primitive id='web' class='systemd' type='nginx'>
+          <meta_attributes id='m'><nvpair id='v' name='multiple-active' value='stop_start'/></meta_attributes>
+          <operations>
+            <op id='a' name='monitor' interval='10s'/><op id='b' name='stop' interval='0' timeout='90s'/>
+          </operations>
+        </primitive></group></resources></configuration><status>
+        <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/>
+        <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>
+          <lrm><lrm_resources><lrm_resource id='web' class='systemd' type='nginx'>
+            <lrm_rsc_op id='web_last_0' operation='start' call-id='2' rc-code='0' op-status='0'
+              interval='0' transition-key='1:1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'/>
+          </lrm_resource></lrm_resources></lrm>
+        </node_state></status></cib>";
+
+    fn decide(cib: &str, node: &str) -> Option<Stop> {
+        let cib = std::sync::Arc::new(xml::parse(cib).unwrap());
+        stop(&crate::status(&cib, crate::Input::default()), "web", node)
+    }
+
+    #[test]
+    fn a_copy_is_stopped_only_beside_a_healthy_monitored_one() {
+        assert_eq!(decide(CIB, "n2"), Some(Stop { active_node: "n1".into(), timeout_ms: 90_000 }));
+        assert_eq!(decide(CIB, "n1"), None);
+        for (from, to) in [
+            ("have-quorum='1'", "have-quorum='0'"),
+            ("group", "clone"),
+            ("stop_start", "block"),
+            ("interval='10s'", "interval='10s' enabled='false'"),
+            ("rc-code='0'", "rc-code='1'"),
+            ("'n1' in_ccm='true'", "'n1' in_ccm='false'"),
+        ] {
+            assert_eq!(decide(&CIB.replace(from, to), "n2"), None, "{to}");
+        }
+    }
+}

@@ -256,6 +256,7 @@ impl Cluster {
                 | Output::CloseIpc
                 | Output::Client(..)
                 | Output::CheckWatchdog(_)
+                | Output::RanTwice { .. }
                 | Output::Panic(_) => {}
             }
         }

@@ -7,6 +7,7 @@
 pub(super) mod bundles;
 mod debian;
 mod fenced;
+pub(super) mod host_events;
 mod ours;
 
 use std::io;
