@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_stopped_only_beside_a_healthy_monitored_one() {
+    fn a_copy_is_stopped_only_next_to_a_healthy_monitored_one() {
         assert_eq!(decide(CIB, "n2"), Some(Stop { active_node: "n1".into(), timeout_ms: 90_000 }));
         assert_eq!(decide(CIB, "n1"), None);
         for (from, to) in [

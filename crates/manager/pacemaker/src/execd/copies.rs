@@ -1,6 +1,6 @@
 //! Stops a second copy of a systemd unit that was started outside the cluster.
 //!
-//! The scheduler cannot tell which of two copies is the new one, and restarts both. So the copy
+//! The scheduler cannot determine which of two copies is new, and restarts both. So the copy
 //! never enters the CIB. The executor confirms it and reports it to its controller, which checks
 //! the CIB and requests the stop. That request is void once the cluster has requested an action
 //! here. A failed stop is retried and not recorded, because it would get the node fenced.
