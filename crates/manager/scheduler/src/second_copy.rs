@@ -61,7 +61,7 @@ mod tests {
 
     fn decide(cib: &str, node: &str) -> Option<Stop> {
         let cib = std::sync::Arc::new(xml::parse(cib).unwrap());
-        stop(&crate::status(&cib, crate::Input::default()), "web", node)
+        stop(&crate::status(&cib, crate::Input { now: 1000, ..Default::default() }), "web", node)
     }
 
     #[test]
