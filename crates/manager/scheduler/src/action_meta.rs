@@ -71,6 +71,12 @@ pub(crate) fn action_meta(
     meta
 }
 
+/// The timeout of an operation that does not recur.
+pub(crate) fn timeout_ms(state: &Cluster, rsc: RscIx, node: NodeIx, task: &str) -> Option<u32> {
+    let op = state.find_op(rsc, task, 0, false);
+    action_meta(state, rsc, Some(node), task, 0, op.as_deref()).get("timeout")?.parse().ok()
+}
+
 /// The enabled recurring monitor with the shortest interval.
 pub(crate) fn quickest_monitor(state: &Cluster, rsc: RscIx) -> Option<Arc<Element>> {
     state

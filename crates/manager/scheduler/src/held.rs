@@ -20,6 +20,7 @@ use std::collections::VecDeque;
 use hashbrown::{HashMap, HashSet};
 
 use crate::action::{Action, flag};
+use crate::action_meta::timeout_ms;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::options::Placement;
 use crate::text::base_id;
@@ -31,6 +32,31 @@ use needs::Needs;
 pub struct Busy<'a> {
     pub resource: &'a str,
     pub node: &'a str,
+}
+
+/// An operation that the CIB has as pending on an online node.
+#[derive(Clone, Copy, Debug)]
+pub struct Pending<'a> {
+    pub busy: Busy<'a>,
+    pub task: &'a str,
+    pub node: NodeIx,
+    rsc: RscIx,
+}
+
+impl<'a> Pending<'a> {
+    /// At most one for each instance, and no probes.
+    pub fn all(cluster: &'a Cluster) -> impl Iterator<Item = Pending<'a>> {
+        cluster.rscs.ids().filter_map(|rsc| {
+            let r = &cluster.rscs[rsc];
+            let node = r.pending_node.filter(|it| cluster.nodes[*it].online)?;
+            let busy = Busy { resource: base_id(&r.id), node: &cluster.nodes[node].name };
+            Some(Pending { busy, task: r.pending_action.as_deref()?, node, rsc })
+        })
+    }
+
+    pub fn timeout_ms(&self, cluster: &Cluster) -> Option<u32> {
+        timeout_ms(cluster, self.rsc, self.node, self.task)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -1,7 +1,7 @@
 //! Decides whether a node may stop a copy of a resource that the cluster has not started.
 
 use crate::Cluster;
-use crate::action_meta::{action_meta, quickest_monitor};
+use crate::action_meta::{quickest_monitor, timeout_ms};
 use crate::model::{MultipleActive, Role, Variant};
 
 #[derive(Debug, PartialEq, Eq)]
@@ -31,9 +31,7 @@ pub fn stop(state: &Cluster, resource: &str, node: &str) -> Option<Stop> {
         && active != here
         && [active, here].into_iter().all(is_in_service)
         && quickest_monitor(state, rsc).is_some();
-    let op = state.find_op(rsc, "stop", 0, false);
-    let meta = action_meta(state, rsc, Some(here), "stop", 0, op.as_deref());
-    let timeout_ms = meta.get("timeout")?.parse().ok()?;
+    let timeout_ms = timeout_ms(state, rsc, here, "stop")?;
     is_allowed.then(|| Stop { active_node: state.nodes[active].name.to_string(), timeout_ms })
 }
 

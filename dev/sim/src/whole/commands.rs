@@ -149,3 +149,10 @@ pub(super) fn refresh(cluster: &mut Cluster) {
         }
     });
 }
+
+pub(super) fn has_failed_stop(cib: &Element, id: &str) -> bool {
+    let name = format!("fail-count-{id}#stop_0");
+    let nodes = cib.child("status").into_iter().flat_map(Element::children);
+    let attributes = nodes.flat_map(|it| it.children_named("transient_attributes"));
+    attributes.flat_map(Element::descendants).any(|it| it.get("name") == Some(&name))
+}

@@ -13,7 +13,7 @@ use super::availability::{Availability, recovery_time};
 use super::changes::Changes;
 use super::cib_jobs::stays_broken;
 use super::cluster::{Cause, Cluster, Event};
-use super::commands::{Setting, is_unmanaged};
+use super::commands::{Setting, has_failed_stop, is_unmanaged};
 use super::coverage::Rare;
 use super::facts::{Claim, Facts, Nodes, claim, has_joined, membership_time, names, ring_of};
 use super::faults::{Fault, Planned};
@@ -385,9 +385,7 @@ impl Judge {
             .filter(|id| cluster.runs(at, id))
             .chain(host.running.is_promoted().then_some(CLONED));
         // Only fencing ends a resource whose stop has failed.
-        let has_failed = |id: &str| {
-            cib.descendants().any(|it| it.get("name") == Some(&format!("fail-count-{id}#stop_0")))
-        };
+        let has_failed = |id: &str| has_failed_stop(cib, id);
         if must_stop
             && let Some(id) = running
                 .into_iter()

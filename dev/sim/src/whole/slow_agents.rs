@@ -12,13 +12,14 @@ use std::time::Duration;
 
 use base::Time;
 use generate::parts::{element, list, ruled_location};
+use pacemaker::controld::fsm::State;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 
 use super::cluster::{Cluster, Event};
-use super::commands::is_unmanaged;
+use super::commands::{has_failed_stop, is_unmanaged};
 use super::coverage::Rare;
 use super::driver::Driver;
 use super::facts::{Facts, Nodes, has_joined, ring_of};
@@ -36,6 +37,8 @@ const DELAY_MAX_MS: u32 = 14_000;
 /// A DC does not know what a node has begun in another partition, or with an earlier controller.
 /// After this time, all of that has ended.
 const KNOWN_AFTER: Duration = seconds(20);
+/// A DC that has gained quorum waits for more nodes, also without a slow action.
+const QUORUM_DELAY: Duration = seconds(5);
 /// For the DC to find an action slow, and for a join.
 const REACTION_TIME: Duration = seconds(2);
 
@@ -92,8 +95,11 @@ pub(super) struct SlowAgents {
     /// The latest process id of each node. It changes when a daemon restarts.
     pids: BTreeMap<usize, u32>,
     joined: Nodes,
-    /// The DC delays further attempts then.
+    /// Since when each node has had quorum.
+    quorate: BTreeMap<usize, Time>,
+    /// After repeated failures, the DC delays further attempts.
     may_fencing_fail: bool,
+    may_service_fail: bool,
 }
 
 impl Driver for SlowAgents {
@@ -161,9 +167,14 @@ impl Driver for SlowAgents {
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
         self.set_delays(cluster);
         self.may_fencing_fail |= active.iter().any(|it| matches!(it.fault, Fault::DevicesFail(_)));
+        self.may_service_fail |=
+            active.iter().any(|it| matches!(it.fault, Fault::Agent(.., AgentFault::Fails)));
         // The cluster leaves a resource in maintenance alone, also if it stops what that needs.
-        for cib in cluster.hosts.iter().filter_map(|it| it.document()) {
-            self.last.retain(|id, action| !is_unmanaged(cib, id, action.at));
+        // After a failed stop, the resource counts as active.
+        for cib in cluster.hosts.iter().filter(|it| it.is_dc()).filter_map(|it| it.document()) {
+            self.last.retain(|id, it| {
+                !(is_unmanaged(cib, id, it.at) || it.task == Task::Stop && has_failed_stop(cib, id))
+            });
         }
         let Facts { mut rings, partitions, .. } = Facts::read(cluster);
         self.follow_members(cluster, &rings);
@@ -207,6 +218,10 @@ impl SlowAgents {
     }
 
     fn follow_members(&mut self, cluster: &Cluster, rings: &[Nodes]) {
+        self.quorate.retain(|at, _| cluster.is_quorate(*at));
+        for at in cluster.all().filter(|at| cluster.is_quorate(*at)) {
+            self.quorate.entry(at).or_insert(cluster.now());
+        }
         let is_steady = |at: &usize| {
             let pid = cluster.hosts[*at].next_pid;
             self.pids.insert(*at, pid) == Some(pid) && cluster.hosts[*at].controller().is_some()
@@ -256,11 +271,21 @@ impl SlowAgents {
     fn needless_wait(&self, cluster: &Cluster, ring: &Nodes) -> Option<String> {
         let slow = self.slow(cluster).find(|it| ring.contains(&it.at))?;
         let dc = ring.iter().map(|at| &cluster.hosts[*at]).find(|it| it.is_dc())?;
-        let (_, running) = dc.controller()?.transition()?;
+        let running = dc.controller()?.transition().into_iter().flat_map(|it| it.1);
         let running = Vec::from_iter(running.map(|it| it.resource()));
         let is_unrelated = |id: &Option<&str>| id.is_some_and(|id| RESOURCES.contains(&id));
         let works = |at: &usize| cluster.responds(*at) && cluster.hosts[*at].controller().is_some();
-        if !running.iter().all(is_unrelated) || !ring.iter().all(works) {
+        let is_new = |since: &Time| cluster.now().since(*since) < QUORUM_DELAY;
+        let has_other_reason = match dc.controller()?.state() {
+            State::Idle => true,
+            State::PolicyEngine => self.may_service_fail,
+            _ => false,
+        };
+        if has_other_reason
+            || self.quorate.get(&dc.at).is_some_and(is_new)
+            || !running.iter().all(is_unrelated)
+            || !ring.iter().all(works)
+        {
             return None;
         }
         let input = Input { now: dc.clock.at(cluster.now()).unix_seconds, ..Input::default() };

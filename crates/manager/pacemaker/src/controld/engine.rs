@@ -56,7 +56,7 @@ struct Timers {
     quorum_gained: Option<Time>,
     /// When changed promotion scores abort the current transition.
     scores: Option<Time>,
-    /// When the last of the running actions becomes slow.
+    /// See [`Transitions::next_pass`].
     slow: Option<Time>,
     /// The next load sample.
     load: Option<Time>,
@@ -107,8 +107,8 @@ impl Engine {
         &mut self.sick_node
     }
 
-    pub fn plan_again_afterwards(&mut self) {
-        self.transitions.latest_mut().plan_again_afterwards();
+    pub fn plan_soon(&mut self) {
+        self.transitions.plan_soon();
     }
 
     pub fn in_transition(&self) -> bool {
@@ -118,12 +118,14 @@ impl Engine {
     /// Whether the DC may plan, or complete a join, although a transition has not ended.
     pub fn awaits_only_slow_actions(&self, cx: &Context<'_>) -> bool {
         !self.pass_requested
-            && self.transitions.slow_from().is_some_and(|at| at <= cx.now.mono)
-            && self.allows_another_graph(cx.options)
+            && self.transitions.slow_from(cx.now.mono).is_none()
+            && self.allows_another_graph(cx)
     }
 
-    fn allows_another_graph(&self, options: &Options) -> bool {
-        options.concurrent_transitions && self.transitions.allow_another()
+    fn allows_another_graph(&self, cx: &Context<'_>) -> bool {
+        // Only a plan shows whether an inherited action has ended.
+        (cx.options.concurrent_transitions || self.transitions.active().next().is_none())
+            && self.transitions.allow_another(cx.flags.shutdown)
     }
 
     /// Whether the latest scheduler input had a node with this id.
@@ -271,7 +273,7 @@ impl EngineHandler<'_> {
         self.engine.transitions.start(graph);
         if self.engine.sick_node.read_reply(message) && has_work {
             // Only the next run can confirm that the node is empty.
-            self.engine.plan_again_afterwards();
+            self.engine.plan_soon();
         }
         self.count_missed_failures();
         self.engine.request_pass();
@@ -312,12 +314,12 @@ impl EngineHandler<'_> {
     /// Each action requests another pass when it completes.
     /// [`start_recheck_timer`](Self::start_recheck_timer) explains `fencing_retry`.
     pub fn end_pass(&mut self, fencing_retry: Option<Duration>) {
-        for (transition, pass) in self.engine.transitions.end_pass() {
+        for (transition, pass) in self.engine.transitions.end_pass(self.cx.now.mono) {
             self.graph_done(transition, pass);
         }
         let (now, state) = (self.cx.now.mono, self.cx.fsm.state());
         let Engine { transitions, timers, .. } = &mut *self.engine;
-        timers.slow = transitions.slow_from().filter(|at| now < *at);
+        timers.slow = transitions.next_pass(now);
         if transitions.have_ended() {
             self.all_graphs_done();
         } else if transitions.is_plan_due() {

@@ -450,7 +450,7 @@ impl FencingHandler<'_> {
                 }
             } else {
                 // The plan could not recover what was unmanaged on the target, as in maintenance.
-                self.engine.plan_again_afterwards();
+                self.engine.plan_soon();
             }
             self.engine.confirm_action(action);
             return;

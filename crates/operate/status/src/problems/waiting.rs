@@ -4,21 +4,11 @@ use std::cell::LazyCell;
 use std::collections::HashMap;
 
 use scheduler::Plan;
-use scheduler::held::{Busy, Held};
-use scheduler::text::base_id;
+use scheduler::held::{Held, Pending};
 
 use super::services::Service;
 use super::{Kind, Level, Problem, Subject};
 use crate::View;
-
-/// The operations that the CIB has as pending, and their names.
-fn pending(view: &View) -> (Vec<Busy<'_>>, Vec<&str>) {
-    let all = view.sched.rscs.iter().filter_map(|r| {
-        let node = Some(&view.sched.nodes[r.pending_node?]).filter(|it| it.online)?;
-        Some((Busy { resource: base_id(&r.id), node: &node.name }, r.pending_action.as_deref()?))
-    });
-    all.unzip()
-}
 
 pub(super) fn add<'a>(
     problems: &mut [Problem],
@@ -26,7 +16,8 @@ pub(super) fn add<'a>(
     plan: &dyn Fn() -> &'a Plan,
     services: &[Service],
 ) {
-    let (busy, tasks) = pending(view);
+    let (busy, tasks): (Vec<_>, Vec<_>) =
+        Pending::all(&view.sched).map(|it| (it.busy, it.task)).unzip();
     if busy.is_empty() {
         return;
     }

@@ -4,6 +4,7 @@ use generate::parts::pairs;
 use super::*;
 use crate::stack::admin;
 use crate::stack::host::ADMIN;
+use crate::whole::commands::Setting;
 use crate::whole::mix::Mix;
 use crate::whole::run::Run;
 
@@ -79,4 +80,20 @@ fn the_option_and_a_limit_make_a_recovery_wait() {
         run.driver.crash(&mut run.cluster, SERVICE);
         assert!(run.end().unwrap().contains("a waits for the start of vm"), "{option:?}");
     }
+}
+
+#[test]
+fn a_new_dc_waits_for_a_stop_that_the_old_one_has_initiated() {
+    let mut run = during_a_start_of("vm", &[]);
+    let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+    run.inject(Fault::Setting(Setting::Standby(dc)), seconds(90));
+    run.run_for(DELAY + seconds(10));
+    run.driver.delays.insert(("vm", Task::Stop), DELAY);
+    run.driver.crash(&mut run.cluster, "disk");
+    run.wait_for(|it| is_slow(it, "vm"));
+    run.inject(Fault::PowerCut(dc), seconds(30));
+    run.driver.crash(&mut run.cluster, SERVICE);
+    wait_until_running(&mut run, SERVICE);
+    assert!(is_slow(&run, "vm"));
+    assert_eq!(run.end(), None);
 }

@@ -87,6 +87,8 @@ impl EngineHandler<'_> {
         }
         self.cache_node_names(cib);
         self.engine.uncounted.retain_recorded(cib);
+        let inherits = self.cx.options.concurrent_transitions;
+        self.engine.transitions.inherit(self.cx.now, inherits.then_some(cib));
         Some(cib.clone())
     }
 
@@ -107,7 +109,7 @@ impl EngineHandler<'_> {
         }
         let mut request = self.cx.request("pe_calc", None, "pengine", "dc", Some(cib));
         self.engine.sick_node.add_question(&mut request);
-        if self.engine.allows_another_graph(self.cx.options) {
+        if self.engine.allows_another_graph(&self.cx) {
             self.engine.transitions.clear_plan_due();
             self.engine.transitions.busy().into_iter().for_each(|it| add_busy(&mut request, it));
         }

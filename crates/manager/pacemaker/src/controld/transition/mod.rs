@@ -12,6 +12,7 @@ pub mod action;
 pub(super) mod cost;
 pub mod diff;
 pub mod graph;
+mod inherited;
 mod job_slots;
 pub mod key;
 pub mod planning;

@@ -14,11 +14,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use base::Time;
+use base::{Now, Time};
 use scheduler::held::Busy;
+use scheduler::text::base_id;
+use xml::Element;
 
 use super::action::{GraphAction, Kind};
 use super::graph::{Completion, Graph, Pass};
+use super::inherited::Inherited;
 
 /// An action is slow after this time. Waiting for the quick ones saves scheduler runs, and by now
 /// the CIB has the others as pending.
@@ -36,6 +39,7 @@ pub struct Transitions {
     earlier: Vec<Graph>,
     /// Its `completion` says what follows the end of all graphs.
     latest: Graph,
+    inherited: Inherited,
     /// A new plan may differ from the last one, or hold less.
     is_plan_due: bool,
 }
@@ -68,7 +72,19 @@ impl Transitions {
     }
 
     pub fn have_ended(&self) -> bool {
-        self.active().next().is_none()
+        self.active().next().is_none() && self.inherited.busy().next().is_none()
+    }
+
+    /// Call it with each input of the scheduler. With `None`, no action is inherited.
+    pub fn inherit(&mut self, now: Now, cib: Option<&Element>) {
+        let mut inherited = std::mem::take(&mut self.inherited);
+        let Some(cib) = cib else { return };
+        inherited.read(
+            now,
+            cib,
+            &self.running().filter_map(GraphAction::resource).map(base_id).collect(),
+        );
+        self.inherited = inherited;
     }
 
     pub fn running(&self) -> impl Iterator<Item = &GraphAction> {
@@ -102,11 +118,11 @@ impl Transitions {
     }
 
     /// Returns the numbers of the graphs that the last pass has ended.
-    pub fn end_pass(&mut self) -> Vec<(i32, Pass)> {
+    pub fn end_pass(&mut self, now: Time) -> Vec<(i32, Pass)> {
         let outcomes = self.active_mut().map(|it| (it.id, it.outcome()));
         let ended =
             Vec::from_iter(outcomes.filter(|it| matches!(it.1, Pass::Complete | Pass::Terminated)));
-        if ended.iter().any(|(id, _)| self.graph(*id).is_awaited) {
+        if self.inherited.expire(now) || ended.iter().any(|(id, _)| self.graph(*id).is_awaited) {
             self.plan_soon();
         }
         ended
@@ -154,20 +170,26 @@ impl Transitions {
         self.is_plan_due = false;
     }
 
-    /// From when all running actions are slow.
-    pub fn slow_from(&self) -> Option<Time> {
-        self.running().map(|it| it.initiated_at + SLOW).max()
+    /// When the last of the running actions becomes slow, if that is still to come.
+    pub fn slow_from(&self, now: Time) -> Option<Time> {
+        self.running().map(|it| it.initiated_at + SLOW).max().filter(|at| now < *at)
     }
 
-    pub fn allow_another(&self) -> bool {
-        self.latest.completion != Completion::Shutdown
+    /// When a pass is needed although no result has arrived.
+    pub fn next_pass(&self, now: Time) -> Option<Time> {
+        self.slow_from(now).into_iter().chain(self.inherited.next_deadline()).min()
+    }
+
+    /// A shutdown that was requested is in the last plan again. One after an error would be lost.
+    pub fn allow_another(&self, is_shutdown_requested: bool) -> bool {
+        (is_shutdown_requested || self.latest.completion != Completion::Shutdown)
             && self.latest.unfinished().iter().all(|it| it.kind != Kind::Cluster)
     }
 
     /// The resources and nodes of the unfinished actions, for a request to the scheduler.
     pub fn busy(&mut self) -> Vec<Busy<'_>> {
         self.active_mut().for_each(|it| it.is_awaited = true);
-        let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut all, mut seen) = (Vec::from_iter(self.inherited.busy()), BTreeSet::new());
         for action in self.active().flat_map(Graph::unfinished) {
             let Some(resource) = action.resource() else { continue };
             let ends = ["CRM_meta_migrate_source", "CRM_meta_migrate_target"];
