@@ -132,12 +132,14 @@ impl Trial {
         let settle = Duration::from_secs(self.limits.settle_s.into()).max(QUIET);
         // The cluster may have been idle before this stage, and a quick restart can pass unobserved.
         let began = self.deadline.s() - i64::from(self.limits.timeout_s);
-        let is_due = |idle: Duration| {
+        let has_lasted = |idle: Duration, is_idle: bool| {
             let failed = judge.failed.iter().filter_map(|it| Some(it.failure.at?.s()));
             let is_recent =
                 |at| u64::try_from(seen.now.s() - at).is_ok_and(|it| it < idle.as_secs());
-            is_late || seen.is_idle_for(idle) && !failed.chain([began]).any(is_recent)
+            is_late || is_idle && !failed.chain([began]).any(is_recent)
         };
+        // Only the end of the trial waits for the slow actions of other services.
+        let is_due = |idle| has_lasted(idle, seen.is_idle_for(idle) || judge.is_stalled());
         let wait =
             |what: String| Step::Wait(if seen.idle_for.is_some() { what } else { seen.activity() });
         let revert = || {
@@ -186,7 +188,7 @@ impl Trial {
             false if judge.has_lost() => RESTART_WAIT,
             false => QUIET,
         };
-        match is_due(rest) {
+        match has_lasted(rest, seen.is_idle_for(rest)) {
             true => Step::edit(seen, Trial::remove),
             false if is_checking => {
                 wait(format!("the services to keep running for {} s", self.limits.settle_s))

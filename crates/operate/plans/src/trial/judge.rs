@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use admin::idle::DcState;
 use agents::ExecStatus;
 use cib::history::Entry;
 use cib::merge;
@@ -94,6 +95,16 @@ impl<'a> Judge<'a> {
         let mut of_lost = self.lost.iter().flat_map(|it| self.failures_of(&it.1.id));
         self.failed.iter().any(Failed::is_stop)
             || of_lost.any(|it| it.repeats() || it.has_timed_out && it.failure.task == "start")
+    }
+
+    /// Whether a service stays down after its failure, while the DC is busy with services that the
+    /// change does not affect.
+    pub fn is_stalled(&self) -> bool {
+        let rests =
+            |it: &Resource| it.next.is_empty() && Count::of(it).running == it.instances.len();
+        self.seen.dc == DcState::Busy
+            && self.lost.iter().any(|it| self.failures_of(&it.1.id).next().is_some())
+            && self.seen.services().filter(|it| self.trial.affects(&it.id)).all(rests)
     }
 
     pub fn has_lost(&self) -> bool {

@@ -75,6 +75,20 @@ fn a_change_that_stops_a_service_is_reverted_with_its_password() {
 }
 
 #[test]
+fn a_revert_and_its_cleanup_do_not_wait_for_other_services() {
+    let while_busy = |cib: &Element| {
+        let (now, dc) = (after(Time::now(), 100), admin::idle::DcState::Busy);
+        job(cib).next(&Seen { now, dc, idle_for: None, ..seen(cib) })
+    };
+    let new = committed(TYPO).1;
+    assert!(matches!(while_busy(&new), Step::Wait(_)));
+    assert!(matches!(while_busy(&settled(&new, &[])), Step::Wait(_)));
+    let reverted = changed(while_busy(&settled(&new, &FAILING)));
+    assert!(job(&reverted).is_reverted());
+    assert!(matches!(while_busy(&reverted), Step::Change(cleanups, _) if cleanups.len() == 1));
+}
+
+#[test]
 fn a_good_change_and_a_planned_stop_are_kept() {
     for change in [TYPO, "location nowhere web rule -inf: defined #uname"] {
         let idle = settled(&committed(change).1, &[]);
