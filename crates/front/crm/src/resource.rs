@@ -338,7 +338,12 @@ fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
 /// Waits until the cluster is idle, and returns `false` on failure. On timeout, prints the pending
 /// actions.
 pub(crate) fn wait(location: &CibLocation) -> bool {
-    let Err(error) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
+    wait_unless(location, &|| false)
+}
+
+fn wait_unless(location: &CibLocation, is_done: &dyn Fn() -> bool) -> bool {
+    let Err(error) = wait_idle::wait_unless(location, TOOL, wait_idle::DEFAULT_TIMEOUT, is_done)
+    else {
         return true;
     };
     if let AdminError::NotIdle(pending) = &error
@@ -364,9 +369,19 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
     if outcome != Outcome::Done {
         return outcome;
     }
-    let settle = |check: fn(&Restarted, &Cluster) -> Result<(), AdminError>| match is_live {
+    // A slow action of another resource must not keep these stopped.
+    let are_inactive = || {
+        let mut result = false;
+        with_cluster(location, &mut ignore_progress, |cluster, _| {
+            result = before.iter().all(|it| it.is_inactive(cluster));
+            Ok(())
+        });
+        result
+    };
+    let settle = |check: fn(&Restarted, &Cluster) -> Result<(), AdminError>,
+                  is_done: &dyn Fn() -> bool| match is_live {
         false => Outcome::Done,
-        true if !wait(location) => Outcome::Failed,
+        true if !wait_unless(location, is_done) => Outcome::Failed,
         true => with_cluster(location, &mut ignore_progress, |cluster, _| {
             before.iter().try_for_each(|resource| check(resource, cluster))
         }),
@@ -375,7 +390,7 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
     if edit_each(shell, "restart", "stop", ids) != Outcome::Done {
         return Outcome::Failed;
     }
-    outcome = settle(Restarted::has_stopped);
+    outcome = settle(Restarted::has_stopped, &are_inactive);
     if outcome != Outcome::Done {
         console::error(
             "resource.restart: the stop may be incomplete (see above); requesting the start anyway",
@@ -383,7 +398,7 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
     }
     console::info(&format!("ordering {} to start", ids.join(", ")));
     outcome = first_failure(edit_each(shell, "restart", "start", ids), outcome);
-    if outcome == Outcome::Done { settle(Restarted::has_started) } else { outcome }
+    if outcome == Outcome::Done { settle(Restarted::has_started, &|| false) } else { outcome }
 }
 
 /// Moves a resource, or bans it from a node.

@@ -64,7 +64,7 @@ pub fn restart(
         now.total(rsc_id) < before.total(rsc_id).min(baseline.total(rsc_id))
     };
     wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
-    wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline)
+    wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline, &|| false)
 }
 
 /// The resources that a restart would stop and start, each with its node. Changes nothing.
@@ -102,6 +102,13 @@ impl Restarted {
         }
         let before = InstanceCounts::of(&sched.placement());
         Ok(Restarted { name: name.to_owned(), parts, before })
+    }
+
+    /// Whether no part is active or has a running action, whatever other resources do.
+    pub fn is_inactive(&self, cluster: &Cluster) -> bool {
+        let all = cluster.view.sched.rscs.iter();
+        let mut parts = all.filter(|r| r.xml.id().is_some_and(|id| self.parts.contains(id)));
+        parts.all(|r| r.active.is_empty() && r.pending_action.is_none())
     }
 
     /// # Errors

@@ -25,12 +25,22 @@ pub fn wait(
     tool: &'static str,
     timeout: Duration,
 ) -> Result<(), AdminError> {
-    let deadline = Instant::now() + timeout;
-    let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
-    until_idle(&mut source, tool, deadline)
+    wait_unless(location, tool, timeout, &|| false)
 }
 
-/// Waits until the DC is idle and the scheduler has no actions left.
+/// Like [`wait`], but also ends as soon as `is_done`.
+pub fn wait_unless(
+    location: &CibLocation,
+    tool: &'static str,
+    timeout: Duration,
+    is_done: &dyn Fn() -> bool,
+) -> Result<(), AdminError> {
+    let deadline = Instant::now() + timeout;
+    let mut source = location.open(tool, OpenMode::ReadOnly).map_err(AdminError::Refused)?;
+    until_idle(&mut source, tool, deadline, is_done)
+}
+
+/// Waits until the DC is idle and the scheduler has no actions left, or until `is_done`.
 ///
 /// # Errors
 /// [`AdminError::NotIdle`] on timeout, or the error of a failed query.
@@ -38,11 +48,12 @@ pub fn until_idle(
     source: &mut Source,
     tool: &'static str,
     deadline: Instant,
+    is_done: &dyn Fn() -> bool,
 ) -> Result<(), AdminError> {
     let mut watcher = IdleWatcher::watch(source, tool, Idle::default())?;
     let limit = deadline.saturating_duration_since(Instant::now());
     let ended = programs::wait::until(limit, POLL_INTERVAL, || match watcher.is_finished(source) {
-        Ok(false) => Continue(()),
+        Ok(false) if !is_done() => Continue(()),
         result => Break(result.map(drop)),
     });
     ended.unwrap_or(Err(AdminError::NotIdle(watcher.pending)))

@@ -31,7 +31,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .any_status()
         .eventually()
         .check();
-    runner.step("  it has not been restarted", 1, "test ! -e /run/first").check();
+    let restart = "echo old >/run/free; crm resource restart free >/dev/null 2>&1 </dev/null &";
+    runner.step("  an administrator restarts the independent one", 1, restart).check();
+    let is_new = "test -e /run/free && ! grep old /run/free";
+    runner.step("  it stops and starts", 1, is_new).eventually().check();
+    runner.step("  the other has not been restarted", 1, "test ! -e /run/first").check();
     runner.step("  the slow start ends", 2, "touch /run/gate-open").check();
     runner.step("  now it is restarted", 1, "ls /run/first").eventually().check();
     let remove = "crm resource stop free first gate && crm_resource --wait \
