@@ -11,6 +11,7 @@
 
 mod drain;
 pub(super) mod initiate;
+mod notified;
 mod results;
 mod retry;
 pub(super) mod schedule;
@@ -41,6 +42,7 @@ use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
 use crate::schedulerd::PARTIAL;
 use drain::SickNode;
+use notified::Notified;
 use uncounted::UncountedFailures;
 
 /// More nodes usually follow the one that restores quorum, so the next transition waits for them.
@@ -70,6 +72,7 @@ pub(super) struct Engine {
     throttle: Throttle,
     timers: Timers,
     uncounted: UncountedFailures,
+    notified: Notified,
     sick_node: SickNode,
     /// The names of all nodes in the latest scheduler input, including remote nodes, by id.
     node_names: BTreeMap<String, String>,
@@ -85,6 +88,7 @@ impl Engine {
             throttle: Throttle::new(setup.n_cores, setup.node_action_limit),
             timers: Timers::default(),
             uncounted: UncountedFailures::default(),
+            notified: Notified::default(),
             sick_node: SickNode::default(),
             node_names: BTreeMap::new(),
         }
@@ -168,9 +172,13 @@ impl Engine {
         std::mem::take(&mut self.pass_requested)
     }
 
-    pub fn configure(&mut self, options: &Options) {
+    pub fn configure(&mut self, now: Time, options: &Options) {
         self.throttle.set_limit(options.node_action_limit);
-        self.throttle.target = f64::from(options.load_threshold) / 100.0;
+        let target = f64::from(options.load_threshold) / 100.0;
+        if std::mem::replace(&mut self.throttle.target, target) != target {
+            self.timers.load = self.timers.load.map(|_| now);
+        }
+        self.request_pass();
     }
 
     /// Handles a peer's `throttle` message.
@@ -281,6 +289,7 @@ impl EngineHandler<'_> {
 
     pub fn reset_graph(&mut self) {
         self.engine.transitions = Transitions::default();
+        self.engine.notified = Notified::default();
         self.engine.sick_node.forget_answer();
         self.engine.backoff.reset();
         self.report_backoff();
@@ -359,6 +368,7 @@ impl EngineHandler<'_> {
         let graph = self.engine.transitions.latest_mut();
         match std::mem::replace(&mut graph.completion, Completion::Done) {
             Completion::Done | Completion::Wait => {
+                self.engine.notified = Notified::default();
                 if self.cx.fsm.state() == State::TransitionEngine {
                     self.cx.fsm.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }

@@ -245,7 +245,7 @@ impl Controller {
         }
         self.options = Options::read(&options);
         self.election.set_period(self.options.election_timeout);
-        self.engine.configure(&self.options);
+        self.engine.configure(self.now.mono, &self.options);
         self.flags.read_config = true;
         if let Some(timeout) = self.options.watchdog_timeout.clone()
             && output

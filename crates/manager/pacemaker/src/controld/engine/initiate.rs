@@ -50,6 +50,12 @@ impl EngineHandler<'_> {
                 Initiated { delegated: Some(Delegated::Fence(action)), is_done: false }
             }
             Kind::Cluster => self.initiate_cluster(transition, &action),
+            Kind::Resource if !self.engine.notified.admit(&action) => {
+                let (name, node) = (action.full_key(), action.on_node());
+                let text = format!("Not repeating {name} on {node}: nothing has changed since");
+                self.cx.log(Priority::Notice, text);
+                Initiated { delegated: None, is_done: true }
+            }
             Kind::Resource => self.initiate_resource(transition, &action),
         }
     }

@@ -215,6 +215,9 @@ impl EngineHandler<'_> {
             && !matches!(record.status, status::INVALID | status::NOT_CONNECTED);
         action.failed |= record.is_failure() && !ignores_failure && !has_notified;
         let (failed, node) = (action.failed, action.on_node().to_owned());
+        if !failed {
+            self.engine.notified.on_success(action);
+        }
         // 0 is "running", 8 is "running promoted".
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);
         self.engine.confirm(ActionId { transition, action: id });

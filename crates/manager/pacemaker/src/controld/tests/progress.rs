@@ -158,6 +158,24 @@ fn repeated_failures_are_delayed_and_reported() {
 }
 
 #[test]
+fn aborts_repeat_a_notification_only_once() {
+    let mut cluster = Cluster::new(2);
+    let attributes = "<attributes CRM_meta_notify_type='pre' CRM_meta_notify_operation='promote' ";
+    cluster.graph = START_D.replace("start", "notify").replace("<attributes ", attributes);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    // Once the DC has been idle, the same notification announces another action.
+    for notifications in [1, 1, 0, 1] {
+        if notifications > 0 {
+            cluster.nodes[0].core.engine().abort("Test");
+        }
+        cluster.wait(Duration::from_secs(6));
+        assert_eq!(cluster.executor_ends(0, None), notifications, "{}", cluster.log(0));
+        cluster.wait(Duration::from_secs(1));
+    }
+}
+
+#[test]
 fn a_failed_notification_does_not_abort_the_transition() {
     let mut cluster = Cluster::new(2);
     cluster.graph = START_D.replace("start", "notify");
