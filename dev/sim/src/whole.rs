@@ -13,6 +13,7 @@ mod cluster;
 mod commands;
 mod coverage;
 mod driver;
+mod extra;
 mod facts;
 mod faults;
 mod fencing;
@@ -35,4 +36,5 @@ mod watch;
 mod witness;
 
 pub use coverage::Coverage;
-pub use run::{Extra, WholeConfig, run_whole};
+pub use extra::Extra;
+pub use run::{WholeConfig, run_whole};

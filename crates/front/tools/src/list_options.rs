@@ -21,7 +21,7 @@ pub static CLUSTER: List = List {
     description: "Also known as properties, these are options that affect behavior across the \
                   entire cluster. They are configured within cluster_property_set elements inside \
                   the crm_config subsection of the CIB configuration section.",
-    table: settings::CLUSTER,
+    table: settings::UPSTREAM_CLUSTER,
 };
 
 pub static PRIMITIVE: List = List {

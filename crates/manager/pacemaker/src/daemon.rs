@@ -128,7 +128,7 @@ pub fn metadata(daemon: Daemon) -> String {
             "Cluster options used by Pacemaker's scheduler",
         ),
     };
-    let own = settings::CLUSTER.iter().filter(|setting| setting.daemon == Some(daemon));
+    let own = settings::UPSTREAM_CLUSTER.iter().filter(|setting| setting.daemon == Some(daemon));
     settings::daemon_metadata(name, VERSION, title, description, own)
 }
 

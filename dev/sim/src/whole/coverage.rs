@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::run::Extra;
+use super::extra::Extra;
 
 macro_rules! states {
     ($($state:ident = $text:literal,)*) => {

@@ -17,6 +17,7 @@ use super::cluster::Cluster;
 use super::commands::Setting;
 use super::coverage::Coverage;
 use super::driver::Driver;
+use super::extra::Extra;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::host_events::HostEvent;
@@ -37,26 +38,6 @@ const RECOVERY_MAX: Duration = seconds(1200);
 const REACTION_MAX: Duration = seconds(45);
 /// More events at one instant mean that a core never rests.
 const EVENTS_AT_ONCE_MAX: u32 = 100_000;
-
-/// What a run has in addition to the faults.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub enum Extra {
-    #[default]
-    None,
-    Jobs,
-    SlowAgents,
-}
-
-impl Extra {
-    /// What to append to the command line.
-    pub fn option(self) -> &'static str {
-        match self {
-            Extra::None => "",
-            Extra::Jobs => " --jobs",
-            Extra::SlowAgents => " --slow",
-        }
-    }
-}
 
 #[derive(Clone, Debug)]
 pub struct WholeConfig {

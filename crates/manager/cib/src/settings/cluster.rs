@@ -108,12 +108,6 @@ options! {
         "Delay cluster recovery for this much time to allow for additional events to occur. Useful \
          if your configuration is sensitive to the order in which ping updates arrive.";
 
-    CONCURRENT_TRANSITIONS: bool = "concurrent-transitions", Some("true");
-        Controld [Controller] advanced;
-        "Whether a recovery may begin while slow actions of other resources run",
-        "If false, an aborted transition waits for all its running actions before the next one \
-         is planned. Only a DC that runs Quorate reads this option.";
-
     NO_QUORUM_POLICY: NoQuorum = "no-quorum-policy", Some("stop");
         Schedulerd [Scheduler, Controller];
         "What to do when the cluster does not have quorum";
@@ -340,4 +334,16 @@ options! {
     PLACEMENT_STRATEGY: Placement = "placement-strategy", Some("default");
         Schedulerd [Scheduler];
         "How the cluster should allocate resources to nodes";
+
+    // Quorate's own options come last.
+    CONCURRENT_TRANSITIONS: bool = "concurrent-transitions", Some("true");
+        Controld [Controller] advanced;
+        "Whether a recovery may begin while slow actions of other resources run",
+        "If false, an aborted transition waits for all its running actions before the next one \
+         is planned. Only a DC that runs Quorate reads this option.";
 }
+
+const OWN_OPTIONS: usize = 1;
+
+/// The options in `--list-options` and in the daemons' metadata, which must equal Pacemaker's.
+pub static UPSTREAM_CLUSTER: &[Setting] = CLUSTER.split_at(CLUSTER.len() - OWN_OPTIONS).0;

@@ -11,6 +11,7 @@ use crate::{Input, PlanOptions, schedule, status};
 
 const SLOW: Busy<'_> = Busy { resource: "slow", node: "n1" };
 const RECOVERY: [&str; 2] = ["start it", "stop it"];
+const IGNORED: [&str; 3] = ["monitor", "cancel", "clear_failcount"];
 const NOTHING: [&str; 0] = [];
 
 fn input() -> Input {
@@ -71,20 +72,25 @@ fn running(resources: &str, constraints: &str) -> Arc<Element> {
     .cib
 }
 
-/// The actions that run at once, without monitors.
+/// The actions that run at once, without [`IGNORED`] ones.
 fn free(mut cib: Arc<Element>, events: &Events, busy: Busy<'_>) -> Vec<String> {
     let state = status(&cib, input());
     apply(&mut cib, events, &state, input().now).unwrap();
     let mut plan = schedule(&cib, PlanOptions { input: input(), ..PlanOptions::default() });
-    assert!(!plan.changes.is_empty());
+    assert!(!plan.graph.is_empty());
     Held::find(&plan, &[busy]).remove_from(&mut plan);
     let kept: BTreeSet<ActIx> = plan.graph.steps().map(|it| it.action).collect();
     assert!(plan.graph.steps().flat_map(|it| it.inputs).all(|it| kept.contains(it)));
     let actions = kept.iter().map(|it| &plan.actions[*it]);
-    let names = actions.filter(|it| it.not(flag::PSEUDO) && it.task != "monitor").map(|it| {
-        let node = &plan.cluster().nodes[it.node.unwrap()].name;
-        format!("{} {}", it.task, base_id(it.rsc.map_or(node, |rsc| &plan.cluster().rscs[rsc].id)))
-    });
+    let names =
+        actions.filter(|it| it.not(flag::PSEUDO) && !IGNORED.contains(&&*it.task)).map(|it| {
+            let node = &plan.cluster().nodes[it.node.unwrap()].name;
+            format!(
+                "{} {}",
+                it.task,
+                base_id(it.rsc.map_or(node, |rsc| &plan.cluster().rscs[rsc].id))
+            )
+        });
     BTreeSet::from_iter(names).into_iter().collect()
 }
 

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use cib::Op;
+use generate::parts::pairs;
 use pacemaker::controld::fsm::State;
 
 use crate::stack::admin;
 use crate::stack::agents::AgentFault;
+use crate::stack::host::ADMIN;
 use crate::whole::cib_jobs::CibJobs;
 use crate::whole::faults::Fault;
 use crate::whole::mix::{Mix, SERVICE, millis, seconds};
@@ -33,6 +36,11 @@ fn assert_all_keep(mut run: Run<CibJobs>, count: usize) {
 #[test]
 fn a_node_whose_join_waits_for_a_transition_keeps_a_change() {
     let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    // Otherwise a join waits only for fencing and for quick actions.
+    let set = pairs("cluster_property_set", "more", &[("concurrent-transitions", "false")]);
+    run.cluster.with_host(0, |host, env| {
+        admin::configure(host, env, ADMIN, Op::Create, "crm_config", set)
+    });
     run.inject(Fault::PacemakerStopped(2), seconds(40));
     run.run_for(seconds(10));
     (0..2).for_each(|_| change(&mut run, 0));

@@ -6,7 +6,7 @@
 //! have ended.
 //!
 //! An abort applies to all graphs. The end of an action aborts none: two clones with slow
-//! notifications would interrupt each other for ever.
+//! notifications would interrupt each other indefinitely.
 //!
 //! No graph starts while fencing, a shutdown or another action of a controller is unfinished, so
 //! these always belong to the [latest](Transitions::latest) graph. Starts wait for fencing anyway.
