@@ -10,6 +10,7 @@ use super::{FAILING_NETWORK, Runner};
 use lab::{address, name};
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    slow_action::install_agent(runner)?;
     runner.start_all()?;
     if runner.can("faults: a lost connection", FAILING_NETWORK) {
         unacknowledged_data(runner)?;
@@ -29,7 +30,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     failures(runner)?;
     failure_in_a_transition(runner);
-    slow_action::run(runner)?;
+    slow_action::run(runner);
     if runner.can("faults: a partition", FAILING_NETWORK) {
         partition(runner)?;
     }

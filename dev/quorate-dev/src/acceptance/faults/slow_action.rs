@@ -9,10 +9,15 @@ while [ \"$1\" = start ] && [ ! -e /run/gate-open ]; do sleep 0.2; done
 exec /usr/lib/ocf/resource.d/pacemaker/Dummy \"$@\"
 ";
 
-pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+/// Call it before the hosts start.
+pub(super) fn install_agent(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.add_to_usr(n, "lib/ocf/resource.d/lab/Gate", AGENT)?;
     }
+    Ok(())
+}
+
+pub(super) fn run(runner: &mut Runner) {
     // On a busy machine, the DC would otherwise run one action at a time.
     let create = "printf '%s\\n' 'property load-threshold=0%' \
         'primitive free ocf:pacemaker:Dummy params state=/run/free op monitor interval=1s' \
@@ -41,5 +46,4 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let remove = "crm resource stop free first gate && crm_resource --wait \
         && crm configure delete free first gate && crm_resource --wait";
     runner.step("  all three are removed", 1, remove).check();
-    Ok(())
 }
