@@ -5,6 +5,7 @@
 //! Source: `spec/witness.md` §3, §8.
 
 mod ballot;
+mod test_run;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use crate::wire::{
 };
 use ballot::Ballot;
 pub use ballot::Memory;
+use test_run::TestRun;
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(500);
 
@@ -108,6 +110,7 @@ pub struct Client {
     /// The result of the tests for this ring, and the one that the witness has.
     tested: Option<Heuristics>,
     reported: Option<Heuristics>,
+    test_run: TestRun,
     next_test: Option<Time>,
     revision: Revision,
     /// Whether the witness has announced leases on the latest connection.
@@ -143,6 +146,7 @@ impl Client {
             is_reported: false,
             tested: None,
             reported: None,
+            test_run: TestRun::default(),
             next_test: None,
             revision: Revision::default(),
             has_leases: false,
@@ -188,7 +192,7 @@ impl Client {
             _ => {}
         }
         if self.next_test.take_if(|at| *at <= now).is_some() {
-            self.test();
+            self.test(now);
         }
         self.publish(now);
     }
@@ -212,12 +216,7 @@ impl Client {
                 self.quorum = Some((is_quorate, nodes));
                 self.send_quorum();
             }
-            Input::Membership(ring, members) => {
-                self.ballot.on_ring(now, ring, &members);
-                self.membership = Some((ring, members));
-                (self.tested, self.is_reported, self.polled) = (None, false, None);
-                self.report_membership();
-            }
+            Input::Membership(ring, members) => self.on_ring(now, ring, members),
             Input::Tested(ring, result) => self.on_tested(now, ring, result),
             Input::Revision(revision) => {
                 let has_changed = std::mem::replace(&mut self.revision, revision) != revision;
@@ -232,6 +231,20 @@ impl Client {
             Input::MixedVotes(are_mixed) => self.has_mixed_votes = are_mixed,
         }
         self.publish(now);
+    }
+
+    fn on_ring(&mut self, now: Time, ring: Ring, members: Vec<u32>) {
+        self.ballot.on_ring(now, ring, &members);
+        if self.membership.as_ref().is_none_or(|(_, before)| *before != members) {
+            self.test_run = TestRun::default();
+        }
+        self.membership = Some((ring, members));
+        (self.tested, self.is_reported, self.polled) = (None, false, None);
+        self.report_membership(now);
+        if let Some(result) = self.test_run.recent_result(now) {
+            self.tested = Some(result);
+            self.send_membership();
+        }
     }
 
     fn force(&mut self, confirmed: Vec<u32>) {
@@ -298,7 +311,7 @@ impl Client {
                     self.send(Message { keeps_active, ..Message::new(Kind::SetOption, None) });
                 }
                 self.send_configuration(ListKind::FirstConfiguration);
-                self.report_membership();
+                self.report_membership(now);
             }
             (Kind::EchoReply, Link::Ready { echo: Some(alive), next_echo, .. }) => {
                 self.link = Link::Ready { alive, echo: None, next_echo };
@@ -367,17 +380,20 @@ impl Client {
         }
     }
 
-    fn test(&mut self) {
-        self.outputs
-            .extend(self.membership.clone().map(|(ring, members)| Output::Test(ring, members)));
+    fn test(&mut self, now: Time) {
+        if let Some((ring, members)) = &self.membership
+            && self.test_run.begin(now, *ring)
+        {
+            self.outputs.push_back(Output::Test(*ring, members.clone()));
+        }
     }
 
     /// Sends the membership, after the tests if they are needed.
-    fn report_membership(&mut self) {
+    fn report_membership(&mut self, now: Time) {
         match (self.settings.tests, self.tested) {
             // Only now does the CIB show where the services ran. A test also renews the revision.
-            (Tests::Services | Tests::None, None) => self.test(),
-            (Tests::Commands(_), _) if self.is_ready() => self.test(),
+            (Tests::Services | Tests::None, None) => self.test(now),
+            (Tests::Commands(_), _) if self.is_ready() => self.test(now),
             _ => self.send_membership(),
         }
     }
@@ -415,7 +431,7 @@ impl Client {
     }
 
     fn on_tested(&mut self, now: Time, ring: Ring, result: Heuristics) {
-        if Some(ring) != self.ring() {
+        if !self.test_run.end(now, ring, result) {
             return;
         }
         self.tested = Some(result);

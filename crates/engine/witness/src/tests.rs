@@ -18,6 +18,9 @@ struct Node {
     membership: (Ring, Vec<u32>),
     revision: Revision,
     is_cut: bool,
+    test_time: Duration,
+    /// When the running test ends, and its result.
+    testing: Option<(Time, client::Input)>,
     /// The vote for the current ring, and whether the engine was ever polled without one.
     vote: Option<bool>,
     has_lost: bool,
@@ -168,6 +171,9 @@ impl Cluster {
 
     fn step(&mut self, id: u32) -> Option<()> {
         let node = self.nodes.get_mut(&id)?;
+        if let Some((_, result)) = node.testing.take_if(|it| it.0 <= self.now) {
+            node.client.as_mut()?.handle_input(self.now, result);
+        }
         match node.client.as_mut()?.poll_output()? {
             client::Output::Connect if node.is_cut || self.server.is_none() => {
                 self.input(id, client::Input::Closed("refused".into()))
@@ -183,9 +189,10 @@ impl Cluster {
             }
             client::Output::Test(ring, members) => {
                 let result = if members.contains(&2) { Heuristics::Pass } else { Heuristics::Fail };
+                node.testing =
+                    Some((self.now + node.test_time, client::Input::Tested(ring, result)));
                 let revision = node.revision;
                 self.input(id, client::Input::Revision(revision));
-                self.input(id, client::Input::Tested(ring, result));
             }
             client::Output::Poll(ring, vote) if ring == node.membership.0 => {
                 (node.vote, node.has_lost) = (Some(vote), node.has_lost || !vote);
@@ -417,4 +424,16 @@ fn without_leases_only_a_watchdog_bars_a_node_and_a_restart_keeps_the_bar() {
         assert_eq!(it.run(2) == [2], settled.is_zero());
         assert_eq!(it.run(19), [2]);
     }
+}
+
+#[test]
+fn the_same_members_get_the_vote_although_each_ring_ends_before_their_tests() {
+    let mut it = Cluster::new(Ffsplit, 2);
+    it.node(2).test_time = Duration::from_secs(3);
+    let mut short_ring = |all: &[&[u32]]| {
+        it.rings(all);
+        it.run(1).contains(&2)
+    };
+    assert_eq!([(); 9].map(|()| short_ring(&[&[1], &[2]])), std::array::from_fn(|it| it >= 2));
+    assert!(!short_ring(&[&[1, 2]]), "other members need their own tests");
 }
