@@ -37,6 +37,11 @@ pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
             wrong.push(format!("{} is down, and the cluster does not manage it", open.resource));
         }
     }
+    if wrong.is_empty() {
+        // These have a place, but may still be starting, or lack a promoted instance.
+        let unavailable = crate::problems::unavailable(view).into_iter();
+        wrong.extend(unavailable.map(|id| format!("{id} is not available")));
+    }
     wrong
 }
 

@@ -58,6 +58,8 @@ pub(super) struct Tracker {
     /// The lost nodes that have not joined again.
     absent: BTreeSet<String>,
     joined: BTreeMap<String, i64>,
+    /// The nodes that have started after a crash, and have not had quorum since. They cannot lose it.
+    booting: BTreeSet<String>,
     change: Option<(i64, String)>,
     /// The number of decisions so far.
     decisions: usize,
@@ -113,9 +115,15 @@ impl Tracker {
             EventData::Settled { running, down } => self.on_settled(event, now, running, down),
             EventData::UncleanStart { watchdog, .. } => {
                 let alive = last_alive_on_axis(event, now).unwrap_or(now);
+                self.booting.insert(node.clone());
                 self.on_unclean_start(event, now, alive, *watchdog);
             }
-            EventData::Quorum { quorate: false, .. } => {
+            EventData::Quorum { quorate: true, members } => {
+                self.booting.retain(|it| !members.contains(it))
+            }
+            EventData::Quorum { members, .. }
+                if members.iter().any(|it| !self.booting.contains(it)) =>
+            {
                 let has_just_lost = |it: &&mut Case| it.has_loss() && now - it.last < SAME_LOSS_MS;
                 if let Some(case) = self.cases.last_mut().filter(has_just_lost) {
                     case.add_failure(FailureKind::NoQuorum, event, now);

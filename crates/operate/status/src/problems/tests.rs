@@ -323,6 +323,16 @@ fn a_clone_without_a_promoted_instance() {
 }
 
 #[test]
+fn an_incident_does_not_count_an_unpromoted_clone_as_running() {
+    let started = (1..=3).fold(Cluster::new(promotable("db")), |c, node| c.runs(node, "db"));
+    let wrong = |it: &Cluster| {
+        crate::incident::still_wrong(&Default::default(), &View::new(it.cib(), NOW, None))
+    };
+    assert_eq!(wrong(&started), ["db is not available"]);
+    assert!(wrong(&started.did(3, "db", "promote", 0, "")).is_empty());
+}
+
+#[test]
 fn one_failed_instance_does_not_make_a_clone_unavailable() {
     let cluster = Cluster::new(format!("<clone id='c'>{}</clone>", primitive("ping", "")));
     assert_eq!(

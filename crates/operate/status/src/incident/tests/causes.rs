@@ -93,3 +93,11 @@ fn a_reported_death_is_not_dated_by_an_earlier_token_loss() {
         incidents("0 n1 online n1; 50 n2 token 5; 100 n2 killed corosync n1; 100.1 n2 lost n1");
     assert_eq!(all[0].causes[0].kind, CauseKind::EngineEnded);
 }
+
+#[test]
+fn a_node_that_boots_has_not_lost_quorum() {
+    let lines = "0 n1 start web n1; 101 n2 lost n1; 101 n2 fence n1; 102 n2 fenced n1; \
+        103 n1 boot 100 -; 103.5 n1 alone";
+    let kinds = Vec::from_iter(incidents(lines)[0].failures.iter().map(|it| it.kind));
+    assert_eq!(kinds, [FailureKind::Lost]);
+}
