@@ -149,7 +149,7 @@ impl Mix {
                 2 | 3 if matches!(votes, Ffsplit | Lms) => Older::Witness,
                 _ => Older::None,
             },
-            has_unit: random.random_bool(0.4),
+            has_unit: false,
         }
     }
 

@@ -70,7 +70,8 @@ pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
 
 fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) -> Outcome {
     let mut random = StdRng::seed_from_u64(config.seed);
-    let mix = Mix::draw(&mut random, config.needs_witness);
+    // One more draw would give the known seeds other families of faults.
+    let mix = Mix { has_unit: config.seed % 7 < 3, ..Mix::draw(&mut random, config.needs_witness) };
     let all = faults::families(&mix);
     let families: Vec<Family> =
         (0..random.random_range(2..=5)).map(|_| pick(&mut random, &all)).collect();
