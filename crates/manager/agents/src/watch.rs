@@ -113,7 +113,7 @@ impl Watcher {
             start(&self.inbox, "processes", move |reporter| daemons::serve(&receiver, reporter));
             sender
         });
-        // `start` has logged why there is no thread.
+        // This fails only without the thread, and `start` has logged that.
         _ = searches.send(search);
     }
 

@@ -1,4 +1,4 @@
-//! Reports the folders that are no longer mount points. A remount is not such a change.
+//! Reports unmounts, but not remounts.
 //!
 //! Source: proc_pid_mounts(5).
 

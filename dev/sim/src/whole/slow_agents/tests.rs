@@ -3,9 +3,10 @@ use generate::parts::pairs;
 
 use super::*;
 use crate::stack::admin;
+use crate::stack::document::CLONED;
 use crate::stack::host::ADMIN;
 use crate::whole::commands::Setting;
-use crate::whole::mix::Mix;
+use crate::whole::mix::{Cloned, Mix, Votes};
 use crate::whole::run::Run;
 
 const DELAY: Duration = seconds(19);
@@ -95,5 +96,49 @@ fn a_new_dc_waits_for_a_stop_that_the_old_one_has_initiated() {
     run.driver.crash(&mut run.cluster, SERVICE);
     wait_until_running(&mut run, SERVICE);
     assert!(is_slow(&run, "vm"));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn aborts_during_each_notification_do_not_block_a_clone() {
+    for is_limited in [true, false] {
+        let mut run = Run::scripted(Mix { cloned: Cloned::Promotable, ..Mix::plain(3) }, ());
+        let option = ("concurrent-transitions", if is_limited { "true" } else { "false" });
+        let sets = [
+            ("crm_config", pairs("cluster_property_set", "more", &[option])),
+            ("rsc_defaults", pairs("meta_attributes", "notifies", &[("notify", "true")])),
+        ];
+        for (section, set) in sets {
+            run.cluster.with_host(0, |host, env| {
+                admin::configure(host, env, ADMIN, Op::Create, section, set)
+            });
+        }
+        for at in run.cluster.all() {
+            let slow = Fault::Agent(at, CLONED, "notify", AgentFault::Slow(seconds(3)));
+            run.inject(slow, seconds(100));
+        }
+        let promoted = |it: &Cluster| it.all().find(|at| it.hosts[*at].running.is_promoted());
+        let first = promoted(&run.cluster).unwrap();
+        run.inject(Fault::Setting(Setting::Standby(first)), seconds(100));
+        for _ in 0..25 {
+            run.run_for(seconds(2));
+            run.inject(Fault::Change, Duration::ZERO);
+        }
+        assert_eq!(promoted(&run.cluster).unwrap() != first, is_limited);
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn slow_heuristics_do_not_keep_short_rings_from_recovering_the_service() {
+    let (votes, first_node) = (Votes::Ffsplit, 2);
+    let mix = Mix { votes, first_node, token_ms: 1000, excludes: true, ..Mix::plain(4) };
+    let mut run = Run::scripted(mix, ());
+    run.inject(Fault::Split { side: [2].into(), is_one_way: false }, seconds(200));
+    run.inject(Fault::Frozen(0), seconds(200));
+    run.run_for(seconds(7));
+    run.inject(Fault::Pair(3, 0), seconds(190));
+    run.run_for(seconds(150));
+    assert!([1, 3].into_iter().any(|at| run.cluster.runs(at, SERVICE)));
     assert_eq!(run.end(), None);
 }

@@ -215,7 +215,7 @@ impl EngineHandler<'_> {
             && !matches!(record.status, status::INVALID | status::NOT_CONNECTED);
         action.failed |= record.is_failure() && !ignores_failure && !has_notified;
         let (failed, node) = (action.failed, action.on_node().to_owned());
-        if !failed {
+        if !failed && self.cx.options.concurrent_transitions {
             self.engine.notified.on_success(action);
         }
         // 0 is "running", 8 is "running promoted".
