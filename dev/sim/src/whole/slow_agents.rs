@@ -145,6 +145,7 @@ impl Driver for SlowAgents {
         let before = std::mem::replace(&mut self.running, running.collect());
         for action in self.running.clone().into_iter().filter(|it| !before.contains(it)) {
             cluster.log(format_args!("{} begins", action.describe()));
+            self.forget_unordered(cluster);
             if let Some(fault) = self.broken_order(cluster, &action) {
                 let what = format!("{} begins {fault}", action.describe());
                 cluster.found.report(Rule::OrderBroken, what);
@@ -169,13 +170,7 @@ impl Driver for SlowAgents {
         self.may_fencing_fail |= active.iter().any(|it| matches!(it.fault, Fault::DevicesFail(_)));
         self.may_service_fail |=
             active.iter().any(|it| matches!(it.fault, Fault::Agent(.., AgentFault::Fails)));
-        // The cluster leaves a resource in maintenance alone, also if it stops what that needs.
-        // After a failed stop, the resource counts as active.
-        for cib in cluster.hosts.iter().filter(|it| it.is_dc()).filter_map(|it| it.document()) {
-            self.last.retain(|id, it| {
-                !(is_unmanaged(cib, id, it.at) || it.task == Task::Stop && has_failed_stop(cib, id))
-            });
-        }
+        self.forget_unordered(cluster);
         let Facts { mut rings, partitions, .. } = Facts::read(cluster);
         self.follow_members(cluster, &rings);
         rings.retain(|it| partitions.contains(it));
@@ -200,6 +195,16 @@ impl SlowAgents {
         self.set_delays(cluster);
         cluster.hosts.iter_mut().for_each(|host| _ = host.running.kill(resource));
         cluster.events.push((0, Event::JobActs));
+    }
+
+    /// The cluster leaves a resource in maintenance alone, also if it stops what that needs.
+    /// After a failed stop, the resource counts as active.
+    fn forget_unordered(&mut self, cluster: &Cluster) {
+        for cib in cluster.hosts.iter().filter(|it| it.is_dc()).filter_map(|it| it.document()) {
+            self.last.retain(|id, it| {
+                !(is_unmanaged(cib, id, it.at) || it.task == Task::Stop && has_failed_stop(cib, id))
+            });
+        }
     }
 
     fn set_delays(&self, cluster: &mut Cluster) {
