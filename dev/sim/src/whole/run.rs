@@ -1,6 +1,8 @@
 //! One run: the start, faults that overlap, and the recovery.
 
 #[cfg(test)]
+mod frozen_tests;
+#[cfg(test)]
 mod script;
 
 use std::collections::BTreeSet;

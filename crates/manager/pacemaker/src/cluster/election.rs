@@ -263,6 +263,13 @@ impl Election {
         self.win()
     }
 
+    /// Ends the round at the next timeout, if all of these peers have conceded.
+    pub fn wait_only_for<'a>(&mut self, now: Time, mut peers: impl Iterator<Item = &'a str>) {
+        if self.phase == Phase::InProgress && peers.all(|it| self.voted.contains(&lower(it))) {
+            self.deadline = self.deadline.map(|_| now);
+        }
+    }
+
     /// Wins the election at the deadline, ignoring peers that did not respond.
     pub fn handle_timeout(&mut self, now: Time) -> Outcome {
         if self.deadline.is_none_or(|deadline| now < deadline) {

@@ -451,6 +451,33 @@ impl Controller {
         }
     }
 
+    /// A partition without quorum needs a DC to stop its resources. It cannot fence a DC that
+    /// hangs, and the timeouts of the election and the join take five minutes.
+    fn skip_silent_peers(&mut self) {
+        if self.quorum.is_quorate || !self.options.stops_without_quorum {
+            return;
+        }
+        let active = self.group.peers().iter().filter(|it| it.is_active());
+        let (silent, others): (Vec<_>, Vec<_>) =
+            active.partition(|it| self.heartbeats.is_long_silent(it.id));
+        let is_awaited = |id| self.nodes.phase(id) == Phase::Welcomed;
+        match self.fsm.state() {
+            State::NotDc if silent.iter().any(|it| Some(it.label()) == self.dc_name.as_deref()) => {
+                self.fsm.queue_input(FsmInput::Election, Cause::Timer, "skip_silent_peers");
+            }
+            State::Election if !silent.is_empty() => {
+                self.election.wait_only_for(self.now.mono, others.iter().map(|it| it.label()));
+            }
+            State::Integration
+                if silent.iter().any(|it| is_awaited(it.id))
+                    && !others.iter().any(|it| is_awaited(it.id)) =>
+            {
+                self.timers.integrate = Some(self.now.mono);
+            }
+            _ => {}
+        }
+    }
+
     fn end_dc_watch(&mut self) {
         if self.dc_watch.end() {
             self.out.push(Output::SilentDc(None));
@@ -564,7 +591,10 @@ impl Controller {
             GroupEvent::Message { name, xml, from } if xml.has(heartbeat::ATTRIBUTE) => {
                 self.watch_dc(name, xml);
                 match self.is_own(name) {
-                    true => self.heartbeats.on_own(self.now.mono),
+                    true => {
+                        self.heartbeats.on_own(self.now.mono);
+                        self.skip_silent_peers();
+                    }
                     false => self.heartbeats.on_peer(*from, xml, |id| {
                         id != self.group.own_id()
                             && self.group.peers().get(id).is_some_and(|it| it.online)

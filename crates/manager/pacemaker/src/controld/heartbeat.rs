@@ -18,6 +18,8 @@ const SILENT: &str = "quorate-silent";
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A controller may wait 10 s for another daemon.
 const MISSED_TO_REPORT: u32 = 4;
+/// By then, its pacemakerd has had the time to restart a controller that hangs.
+const MISSED_TO_SKIP: u32 = 12;
 /// How long a peer has been silent when it is reported, at most.
 pub(super) const REPORTED_AFTER: Duration = INTERVAL.saturating_mul(MISSED_TO_REPORT);
 
@@ -89,6 +91,10 @@ impl Heartbeats {
         if self.asked.remove(&from) {
             self.missed.remove(&from);
         }
+    }
+
+    pub(super) fn is_long_silent(&self, node: NodeId) -> bool {
+        self.missed.get(&node).is_some_and(|count| *count >= MISSED_TO_SKIP)
     }
 
     pub(super) fn silent(&self) -> impl Iterator<Item = NodeId> {

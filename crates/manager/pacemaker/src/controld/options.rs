@@ -31,6 +31,7 @@ pub struct Options {
     pub load_threshold: u32,
     /// `no-quorum-policy=fence`.
     pub suicide_without_quorum: bool,
+    pub stops_without_quorum: bool,
     /// `fencing-reaction=panic`.
     pub panic_when_fenced: bool,
     /// Failed attempts to fence a node before backing off.
@@ -81,6 +82,10 @@ impl Options {
             load_threshold: u32::try_from(values.get(&settings::LOAD_THRESHOLD).0)
                 .unwrap_or(u32::MAX),
             suicide_without_quorum: values.get(&settings::NO_QUORUM_POLICY) == NoQuorum::Fence,
+            stops_without_quorum: matches!(
+                values.get(&settings::NO_QUORUM_POLICY),
+                NoQuorum::Stop | NoQuorum::Demote
+            ),
             panic_when_fenced: values.get(&settings::FENCING_REACTION) == FencingReaction::Panic,
             stonith_max_attempts: to_u32(
                 values.get(&settings::FENCING_MAX_ATTEMPTS).value().into(),

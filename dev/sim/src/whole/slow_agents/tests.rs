@@ -6,7 +6,7 @@ use crate::stack::admin;
 use crate::stack::document::CLONED;
 use crate::stack::host::ADMIN;
 use crate::whole::commands::Setting;
-use crate::whole::mix::{Cloned, Mix, Votes};
+use crate::whole::mix::{Cloned, Mix};
 use crate::whole::run::Run;
 
 const DELAY: Duration = seconds(19);
@@ -127,16 +127,4 @@ fn aborts_during_each_notification_do_not_block_a_clone() {
         assert_eq!(promoted(&run.cluster).unwrap() != first, is_limited);
         assert_eq!(run.end(), None);
     }
-}
-
-#[test]
-fn slow_heuristics_do_not_outlast_every_ring() {
-    let (votes, first_node) = (Votes::Ffsplit, 2);
-    let mix = Mix { votes, first_node, token_ms: 1000, excludes: true, ..Mix::plain(4) };
-    let mut run = Run::scripted(mix, ());
-    run.inject(Fault::Split { side: [2].into(), is_one_way: false }, seconds(200));
-    run.inject(Fault::Frozen(0), seconds(200));
-    run.run_for(seconds(7));
-    run.inject(Fault::Pair(3, 0), seconds(190));
-    assert_eq!(run.end(), None);
 }
