@@ -139,7 +139,11 @@ impl Links {
                 links.add_fencing(cluster, part, node);
             } else if let Some(node) = action.node.filter(|_| changes_resource(action)) {
                 links.changed.insert(part);
-                links.add_place(cluster, part, node);
+                match cluster.nodes[node].connection.filter(|_| action.task == "monitor") {
+                    // Every start waits for its own probe there, so a held one must not hold the node.
+                    Some(connection) => links.add(service(cluster, connection), part),
+                    None => links.add_place(cluster, part, node),
+                }
             }
         }
         links

@@ -29,7 +29,11 @@ impl Needs {
             Some(rsc) => Some(service(cluster, rsc)),
             None => end.action.filter(|it| plan.actions[*it].node.is_none()).map(Part::Action),
         };
-        for ordering in &plan.orderings {
+        // Each service is probed on each remote node, also if it does not need that node.
+        let is_monitor = |end: &End| plan.actions.task_of(end).as_deref() == Some("monitor");
+        for ordering in
+            plan.orderings.iter().filter(|it| !is_monitor(&it.first) && !is_monitor(&it.then))
+        {
             let Some((first, then)) = part(&ordering.first).zip(part(&ordering.then)) else {
                 continue;
             };

@@ -199,3 +199,12 @@ fn neither_the_dc_nor_a_busy_node_shuts_down() {
         assert_eq!(free.contains(&format!("do_shutdown n{node}")), shuts_down, "{free:?}");
     }
 }
+
+#[test]
+fn a_held_probe_does_not_hold_a_new_remote_node() {
+    let mut cib = running(&primitives("slow it"), "");
+    let remote = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+    let configuration = Arc::make_mut(&mut cib).child_or_new("configuration");
+    configuration.child_or_new("resources").push(xml::parse(remote).unwrap());
+    assert_eq!(free(cib, &failures("it"), SLOW), ["start far", "start it", "stop it"]);
+}
