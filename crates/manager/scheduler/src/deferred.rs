@@ -51,7 +51,8 @@ impl Deferred {
         std::mem::take(&mut self.stops).into_iter().rev()
     }
 
-    /// Records that the recurring operation of this history entry must be rescheduled.
+    /// Records that the recurring operation of this history entry must be rescheduled. For a stop,
+    /// these are the operations that it has cancelled.
     pub(crate) fn reschedule(&mut self, node: NodeIx, entry_id: &str) {
         self.reschedules.insert((node, entry_id.into()));
     }

@@ -46,6 +46,14 @@ impl Cluster {
         (count, last)
     }
 
+    /// Whether a failed stop of any instance has a fail count, expired or not.
+    pub(crate) fn counts_failed_stop(&self, rsc: RscIx, node: NodeIx) -> bool {
+        let names = self.nodes[node].attrs.beginning_at("fail-count-");
+        let mut ids =
+            names.filter_map(|it| it.0.strip_prefix("fail-count-")?.strip_suffix("#stop_0"));
+        ids.any(|id| base_id(id) == base_id(self.history_name(rsc)))
+    }
+
     /// The effective fail count (0 once expired) and the time of the last failure. `launched` adds
     /// the failures of the resources that run inside this one.
     pub fn failcount(&self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {

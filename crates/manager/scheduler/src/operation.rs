@@ -240,7 +240,11 @@ impl Scheduler {
                 if unexpired_count == 0 {
                     clear = true;
                 } else {
-                    expired = false;
+                    // A cleared stop would otherwise block the recovery from each later failure.
+                    expired = entry.task == Task::Stop
+                        && !is_last_failure
+                        && self.cluster.feature_set.is_some()
+                        && !self.cluster.counts_failed_stop(rsc, entry.node);
                 }
             } else if is_last_failure && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
                 clear = true;
@@ -316,6 +320,9 @@ impl Scheduler {
             return false;
         }
         if entry.interval == 0 {
+            if entry.task == Task::Stop && self.cluster.feature_set.is_some() {
+                self.deferred.reschedule(entry.node, entry.id());
+            }
             return true;
         }
         let n = &self.cluster.nodes[entry.node];

@@ -84,13 +84,17 @@ impl Scheduler {
         if start < stop {
             return;
         }
+        // A stop cancels the recurring operations, even if it then fails.
+        let expired_stop = ops.iter().rposition(|op| {
+            self.deferred.must_reschedule(node, op) && Entry(op).interval_ms() == 0
+        });
         for (i, op) in ops.iter().enumerate() {
             if Some(i) < start {
                 continue;
             }
             let is_unhandled = i + 1 == ops.len() && self.deferred.must_reschedule(node, op);
             self.check_op(rsc, node, op);
-            if is_unhandled {
+            if (is_unhandled || Some(i) < expired_stop) && Entry(op).interval_ms() > 0 {
                 self.reschedule(rsc, node, op);
             }
         }

@@ -6,7 +6,7 @@ use crate::stack::admin;
 use crate::stack::document::CLONED;
 use crate::stack::host::ADMIN;
 use crate::whole::commands::Setting;
-use crate::whole::mix::{Cloned, Mix};
+use crate::whole::mix::{Cloned, Fencing, Mix};
 use crate::whole::run::Run;
 
 const DELAY: Duration = seconds(19);
@@ -127,4 +127,14 @@ fn aborts_during_each_notification_do_not_block_a_clone() {
         assert_eq!(promoted(&run.cluster).unwrap() != first, is_limited);
         assert_eq!(run.end(), None);
     }
+}
+
+#[test]
+fn a_service_is_monitored_again_after_its_failed_stop_has_expired() {
+    let mut run = Run::scripted(Mix { fencing: Fencing::None, ..Mix::plain(1) }, ());
+    run.inject(Fault::Agent(0, SERVICE, "stop", AgentFault::Hangs), seconds(20));
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    run.run_for(seconds(90));
+    assert!(run.cluster.runs(0, SERVICE));
+    assert_eq!(run.end(), None);
 }
