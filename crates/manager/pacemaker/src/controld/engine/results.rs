@@ -132,6 +132,12 @@ impl EngineHandler<'_> {
         if !is_failure || !self.engine.transitions.latest_mut().take_expected_removal(&removal) {
             self.count_event(op, &removal.node, true);
             self.abort("Resource operation removal");
+        } else if self.engine.in_transition() {
+            // The last plan may have read the CIB before this removal.
+            self.engine.plan_soon();
+            self.engine.request_pass();
+        } else {
+            self.abort("Failure cleared");
         }
     }
 

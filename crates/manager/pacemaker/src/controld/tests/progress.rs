@@ -205,3 +205,27 @@ fn an_agent_that_sets_a_permanent_attribute_is_delayed_too() {
     }
     assert!((14..=17).contains(&tries), "{tries} tries in a minute");
 }
+
+/// The last plan may have read the CIB between the removals of the fail count and of the entry.
+#[test]
+fn a_plan_follows_the_expected_removal_of_a_failure() {
+    let clear = START_D.replace("rsc_op", "crm_event").replace("start", "clear_failcount");
+    let clear = clear.replace("<attributes ", "<attributes CRM_meta_op_no_wait='true' ");
+    let slow = START_D.replace("'D", "'E").replace("id='1'", "id='2'").replace("id='0'", "id='1'");
+    let path = "/cib/status/node_state[@id='2']/lrm[@id='2']/lrm_resources\
+        /lrm_resource[@id='D']/lrm_rsc_op[@id='D_last_failure_0']";
+    let change = Element::new("change").with("operation", "delete").with("path", path);
+    let diff = Element::new("diff").with("format", "2").with_child(change);
+    for other in ["", &slow] {
+        let mut cluster = Cluster::new(2);
+        cluster.graph = format!("{clear}{other}");
+        cluster.start();
+        cluster.wait(Duration::from_secs(10));
+        let (now, plans) = (cluster.now(), cluster.next_graph);
+        cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+        cluster.drain(0);
+        cluster.wait(Duration::from_secs(1));
+        assert_eq!(cluster.next_graph, plans + 1, "{}", cluster.log(0));
+        assert!(!cluster.log(0).contains("Resource operation removal"), "{}", cluster.log(0));
+    }
+}
