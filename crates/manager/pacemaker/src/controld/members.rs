@@ -315,7 +315,20 @@ impl Controller {
         {
             self.out.push(Output::Panic("quorum lost, no-quorum-policy=suicide"));
         }
+        self.write_quorum_for_sbd();
         self.write_quorum(false);
+    }
+
+    /// sbd reads the quorum from the CIB, and the other partition counts on its reset. So a loss
+    /// must not wait for a DC, which may hang or have yet to be elected.
+    fn write_quorum_for_sbd(&mut self) {
+        let may_have_had_it = self.quorum.ever_quorate || self.setup.respawned;
+        let is_lost = self.setup.have_watchdog && may_have_had_it && !self.quorum.is_quorate;
+        let has_changed = std::mem::replace(&mut self.quorum.is_loss_written, is_lost) != is_lost;
+        if has_changed && !self.flags.is_dc {
+            let cib = Element::new("cib").with("have-quorum", if is_lost { "0" } else { "1" });
+            self.out.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
+        }
     }
 
     /// On the DC, writes the quorum state to the CIB if it changed or `force` is set.
