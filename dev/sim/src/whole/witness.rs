@@ -28,7 +28,7 @@ pub(super) struct Witness {
     disk: Lease,
     /// The writes that are not synced yet, and when they will be.
     writes: VecDeque<(Time, Lease)>,
-    sync_time: Duration,
+    pub sync_time: Duration,
     verbose: bool,
 }
 

@@ -268,6 +268,9 @@ impl Srp {
         self.rotation.last_aru = 0;
         if self.gathering.has_failed_nodes() {
             self.merge_guard.start_ignoring(now, &self.config, was_stalled);
+            if was_stalled && self.memb.len() > 1 && joined.is_empty() && left.is_empty() {
+                self.merge_guard.note_failed_merge(now, &self.config);
+            }
         }
         self.gathering.finish(&self.new_memb);
 

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 /// Token visits after which all members are operational; they are at most one rotation apart.
 const SETTLE_ROUNDS: u8 = 2;
+/// Enough for a witness's vote and one exchange of reports.
+const AFTER_FAILED_MERGE: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(super) struct MergeGuard {
@@ -54,5 +56,12 @@ impl MergeGuard {
         self.ignore_foreign_for = longer.max(config.join).min(config.token);
         let least = if was_stalled { config.token / 4 } else { Duration::ZERO };
         self.ignore_foreign_until = now + self.ignore_foreign_for.max(least);
+    }
+
+    /// Extends that period after a merge has ended with the same members. The next one will probably
+    /// fail, too, and the ring delivers nothing until a witness has voted.
+    pub(super) fn note_failed_merge(&mut self, now: Time, config: &Config) {
+        let until = now + AFTER_FAILED_MERGE.min(config.token);
+        self.ignore_foreign_until = self.ignore_foreign_until.max(until);
     }
 }

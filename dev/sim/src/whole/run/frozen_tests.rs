@@ -1,7 +1,7 @@
-//! Pacemaker hangs on one member during other faults.
+//! One member or the witness is slow, or hangs, during other faults.
 
 use super::*;
-use crate::whole::mix::{SERVICE, Votes};
+use crate::whole::mix::{Fencing, SERVICE, Votes};
 
 #[test]
 fn slow_heuristics_do_not_outlast_every_ring() {
@@ -29,6 +29,40 @@ fn a_minority_stops_its_service_although_a_member_hangs() {
         assert!(run.cluster.runs(0, SERVICE));
         run.run_for(seconds(50));
         assert!(!run.cluster.runs(0, SERVICE), "{is_dc}");
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn sbd_learns_of_lost_quorum_without_a_dc() {
+    for fault in [Fault::Frozen(1), Fault::DaemonKilled(0, pacemaker::pacemakerd::Daemon::Controld)]
+    {
+        let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..Mix::plain(5) }, ());
+        let side = if fault == Fault::Frozen(1) { [0, 1].into() } else { [0].into() };
+        run.inject(Fault::Split { side, is_one_way: false }, seconds(200));
+        run.run_for(seconds(5));
+        run.inject(fault.clone(), seconds(100));
+        run.wait_for(|it| !it.cluster.is_quorate(0));
+        run.run_for(seconds(2));
+        assert_eq!(
+            run.cluster.hosts[0].document().unwrap().get("have-quorum"),
+            Some("0"),
+            "{fault:?}"
+        );
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn a_slow_witness_leaves_a_ring_time_between_failed_merges() {
+    let (votes, fencing) = (Votes::Lms, Fencing::None);
+    for sync_ms in [480, 900] {
+        let mut run = Run::scripted(Mix { votes, fencing, token_ms: 1000, ..Mix::plain(3) }, ());
+        run.cluster.witness.sync_time = millis(sync_ms);
+        run.inject(Fault::ServiceDies, Duration::ZERO);
+        run.inject(Fault::Pair(0, 1), seconds(150));
+        run.run_for(seconds(60));
+        assert!(run.cluster.all().any(|at| run.cluster.runs(at, SERVICE)), "{sync_ms}");
         assert_eq!(run.end(), None);
     }
 }
