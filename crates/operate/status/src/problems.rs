@@ -109,6 +109,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
     found.extend(nodes::others(view, observed));
     evidence::add(&mut found, observed);
+    cluster::raise_loss_without_dc(&mut found, observed);
     // Problems with an exit reason come first: they usually cause the others.
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.reason.is_none()));
     let mut ids = HashSet::new();

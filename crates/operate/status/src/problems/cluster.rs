@@ -1,12 +1,13 @@
 //! Finds the problems of the cluster as a whole, and those of the local daemons.
 
+use scheduler::ids::NodeIx;
 use scheduler::options::NoQuorum;
 use scheduler::text::{base_id, parse_op_key};
 
 use super::rules::{self, Checker, Setup};
 use super::services::Service;
 use super::table::Finding;
-use super::{Kind, Observed, Problem, Votes};
+use super::{Kind, Level, Observed, Problem, Votes};
 use crate::View;
 
 /// Prefers votequorum's state to the CIB's, which changes only after a DC is elected.
@@ -31,6 +32,11 @@ fn dc_without_vote<'a>(view: &'a View, observed: &Observed) -> Option<&'a str> {
 pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) -> Option<Problem> {
     let sched = &view.sched;
     let lacks_quorum = !is_quorate(view, observed) && sched.options.no_quorum != NoQuorum::Ignore;
+    // The CIB shows a lost DC, and what ran on lost nodes, until the next DC changes it.
+    let is_absent = |node: NodeIx| observed.absent.iter().any(|it| *it == *sched.nodes[node].name);
+    let is_dc_lost = sched.dc.is_some_and(is_absent);
+    let is_lost =
+        |it: &Service| is_dc_lost && it.should_run(sched) && it.active(sched).all(is_absent);
     let problem = if lacks_quorum && (sched.dc.is_some() || observed.votes.is_some()) {
         Finding::NoQuorum {
             node: local_node(view, observed),
@@ -40,16 +46,31 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
         .problem()
     } else if let Some(dc) = dc_without_vote(view, observed) {
         Finding::DcWithoutVote { dc }.problem()
-    } else if sched.dc.is_none() {
+    } else if sched.dc.is_none() || is_dc_lost {
         Finding::NoDc.problem()
     } else {
         rules::no_fence_device(&Setup::observed(view, observed), Checker::Status).pop()?
     };
     let unavailable = services
         .iter()
-        .filter(|service| service.is_unavailable(sched) && !service.is_fence_device(sched))
+        .filter(|service| service.is_unavailable(sched) || is_lost(service))
+        .filter(|service| !service.is_fence_device(sched))
         .map(|service| service.id.clone());
     Some(Problem { unavailable: unavailable.collect(), ..problem })
+}
+
+/// An election may never end in a ring that loses packets.
+pub(super) fn raise_loss_without_dc(problems: &mut [Problem], observed: &Observed) {
+    if problems.iter().all(|it| it.kind != Kind::NoDc) {
+        return;
+    }
+    let in_ring = observed.sick.iter().filter(|it| !observed.absent.contains(&it.place.node));
+    let ids = Vec::from_iter(in_ring.map(|it| it.id()));
+    for lossy in problems.iter_mut().filter(|it| it.kind == Kind::LinkLossy && ids.contains(&it.id))
+    {
+        lossy.level = Level::Act;
+        lossy.now = Some("This can keep the nodes from electing a DC.".into());
+    }
 }
 
 fn quorum_at_risk(observed: &Observed) -> impl Iterator<Item = Finding<'_>> {

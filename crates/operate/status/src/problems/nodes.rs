@@ -93,6 +93,10 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
     {
         let node = n.name.as_str();
+        // Its resources count as active after Pacemaker has stopped there.
+        if n.pending && n.maintenance && !n.unclean {
+            found.push(Finding::NodeMaintenance { node });
+        }
         if n.unclean || n.pending {
             continue;
         }

@@ -621,3 +621,28 @@ fn a_failed_device_needs_a_cleanup_and_counts_once_it_has_fenced_the_node() {
         assert_eq!(of_node.command.as_deref(), Some("crm resource cleanup fence"));
     }
 }
+
+#[test]
+fn a_dc_that_has_left_the_ring_runs_nothing() {
+    let resources = primitive("web", "") + &primitive("db", "");
+    let mut cluster = Cluster::new(resources).runs(1, "web").runs(2, "db");
+    cluster.observed.absent = vec!["n1".into()];
+    let problem = &cluster.problems()[0];
+    assert_eq!((problem.kind, problem.unavailable.join(" ")), (Kind::NoDc, "web".into()));
+}
+
+#[test]
+fn packet_loss_of_a_member_needs_action_while_the_dc_is_lost() {
+    for (absent, level) in [("n1", Level::Act), ("n2", Level::Watch), ("n1 n3", Level::Watch)] {
+        let mut cluster = Cluster::new("");
+        cluster.observed.absent = absent.split(' ').map(String::from).collect();
+        cluster.observed.sick = vec![Verdict {
+            place: health::Place { node: "n3".into(), peer: None, link: Some(0) },
+            symptom: Symptom::Loss { per_mille: 735 },
+            stalls: 0,
+            state: SickState::Member,
+        }];
+        let lossy = cluster.problems().into_iter().find(|it| it.kind == Kind::LinkLossy);
+        assert_eq!(lossy.unwrap().level, level, "{absent}");
+    }
+}
