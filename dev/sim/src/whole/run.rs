@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod frozen_tests;
 #[cfg(test)]
+mod join_tests;
+#[cfg(test)]
 mod script;
 
 use std::collections::BTreeSet;

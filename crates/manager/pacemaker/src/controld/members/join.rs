@@ -145,7 +145,7 @@ impl JoinHandler<'_> {
     }
 
     /// The nodes of this round, unless they prove that the winner has all acknowledged changes.
-    fn compared_nodes(&self, winner: &Winner) -> Option<Vec<u32>> {
+    fn compared_nodes(&self) -> Option<Vec<u32>> {
         let has_joined = |id: &NodeId| {
             matches!(self.nodes.phase(*id), Phase::Integrated | Phase::Finalized | Phase::Confirmed)
         };
@@ -153,7 +153,7 @@ impl JoinHandler<'_> {
         let ids = Vec::from_iter(ids.map(|id| id.0));
         let all = self.cx.setup.n_configured.unwrap_or(0);
         let enough = if self.cx.setup.minority_may_have_quorum { all } else { all / 2 + 1 };
-        (!winner.is_proven && ids.len() < enough).then_some(ids)
+        (ids.len() < enough).then_some(ids)
     }
 
     /// Changes the quorum history and keeps its file up to date.
@@ -367,10 +367,10 @@ impl JoinHandler<'_> {
         }
         // Only an acknowledgement shows a node that its CIB is current. Those that have joined
         // before that was known need another.
-        if self.nodes.count(Phase::Confirmed) > 0
-            && self.cx.quorum.is_quorate
-            && self.join.quorum_history.quorum_rank() != QuorumRank::Member
-        {
+        let history = &self.join.quorum_history;
+        let learns_more = history.quorum_rank() != QuorumRank::Member
+            || !history.is_proven() && self.compared_nodes().is_none();
+        if self.nodes.count(Phase::Confirmed) > 0 && self.cx.quorum.is_quorate && learns_more {
             return self.cx.fsm.queue_input_first(
                 FsmInput::Election,
                 Cause::Internal,
@@ -555,7 +555,8 @@ impl JoinHandler<'_> {
             ack.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
             ack.set("join_ack_nack", "true");
             if let Some(winner) = &self.join.winner {
-                winner.record.write_ack(&mut ack, self.compared_nodes(winner).as_deref());
+                let compared = self.compared_nodes().filter(|_| !winner.is_proven);
+                winner.record.write_ack(&mut ack, compared.as_deref());
             }
             self.operations().add_remote_hosts(&mut ack);
             self.cx

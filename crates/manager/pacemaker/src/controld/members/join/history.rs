@@ -229,6 +229,10 @@ impl QuorumHistory {
         }
     }
 
+    pub fn is_proven(&self) -> bool {
+        self.is_proven
+    }
+
     pub fn members(&self) -> &[u32] {
         &self.members
     }

@@ -1,0 +1,35 @@
+//! Nodes leave and join in an order that random runs rarely reach.
+
+use super::*;
+use crate::whole::commands::Setting;
+use crate::whole::mix::{Fencing, Votes};
+use crate::whole::witness::State;
+
+#[test]
+fn the_last_node_to_join_does_not_overrule_a_later_change() {
+    let mix = Mix { votes: Votes::Lms, fencing: Fencing::None, ..Mix::plain(3) };
+    let mut run = Run::scripted(mix, ());
+    run.inject(Fault::Witness(State::Off), seconds(60));
+    run.inject(Fault::PowerCut(2), seconds(150));
+    run.run_for(seconds(45));
+    for _ in 0..3 {
+        run.inject(Fault::Change, Duration::ZERO);
+        run.run_for(seconds(1));
+    }
+    run.run_for(seconds(140));
+    run.inject(Fault::Split { side: [2].into(), is_one_way: false }, seconds(90));
+    run.run_for(seconds(40));
+    run.inject(Fault::Change, Duration::ZERO);
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn the_status_names_a_node_in_maintenance_whose_pacemaker_has_stopped() {
+    let mut run = Run::scripted(Mix::plain(2), ());
+    run.inject(Fault::Setting(Setting::NodeMaintenance(0)), seconds(400));
+    run.run_for(seconds(5));
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    run.inject(Fault::PacemakerStopped(0), seconds(300));
+    run.run_for(seconds(200));
+    assert_eq!(run.end(), None);
+}
