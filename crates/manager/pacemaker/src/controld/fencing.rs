@@ -117,8 +117,8 @@ pub(super) struct Fencing {
     calls: BTreeMap<u64, Call>,
     /// The number of failed fencing attempts, by node name.
     failures: BTreeMap<String, u32>,
-    /// Nodes whose fencing was given up for now, with their retry delay.
-    given_up: BTreeMap<String, Duration>,
+    /// Nodes whose fencing was given up for now, with their retry delay and last failure.
+    given_up: BTreeMap<String, (Duration, Time)>,
     /// When to synchronize the fencing history.
     history_at: Option<Time>,
     /// Fencing is needed as soon as the fencer reconnects.
@@ -150,7 +150,7 @@ impl Fencing {
     /// How long until the scheduler must run even if nothing changes, so that failed fencing is
     /// retried without an administrator's help.
     pub fn retry_delay(&self) -> Option<Duration> {
-        self.given_up.values().copied().min()
+        self.given_up.values().map(|(delay, _)| *delay).min()
     }
 
     pub fn must_stop_instead(&self) -> bool {
@@ -183,11 +183,13 @@ impl Fencing {
         }
     }
 
-    fn give_up(&mut self, name: &str) {
-        self.given_up
-            .entry(name.to_owned())
-            .and_modify(|after| *after = after.saturating_mul(2).min(RETRY_MAX))
-            .or_insert(RETRY_MIN);
+    /// Each change in the cluster causes an attempt too. Only a full wait doubles the delay, or a
+    /// few changes would postpone the next attempt by [`RETRY_MAX`].
+    fn give_up(&mut self, name: &str, now: Time) {
+        let (delay, since) = self.given_up.entry(name.to_owned()).or_insert((RETRY_MIN, now));
+        if now.since(std::mem::replace(since, now)) >= *delay {
+            *delay = delay.saturating_mul(2).min(RETRY_MAX);
+        }
     }
 
     /// Resets the count of failed attempts for one node, or with `None` for all nodes.
@@ -473,7 +475,7 @@ impl FencingHandler<'_> {
             ),
         );
         if completion == Completion::Wait {
-            self.fencing.give_up(&target);
+            self.fencing.give_up(&target, self.cx.now.mono);
             if self.cx.options.suicide_without_quorum
                 && !self.cx.quorum.is_quorate
                 && !std::mem::replace(&mut self.fencing.has_failed_without_quorum, true)

@@ -353,6 +353,29 @@ fn fencing_that_was_given_up_is_tried_again_without_a_recheck_interval() {
 }
 
 #[test]
+fn attempts_after_changes_do_not_lengthen_the_retry_delay() {
+    let mut cluster = Cluster::with_power();
+    cluster.crash(2);
+    let change = xml::parse(
+        "<diff format='2'><change operation='delete' \
+         path='/cib/configuration/constraints/rsc_location'/></diff>",
+    )
+    .unwrap();
+    for is_changed in [true, true, true, false] {
+        let (at, tag) = cluster.device.waiting.pop().expect("it was tried");
+        let (now, reply) = (cluster.now(), &FencerReply::failure(10, "All topology levels failed"));
+        cluster.nodes[at].core.handle_input(now, Input::FencerReply { tag, reply });
+        cluster.drain(at);
+        if is_changed {
+            cluster.nodes[at].core.handle_input(now, Input::CibChanged(&change));
+            cluster.drain(at);
+        }
+        cluster.wait(Duration::from_secs(if is_changed { 10 } else { 61 }));
+    }
+    assert_eq!(cluster.device.waiting.len(), 1);
+}
+
+#[test]
 fn a_node_exits_only_if_it_was_fenced_after_it_started() {
     for (joined, unseen, exit) in
         [(true, "false", Some(100)), (true, "true", None), (false, "false", None)]
