@@ -214,7 +214,7 @@ impl Executor {
             }
             return;
         }
-        if !is_recordable(&op.task) {
+        if !is_recordable(&op.task) || self.is_stopped_again(&op) {
             self.output(Output::Acknowledge(Requester::default(), op.clone()));
         } else if let Some(state) = self.resources.get(&op.rsc) {
             state.keep_order(&mut op);
@@ -225,6 +225,13 @@ impl Executor {
             return self.refuse(op, &Requester::default(), refusal);
         }
         self.remember(op);
+    }
+
+    /// Whether `op` is a successful stop, and another follows: the DC repeats its request to a node
+    /// that hangs. The history must not end the stop while the agent runs again.
+    fn is_stopped_again(&self, op: &OpRecord) -> bool {
+        let is_stop = |op: &OpRecord| op.task == "stop";
+        is_stop(op) && !op.did_fail() && self.pending.of(&op.rsc).any(|it| is_stop(&it.op))
     }
 
     fn log_result(&mut self, op: &OpRecord) {
