@@ -29,13 +29,10 @@ const DIGEST_EVERY: Duration = Duration::from_secs(60);
 /// How many validation errors are logged for a rejected CIB.
 const PROBLEMS_MAX: usize = 10;
 
-/// The default for `cluster-ipc-limit`.
-const IPC_LIMIT: usize = 500;
-
-/// How many events a daemon may leave unread.
+/// How many events a daemon may leave unread. `cluster-ipc-limit` can only raise the limit.
 pub(super) fn event_limit(options: &Values<'_>) -> usize {
     let limit = options.find(&CLUSTER_IPC_LIMIT);
-    limit.and_then(|limit| limit.0.try_into().ok()).unwrap_or(IPC_LIMIT)
+    limit.and_then(|limit| limit.0.try_into().ok()).unwrap_or(0).max(crate::service::DAEMON_BACKLOG)
 }
 
 /// An event for the CIB manager.

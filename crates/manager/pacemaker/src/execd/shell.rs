@@ -11,10 +11,6 @@ use super::runner::{Output, Runner};
 use crate::daemon;
 use crate::service::{Event, Request, Service};
 
-/// How many events the controller may leave unread. During a full cleanup it sends a command for
-/// every resource before it reads any result.
-pub(crate) const BACKLOG: usize = 50_000;
-
 const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const RUNNER: Token = Token(3);
@@ -81,7 +77,7 @@ impl Shell {
                     let Some(known) = self.service.client(client) else { continue };
                     let (uuid, privileged) = (known.uuid.clone(), known.privileged);
                     if privileged {
-                        self.service.set_backlog_limit(client, BACKLOG);
+                        self.service.set_backlog_limit(client, crate::service::DAEMON_BACKLOG);
                     }
                     self.runner.handle_input(Input::Connected { client, uuid, privileged });
                 }

@@ -20,7 +20,6 @@ use super::schemas::File;
 use crate::daemon;
 use crate::execd::core::Input as ToExecutor;
 use crate::execd::runner::{Output as FromExecutor, Runner};
-use crate::execd::shell::BACKLOG;
 use crate::service::{Event, Request, Service};
 
 const SIGNALS: Token = Token(1);
@@ -216,7 +215,7 @@ impl Shell {
                     let Some(known) = self.executor.client(client) else { continue };
                     let (uuid, privileged) = (known.uuid.clone(), known.privileged);
                     if privileged {
-                        self.executor.set_backlog_limit(client, BACKLOG);
+                        self.executor.set_backlog_limit(client, crate::service::DAEMON_BACKLOG);
                     }
                     self.runner.handle_input(ToExecutor::Connected { client, uuid, privileged });
                     self.feed_proxy(Input::Connected(client));
