@@ -210,6 +210,15 @@ impl Scheduler {
         let mut unexpired_count = 0;
         let had_timeout = self.cluster.rscs[rsc].failure_timeout_ms > 0;
         if had_timeout && let Some(mut changed) = last_change {
+            // The time is that of the action's beginning. A long action would expire as it fails,
+            // before the DC has counted the failure.
+            if entry.interval == 0
+                && entry.rc != entry.expected
+                && self.cluster.feature_set.is_some()
+            {
+                changed =
+                    changed.saturating_add(entry.recorded().exec_ms().unwrap_or(0).max(0) / 1000);
+            }
             // A time in the future comes from a clock that is ahead or has stepped back. The DC
             // keeps `last-failure` by its own clock.
             if changed > self.cluster.now

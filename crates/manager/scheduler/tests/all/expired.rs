@@ -125,3 +125,19 @@ fn expired_failure_does_not_prevent_cancellation() {
         assert!(!graph.contains(" operation=\"monitor\""), "{from}\n{graph}");
     }
 }
+
+#[test]
+fn a_failed_stop_expires_from_its_end() {
+    let stop = "id='a_last_failure_0' operation='stop' operation_key='a_stop_0' interval='0' \
+                exec-time='120000'";
+    let monitor = "id='a_last_failure_0' operation='monitor' operation_key='a_monitor_10000' \
+                   interval='10000'";
+    let cib = Arc::new(xml::parse(&document(11, "").replace(monitor, stop)).unwrap());
+    for (since_beginning, has_expired) in [(121, false), (181, true)] {
+        let now = NOW - 100_000 + 20 + since_beginning;
+        let input = Input { now, ..Input::default() }.in_cluster(&cib);
+        let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
+        let graph = scheduler::schedule(&cib, options).graph_text();
+        assert_eq!(graph.contains("a_monitor_10000"), has_expired, "{graph}");
+    }
+}
