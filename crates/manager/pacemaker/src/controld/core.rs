@@ -247,6 +247,7 @@ impl Controller {
                     self.dc_watch.expect_message(now.mono, dc);
                 }
                 self.join().on_cib_changed(patch);
+                self.correct_quorum(patch);
                 self.on_cib_changed(patch);
             }
             Input::CibReplaced(sections) => self.on_cib_replaced(sections),

@@ -324,10 +324,27 @@ impl Controller {
     fn write_quorum_for_sbd(&mut self) {
         let may_have_had_it = self.quorum.ever_quorate || self.setup.respawned;
         let is_lost = self.setup.have_watchdog && may_have_had_it && !self.quorum.is_quorate;
-        let has_changed = std::mem::replace(&mut self.quorum.is_loss_written, is_lost) != is_lost;
-        if has_changed && !self.flags.is_dc {
+        let was_lost = std::mem::replace(&mut self.quorum.is_loss_written, is_lost);
+        if (is_lost || was_lost) && !self.flags.is_dc {
             let cib = Element::new("cib").with("have-quorum", if is_lost { "0" } else { "1" });
             self.out.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
+        }
+    }
+
+    /// On the DC, corrects what another member has written for sbd. Each node counts the witness's
+    /// vote by itself, and one that lacks it must not have all nodes reset.
+    pub(super) fn correct_quorum(&mut self, patch: &Element) {
+        let Some(written) = self.quorum.written else { return };
+        let contradicts = |change: ::cib::patch::Change<'_>| {
+            let mut attrs = change.raw.child("change-list").into_iter().flat_map(Element::children);
+            attrs.any(|it| it.get("name") == Some("have-quorum"))
+                && change.element.is_some_and(|cib| {
+                    cib.get("have-quorum") == Some(if written { "0" } else { "1" })
+                        && cib.get("dc-uuid") == Some(&self.group.own_id().to_string())
+                })
+        };
+        if ::cib::patch::changes(patch).find(|it| it.path == "/cib").is_some_and(contradicts) {
+            self.write_quorum(true);
         }
     }
 

@@ -66,3 +66,19 @@ fn a_slow_witness_leaves_a_ring_time_between_failed_merges() {
         assert_eq!(run.end(), None);
     }
 }
+
+#[test]
+fn a_member_without_the_witness_leaves_the_quorum_to_its_dc() {
+    let mix = Mix { votes: Votes::Lms, fencing: Fencing::Watchdog, ..Mix::plain(3) };
+    let mut run = Run::scripted(mix, ());
+    let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+    let (member, lost) = ((dc + 1) % 3, (dc + 2) % 3);
+    run.inject(Fault::PowerCut(lost), seconds(200));
+    run.run_for(seconds(90));
+    run.inject(Fault::VoterStopped(member), seconds(60));
+    run.wait_for(|it| !it.cluster.is_quorate(member));
+    run.run_for(seconds(1));
+    assert!(run.cluster.is_quorate(dc));
+    assert_eq!(run.cluster.hosts[dc].document().unwrap().get("have-quorum"), Some("1"));
+    assert_eq!(run.end(), None);
+}
