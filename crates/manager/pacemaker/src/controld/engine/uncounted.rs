@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use cib::history::Entry;
 use cib::patch;
 use xml::Element;
 
@@ -60,8 +61,50 @@ impl UncountedFailures {
         });
     }
 
+    /// Lets the failed stops end `now` in the scheduler's input. After a long election they would
+    /// otherwise expire before they are counted, and their resources would count as running.
+    pub(super) fn keep_stops_unexpired(&self, cib: &mut Element, now: i64) {
+        for ((node, _), op) in self.0.iter().filter(|it| it.1.get("operation") == Some("stop")) {
+            let state =
+                cib.child_mut("status").and_then(|it| it.child_with_id_mut("node_state", node));
+            let Some((state, began)) = state.zip(Entry(op).changed()) else { continue };
+            let lasted_ms = now.saturating_sub(began).max(0).saturating_mul(1000).to_string();
+            state.for_each_mut(&mut |entry| {
+                let same = ["operation_key", "transition-magic"];
+                if same.iter().all(|name| entry.has(name) && entry.get(name) == op.get(name)) {
+                    entry.set("exec-time", &lasted_ms);
+                }
+            });
+        }
+    }
+
     /// Takes each failure with its node's id.
     pub(super) fn take(&mut self) -> impl Iterator<Item = (String, Element)> + use<> {
         std::mem::take(&mut self.0).into_iter().map(|((node, _), op)| (node, op))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_uncounted_stop_ends_now() {
+        let op = "<lrm_rsc_op operation='stop' operation_key='a_stop_0' transition-magic='2:1;k' \
+                  last-rc-change='100'/>";
+        let other = op.replace("a_stop", "b_stop");
+        let mut cib = xml::parse(&format!(
+            "<cib><status><node_state id='1'>{op}</node_state>\
+             <node_state id='2'>{op}{other}</node_state></status></cib>"
+        ))
+        .unwrap();
+        let key = ("2".to_owned(), "a#stop_0".to_owned());
+        UncountedFailures([(key, xml::parse(op).unwrap())].into())
+            .keep_stops_unexpired(&mut cib, 190);
+        let entries = cib.descendants().filter(|it| it.name() == "lrm_rsc_op");
+        assert_eq!(
+            Vec::from_iter(entries.map(|it| Entry(it).exec_ms())),
+            [None, Some(90_000), None]
+        );
     }
 }
