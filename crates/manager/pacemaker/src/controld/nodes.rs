@@ -77,6 +77,8 @@ struct Node {
     expected: Option<Expected>,
     /// Its CIB could not be fetched, so its join requests are rejected until it leaves.
     sync_failed: bool,
+    /// Its controller has not appeared since it last entered the ring. Starts may wait for its probes.
+    is_pending: bool,
     /// When the latest fencing result arrived.
     fenced_at: Option<Time>,
     /// When a fencing result arrived that may predate the node's latest rejoin.

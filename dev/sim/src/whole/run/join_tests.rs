@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::whole::commands::Setting;
-use crate::whole::mix::{Fencing, Votes};
+use crate::whole::mix::{Fencing, SERVICE, Votes};
 use crate::whole::witness::State;
 
 #[test]
@@ -31,5 +31,23 @@ fn the_status_names_a_node_in_maintenance_whose_pacemaker_has_stopped() {
     run.inject(Fault::ServiceDies, Duration::ZERO);
     run.inject(Fault::PacemakerStopped(0), seconds(300));
     run.run_for(seconds(200));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn a_start_stops_waiting_for_a_fenced_node_that_returns_and_leaves() {
+    let mut run = Run::scripted(Mix::plain(3), ());
+    let other = (1..3).find(|at| !run.cluster.hosts[*at].is_dc()).unwrap();
+    run.inject(Fault::PowerCut(other), seconds(30));
+    run.run_for(seconds(20));
+    run.inject(Fault::PacemakerStopped(other), seconds(300));
+    run.run_for(seconds(40));
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    run.run_for(seconds(70));
+    let runs = |run: &Run<()>| run.cluster.all().any(|at| run.cluster.runs(at, SERVICE));
+    assert!(!runs(&run));
+    run.inject(Fault::PowerCut(other), seconds(100));
+    run.run_for(seconds(15));
+    assert!(runs(&run));
     assert_eq!(run.end(), None);
 }

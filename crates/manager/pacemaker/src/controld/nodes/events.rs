@@ -77,6 +77,9 @@ impl Nodes {
         if !peer.online {
             self.node(id).sync_failed = false;
         }
+        if peer.is_active() || is_member && matches!(what, Change::State(_)) {
+            self.node(id).is_pending = !peer.is_active();
+        }
         let mut events = Vec::new();
         let Some(name) = &peer.name else { return events };
         // `what` holds the previous value: `Online(true)` means that the controller has exited.
@@ -148,7 +151,7 @@ impl Nodes {
                 let is_gone = peer.state != Some(PeerState::Member);
                 Verdict::ShutDown { completes: (is_gone && !is_confirmed).then_some(id) }
             }
-            (None, NodeState::Down { .. }) => Verdict::Fenced,
+            (None, NodeState::Down { .. }) if !node.is_pending => Verdict::Fenced,
             (None, _) => Verdict::Failed,
         };
         if local.is_dc {
