@@ -83,6 +83,8 @@ pub(crate) struct Action {
     clean_time: Duration,
     /// The node of the last exclusion, and its end.
     last: Option<(u32, Time)>,
+    /// The resource manager has run on a member.
+    was_managed: bool,
 }
 
 impl Facts<'_> {
@@ -194,6 +196,7 @@ impl Action {
     /// Returns whether an exclusion has ended.
     pub fn update(&mut self, now: Time, facts: &Facts<'_>) -> bool {
         let before = self.subject(facts.me).filter(|(_, state)| *state == State::Excluded);
+        self.was_managed |= facts.is_managed();
         if before.is_none() {
             self.accuse(facts);
         }
@@ -237,6 +240,12 @@ impl Action {
         self.drain().map_or(!facts.is_managed(), |it| it == Drain::Empty)
     }
 
+    /// Whether the resource manager is stopped on all other members. The administrator may start it
+    /// on `node` first, and no DC would then call that node back.
+    fn may_be_only_manager(&self, facts: &Facts<'_>, node: u32) -> bool {
+        self.was_managed && facts.is_settled && !facts.others(node).any(facts.has_manager)
+    }
+
     fn read_answer(&mut self, now: Time, facts: &Facts<'_>) {
         let answers = facts.reports.values().filter_map(|report| report.answer);
         let drain = answers.filter(|it| Some(it.node) == self.suspect()).map(|it| it.drain).max();
@@ -249,6 +258,7 @@ impl Action {
         if facts.is_settled {
             let mut guilty = facts.guilty().map(|it| it.place.node);
             let node = guilty.find(|it| *it != facts.me && facts.can_exclude(*it));
+            let node = node.filter(|it| !self.may_be_only_manager(facts, *it));
             self.vote = node.map(|node| Vote { node, stage: Stage::Leave });
         }
     }
@@ -311,7 +321,10 @@ impl Action {
     fn bar(&mut self, now: Time, facts: &Facts<'_>, node: u32, clean_since: Time) -> Phase {
         // Another member may have failed. If the node is part of the next ring, quorum is not lost.
         let has_new_fault = facts.is_stalled && !facts.members.contains(&node);
-        let is_needed = has_new_fault || facts.is_vetoed(node) || !self.may_go(facts);
+        let is_needed = has_new_fault
+            || facts.is_vetoed(node)
+            || !self.may_go(facts)
+            || self.may_be_only_manager(facts, node);
         if is_needed || facts.all_vote(node, Stage::Return) {
             return Phase::Idle;
         }

@@ -51,3 +51,19 @@ fn a_start_stops_waiting_for_a_fenced_node_that_returns_and_leaves() {
     assert!(runs(&run));
     assert_eq!(run.end(), None);
 }
+
+#[test]
+fn a_sick_node_stays_while_pacemaker_is_stopped_everywhere() {
+    let mut run = Run::scripted(Mix { excludes: true, ..Mix::plain(3) }, ());
+    for (at, span) in [(0, 200), (2, 200), (1, 45)] {
+        run.inject(Fault::PacemakerStopped(at), seconds(span));
+    }
+    run.run_for(seconds(20));
+    for _ in 0..2 {
+        run.inject(Fault::Pause(1), seconds(5));
+        run.run_for(seconds(9));
+    }
+    run.run_for(seconds(12));
+    assert!(run.cluster.hosts[1].controller().is_some());
+    assert_eq!(run.end(), None);
+}
