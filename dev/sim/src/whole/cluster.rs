@@ -92,6 +92,8 @@ pub(super) struct Cluster {
     pub groups: Groups,
     pub witness: Witness,
     pub remotes: Remotes,
+    /// When the remote node boots by itself, like the others, because its reboot was interrupted.
+    remote_boots_at: Option<Time>,
     pub events: Vec<(usize, Event)>,
     pub found: Findings,
 }
@@ -151,6 +153,7 @@ impl Cluster {
             world,
             groups: Groups::default(),
             remotes: Remotes::default(),
+            remote_boots_at: None,
             events: Vec::new(),
             found: Findings::default(),
         }

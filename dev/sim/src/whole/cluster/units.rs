@@ -40,6 +40,9 @@ impl Cluster {
     /// Does what is due on a node. Call it a few times in each second.
     pub fn run_units(&mut self, at: usize) {
         let (now, sight) = (self.now(), self.sight(at));
+        if self.remote_boots_at.take_if(|it| *it <= now).is_some() {
+            self.remotes.power_on(REMOTE);
+        }
         let machine = &mut self.machines[at];
         if machine.sbd.as_mut().is_some_and(|it| it.resets(now, sight)) {
             let is_asked = machine.sbd.as_ref().is_some_and(|it| it.has_request);
@@ -233,6 +236,9 @@ impl Cluster {
 
     /// Applies what a fence agent on the host `by` does.
     pub(super) fn switch(&mut self, by: usize, PowerAction { target, on, .. }: PowerAction) {
+        if target >= self.machines.len() {
+            self.remote_boots_at = (!on).then(|| self.now() + seconds(25));
+        }
         match (self.machines.get_mut(target), on) {
             (None, true) => self.remotes.power_on(REMOTE),
             (None, false) => self.remotes.power_off(self.now(), REMOTE),
