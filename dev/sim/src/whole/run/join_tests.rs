@@ -42,8 +42,8 @@ fn a_start_stops_waiting_for_a_fenced_node_that_returns_and_leaves() {
     run.run_for(seconds(20));
     run.inject(Fault::PacemakerStopped(other), seconds(300));
     run.run_for(seconds(40));
-    run.inject(Fault::ServiceDies, Duration::ZERO);
-    run.run_for(seconds(70));
+    run.inject(Fault::Setting(Setting::Disabled), seconds(10));
+    run.run_for(seconds(30));
     let runs = |run: &Run<()>| run.cluster.all().any(|at| run.cluster.runs(at, SERVICE));
     assert!(!runs(&run));
     run.inject(Fault::PowerCut(other), seconds(100));
