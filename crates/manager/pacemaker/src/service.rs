@@ -25,8 +25,8 @@ use xml::Element;
 /// The default number of events a client may leave unread before it risks eviction.
 const BACKLOG_MAX: usize = 500;
 
-/// The same for a daemon. The controller may send a request for every resource on every node before
-/// it reads any result.
+/// The number of events a daemon may leave unread. The controller may send a request for every
+/// resource on every node before it reads any result.
 pub(crate) const DAEMON_BACKLOG: usize = 50_000;
 
 /// How long to process requests before yielding to other descriptors and new connections.
