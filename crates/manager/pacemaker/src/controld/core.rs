@@ -65,7 +65,7 @@ pub struct Controller {
     pub(super) cpu_time: Age,
     pub(super) dc_name: Option<String>,
     dc_watch: DcWatch,
-    heartbeats: Heartbeats,
+    pub(super) heartbeats: Heartbeats,
     /// The last values of [`Output::SilentNodes`] and [`Output::Drain`].
     silent_nodes: Vec<String>,
     drain: Option<health::Answer>,

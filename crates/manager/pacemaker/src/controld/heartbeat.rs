@@ -93,6 +93,11 @@ impl Heartbeats {
         }
     }
 
+    /// False for Pacemaker, and for Quorate 0.3.0 or earlier.
+    pub(super) fn come_from(&self, node: NodeId) -> bool {
+        self.missed.contains_key(&node) && !self.asked.contains(&node)
+    }
+
     pub(super) fn is_long_silent(&self, node: NodeId) -> bool {
         self.missed.get(&node).is_some_and(|count| *count >= MISSED_TO_SKIP)
     }

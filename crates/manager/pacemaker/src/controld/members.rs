@@ -322,10 +322,13 @@ impl Controller {
     /// sbd reads the quorum from the CIB, and the other partition counts on its reset. So a loss
     /// must not wait for a DC, which may hang or have yet to be elected.
     fn write_quorum_for_sbd(&mut self) {
+        // A DC without heartbeats also lacks `correct_quorum`.
+        let dc = self.dc_name.as_deref().and_then(|name| self.group.peers().by_name(name));
+        let is_unsafe = dc.is_some_and(|dc| dc.is_active() && !self.heartbeats.come_from(dc.id));
         let may_have_had_it = self.quorum.ever_quorate || self.setup.respawned;
         let is_lost = self.setup.have_watchdog && may_have_had_it && !self.quorum.is_quorate;
         let was_lost = std::mem::replace(&mut self.quorum.is_loss_written, is_lost);
-        if (is_lost || was_lost) && !self.flags.is_dc {
+        if (is_lost || was_lost) && !self.flags.is_dc && !is_unsafe {
             let cib = Element::new("cib").with("have-quorum", if is_lost { "0" } else { "1" });
             self.out.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
         }

@@ -197,3 +197,24 @@ fn a_rejected_node_gets_a_nack_if_it_supports_it() {
         assert_eq!(nack, is_reported.then_some("false"), "{set}");
     }
 }
+
+#[test]
+fn a_member_leaves_the_quorum_to_a_dc_that_would_not_correct_it() {
+    let (mut cluster, mut peer) = Pacemaker::with_cluster("3.16.1", "3.16.1");
+    let now = cluster.now();
+    cluster.nodes[0].core.setup.have_watchdog = true;
+    cluster.nodes[0].core.handle_input(now, Input::Start);
+    cluster.drain(0);
+    peer.appears(&mut cluster);
+    peer.receive(&mut cluster);
+    let offer = "<m crm_sys_to='crmd' crm_sys_from='dc' join_id='3' crm_feature_set='3.16.1'/>";
+    peer.send(&mut cluster, "join_offer", offer);
+    let mut writes_loss = |ring, members: &[NodeId]| {
+        cluster.nodes[0].core.handle_input(now, Input::Quorum { quorate: false, ring, members });
+        cluster.drain(0);
+        let mut written = cluster.nodes[0].cib.iter().filter_map(|it| it.data.as_ref());
+        written.any(|it| it.get("have-quorum") == Some("0"))
+    };
+    assert!(!writes_loss(20, &[NodeId(1), NodeId(2)]));
+    assert!(writes_loss(24, &[NodeId(1)]), "the DC has left");
+}
