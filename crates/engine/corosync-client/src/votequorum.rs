@@ -149,6 +149,14 @@ pub fn poll_request(name: &str, vote: bool, ring: RingId) -> Result<Vec<u8>, CsE
     Ok(request)
 }
 
+#[doc(hidden)]
+pub fn master_wins_request(name: &str, allow: bool) -> Result<Vec<u8>, CsError> {
+    let mut request = wire::request(request::QDEVICE_MASTER_WINS, 280);
+    put_device(&mut request, 16, name)?;
+    wire::put_u32(&mut request, 272, u32::from(allow));
+    Ok(request)
+}
+
 impl Votequorum {
     /// Connects to the engine of this host.
     pub fn connect() -> Result<Votequorum, CsError> {
@@ -216,10 +224,7 @@ impl Votequorum {
 
     /// Sets whether the device's vote alone makes a partition quorate.
     pub fn qdevice_master_wins(&mut self, name: &str, allow: bool) -> Result<(), CsError> {
-        let mut request = wire::request(request::QDEVICE_MASTER_WINS, 280);
-        put_device(&mut request, 16, name)?;
-        wire::put_u32(&mut request, 272, u32::from(allow));
-        self.connection.call(&[&request]).map(|_| ())
+        self.connection.call(&[&master_wins_request(name, allow)?]).map(|_| ())
     }
 
     /// Returns the next pending event without blocking.

@@ -61,7 +61,7 @@ pub(crate) fn choose<'a>(
             lease.map_or(it.had_vote(), |lease| lease.is_held_by(it)),
             it.is_forced(),
             it.is_majority(),
-            // A member without a connection gets no vote. If it is the DC, nothing runs.
+            // Only some clients share a lease. If the DC then has no connection, nothing runs.
             it.clients.len() >= it.size(),
             it.clients.iter().map(points).sum::<usize>(),
             it.clients.len(),

@@ -48,6 +48,17 @@ pub struct Settings {
     pub tests: Tests,
     /// With `lms`, a node keeps its vote without a connection if `wait_for_all` is on.
     pub waits_for_all: bool,
+    /// `quorum.device.votes`.
+    pub votes: Option<usize>,
+}
+
+impl Settings {
+    /// Whether this many members have quorum with the witness's vote, and only with it.
+    fn vote_decides(&self, members: usize, configured: usize) -> bool {
+        let votes = self.votes.unwrap_or(configured.saturating_sub(1));
+        let half = configured.saturating_add(votes) / 2;
+        members <= half && members.saturating_add(votes) > half
+    }
 }
 
 #[derive(Debug)]
@@ -81,6 +92,8 @@ pub enum Output {
     Test(Ring, Vec<u32>),
     /// Pass this vote to the engine.
     Poll(Ring, bool),
+    /// Set the engine's `master_wins`. The members that set it have quorum if one has the vote.
+    Share(bool),
     /// Keep this for [`Client::resume`], for as long as the engine runs.
     Remember(Memory),
     /// Why the witness does not serve this node; `None` once it does.
@@ -121,6 +134,7 @@ pub struct Client {
     ballot: Ballot,
     /// What the shell has received last.
     polled: Option<(Ring, bool)>,
+    shared: Option<bool>,
     remembered: Memory,
     trouble: Option<String>,
     next_poll: Option<Time>,
@@ -153,6 +167,7 @@ impl Client {
             failure: None,
             has_mixed_votes: false,
             polled: None,
+            shared: None,
             remembered: memory,
             trouble: None,
             next_poll: None,
@@ -456,6 +471,13 @@ impl Client {
         if self.remembered != *self.ballot.memory() {
             self.remembered = self.ballot.memory().clone();
             self.outputs.push_back(Output::Remember(self.remembered.clone()));
+        }
+        // Before the vote, which ends the engine's wait for a new ring.
+        let shares = members.len() > 1
+            && self.settings.vote_decides(members.len(), self.configuration.0.len())
+            && self.ballot.may_share(now);
+        if self.shared.replace(shares) != Some(shares) {
+            self.outputs.push_back(Output::Share(shares));
         }
         let has_changed = std::mem::replace(&mut self.polled, vote) != vote;
         if has_changed || self.next_poll.is_none_or(|at| at <= now) {

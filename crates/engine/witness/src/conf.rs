@@ -90,6 +90,7 @@ impl Device {
                 timeout,
                 settled: Duration::from_millis(if watchdog_s == 0 { 0 } else { settled_ms.into() }),
                 tests: tests.unwrap_or(Tests::Services),
+                votes: last(conf, "quorum.device.votes").map(|it| it.parse().unwrap_or(0)),
                 waits_for_all: last(conf, "quorum.wait_for_all").is_some_and(|it| it == "1"),
             },
             commands: pairs.filter(|(key, _)| key.starts_with("exec_")).map(|it| it.1).collect(),

@@ -24,6 +24,7 @@ struct Node {
     /// The vote for the current ring, and whether the engine was ever polled without one.
     vote: Option<bool>,
     has_lost: bool,
+    shares: bool,
     trouble: Option<String>,
 }
 
@@ -58,6 +59,7 @@ impl Cluster {
             settled: Duration::from_secs(19),
             tests: Tests::Services,
             waits_for_all: false,
+            votes: (algorithm == Ffsplit).then_some(1),
         };
         let mut it = Cluster {
             now: Time::ZERO,
@@ -197,6 +199,7 @@ impl Cluster {
             client::Output::Poll(ring, vote) if ring == node.membership.0 => {
                 (node.vote, node.has_lost) = (Some(vote), node.has_lost || !vote);
             }
+            client::Output::Share(shares) => node.shares = shares,
             client::Output::Remember(memory) => node.memory = memory,
             client::Output::Trouble(why) => node.trouble = why,
             _ => {}
@@ -436,4 +439,23 @@ fn the_same_members_get_the_vote_although_each_ring_ends_before_their_tests() {
     };
     assert_eq!([(); 9].map(|()| short_ring(&[&[1], &[2]])), std::array::from_fn(|it| it >= 2));
     assert!(!short_ring(&[&[1, 2]]), "other members need their own tests");
+}
+
+#[test]
+fn members_share_only_a_lease_that_decides_their_quorum() {
+    fn sharing(it: &mut Cluster) -> Vec<u32> {
+        it.run(10);
+        it.nodes.iter().filter(|(_, node)| node.shares).map(|(id, _)| *id).collect()
+    }
+    for has_leases in [true, false] {
+        let mut it = Cluster::with(Ffsplit, 6, |it| it.has_leases = has_leases);
+        assert_eq!(sharing(&mut it), NO_NODE);
+        it.rings(&[&[1, 2, 3], &[4, 5, 6]]);
+        assert_eq!(sharing(&mut it), if has_leases { vec![1, 2, 3] } else { vec![] });
+        (3..=6).for_each(|id| it.power_off(id));
+        it.rings(&[&[1, 2]]);
+        it.run(10);
+        (1..=2).for_each(|id| it.input(id, client::Input::Force(vec![1, 2])));
+        assert_eq!((sharing(&mut it), it.run(0).is_empty()), (vec![], !has_leases));
+    }
 }

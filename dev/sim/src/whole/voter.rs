@@ -238,6 +238,10 @@ impl Voter {
                     let request = votequorum::poll_request(NAME, vote, ring).unwrap_or_default();
                     world.with_services(host.at, |it| it.request(now, self.engine, &request));
                 }
+                Output::Share(shares) => {
+                    let request = votequorum::master_wins_request(NAME, shares).unwrap_or_default();
+                    world.with_services(host.at, |it| it.request(now, self.engine, &request));
+                }
                 Output::Remember(memory) => self.memory = memory,
                 Output::StartTls | Output::Trouble(_) => {}
             }

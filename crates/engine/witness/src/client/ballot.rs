@@ -100,6 +100,16 @@ impl Ballot {
         self.may_have_rival && self.memory.confirmed != self.ring
     }
 
+    /// Whether this node may pass its vote to other members, or use theirs. Only a lease belongs to
+    /// the whole ring.
+    pub fn may_share(&self, now: Time) -> bool {
+        (self.memory.is_leased || !self.had_vote())
+            && !matches!(self.answer, Answer::Denied(_))
+            && !self.is_forced()
+            && !self.may_have_rival
+            && now >= self.barred_until
+    }
+
     /// Whether the partition runs the services, if the votes say more about that than the CIB.
     pub fn runs_services(&self) -> Option<Heuristics> {
         let has_stopped = self.last == Some(false) && !self.memory.is_leased;
@@ -224,6 +234,7 @@ mod tests {
             settled: Duration::ZERO,
             tests: Tests::None,
             waits_for_all: false,
+            votes: None,
         };
         let start = |memory| {
             let mut ballot = Ballot { may_have_rival: true, ..Ballot::new(&settings, memory) };

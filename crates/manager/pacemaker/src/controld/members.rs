@@ -334,8 +334,8 @@ impl Controller {
         }
     }
 
-    /// On the DC, corrects what another member has written for sbd. Each node counts the witness's
-    /// vote by itself, and one that lacks it must not have all nodes reset.
+    /// On the DC, corrects what another member has written for sbd. One node that lacks the witness's
+    /// vote must not have all nodes reset.
     pub(super) fn correct_quorum(&mut self, patch: &Element) {
         let Some(written) = self.quorum.written else { return };
         let contradicts = |change: ::cib::patch::Change<'_>| {

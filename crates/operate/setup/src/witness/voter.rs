@@ -353,6 +353,10 @@ impl Session {
                     self.remember(&memory)?;
                     Ok(())
                 }
+                (Output::Share(shares), _) => {
+                    patiently(|| self.engine.qdevice_master_wins(NAME, shares))?;
+                    Ok(())
+                }
                 (Output::Poll(ring, vote), _) => {
                     self.has_vote = vote;
                     let ring = RingId { node: NodeId(ring.node), seq: ring.seq };

@@ -68,8 +68,26 @@ fn a_slow_witness_leaves_a_ring_time_between_failed_merges() {
 }
 
 #[test]
+fn a_dc_without_the_witness_has_the_quorum_of_its_ring() {
+    for (votes, nodes) in [(Votes::Lms, 3), (Votes::Ffsplit, 4)] {
+        let mut run = Run::scripted(Mix { votes, ..Mix::plain(nodes) }, ());
+        let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+        run.inject(Fault::WitnessCut(dc), seconds(200));
+        (2..nodes).for_each(|it| run.inject(Fault::PowerCut((dc + it) % nodes), seconds(200)));
+        run.run_for(seconds(40));
+        assert!(run.cluster.is_quorate(dc), "{votes:?}");
+        run.inject(Fault::PowerCut((dc + 1) % nodes), seconds(100));
+        run.run_for(seconds(30));
+        assert!(!run.cluster.is_quorate(dc), "{votes:?}");
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
 fn a_member_without_the_witness_leaves_the_quorum_to_its_dc() {
-    let mix = Mix { votes: Votes::Lms, fencing: Fencing::Watchdog, ..Mix::plain(3) };
+    // Members do not share the vote of an older witness.
+    let older = crate::whole::mix::Older::Witness;
+    let mix = Mix { votes: Votes::Lms, fencing: Fencing::Watchdog, older, ..Mix::plain(3) };
     let mut run = Run::scripted(mix, ());
     let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
     let (member, lost) = ((dc + 1) % 3, (dc + 2) % 3);
