@@ -474,6 +474,7 @@ impl Client {
         }
         // Before the vote, which ends the engine's wait for a new ring.
         let shares = members.len() > 1
+            && !self.has_mixed_votes
             && self.settings.vote_decides(members.len(), self.configuration.0.len())
             && self.ballot.may_share(now);
         if self.shared.replace(shares) != Some(shares) {

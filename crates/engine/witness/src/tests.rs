@@ -393,6 +393,7 @@ fn a_minority_needs_the_administrator_while_the_others_may_count_without_the_wit
     it.power_off(3);
     it.rings(&[&[1, 2]]);
     assert_eq!(it.run(10), [1, 2]);
+    assert!(!it.node(1).shares, "its engine may not count the vote yet");
     it.power_off(1);
     it.rings(&[&[2]]);
     assert_eq!(it.run(10), NO_NODE);

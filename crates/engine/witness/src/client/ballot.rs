@@ -106,7 +106,6 @@ impl Ballot {
         (self.memory.is_leased || !self.had_vote())
             && !matches!(self.answer, Answer::Denied(_))
             && !self.is_forced()
-            && !self.may_have_rival
             && now >= self.barred_until
     }
 
