@@ -171,6 +171,10 @@ fn run(
                 break;
             }
         }
+        // Like a restart of the client: a ring that forms meanwhile waits for the vote.
+        if wanted.as_ref().is_some_and(|it| it.witness() == session.wanted.witness()) {
+            continue;
+        }
         patiently(|| session.engine.qdevice_unregister(NAME))?;
         session.remember(&Memory::default())?;
         session.publish(None);
@@ -240,7 +244,7 @@ impl Session {
         self.handle(Input::Configuration(nodes.keys().copied().collect(), *version))
     }
 
-    /// A new session is without the vote for a moment, so it waits until no node is missing. The
+    /// A new session may be without the vote for a moment, so it waits until no node is missing. The
     /// last session ends only after the engine has stopped counting on the vote.
     fn is_replaced_by(&mut self, next: Option<&Wanted>) -> Result<bool, CsError> {
         let Some(next) = next else {

@@ -124,9 +124,15 @@ impl Cluster {
             None => self.engine(at).is_some_and(|it| it.map().get("quorum.device.model").is_none()),
         };
         if is_replaced && self.engine(at).is_some_and(|it| !it.is_syncing()) {
-            voter.unregister(&mut self.world, at);
+            // There is only one witness.
+            let is_removed = self.setups[at].device.is_none();
+            if is_removed {
+                voter.unregister(&mut self.world, at);
+            }
             self.end_voter(at);
-            self.machines[at].keys.witness_memory = Default::default();
+            if is_removed {
+                self.machines[at].keys.witness_memory = Default::default();
+            }
             self.run_voter(at);
         }
     }

@@ -220,3 +220,19 @@ fn long_sbd_survives_each_interruption() {
 fn long_removal_and_join_survive_each_interruption() {
     interrupt_each(&[(three(), &[Remove]), (three(), &[Remove, Join])]);
 }
+
+#[test]
+fn a_power_cut_while_the_witness_clients_take_new_settings_costs_no_quorum() {
+    let mut run = begin((Mix { votes: Votes::Lms, ..Mix::plain(3) }, &[Token]));
+    run.wait_for(|run| run.driver.1.record().is_some_and(|it| it.step().is_none()));
+    run.inject(Fault::PowerCut(0), seconds(60));
+    // The survivors still count the lost node as a member.
+    for at in 1..3 {
+        run.cluster.setups[at].device.as_mut().unwrap().test_timeout += seconds(1);
+        run.cluster.replace_voter(at);
+    }
+    for _ in 0..2000 {
+        run.run_for(Duration::from_millis(10));
+        assert!(run.cluster.is_quorate(1));
+    }
+}
