@@ -21,6 +21,8 @@ pub use ballot::Memory;
 use test_run::TestRun;
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+const ABSTAINS: &str =
+    "a job adds or removes the witness, so the missing nodes may have quorum without it";
 
 /// Which tests decide between two halves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -192,6 +194,10 @@ impl Client {
     pub fn handle_timeout(&mut self, now: Time) {
         let timeout = self.settings.timeout;
         match self.link {
+            Link::Down(at) if at <= now && self.ballot.must_abstain() => {
+                (self.link, self.failure) =
+                    (Link::Down(now + RECONNECT_DELAY), Some(ABSTAINS.into()));
+            }
             Link::Down(at) if at <= now && self.membership.is_some() => {
                 self.link = Link::Greeting(now + timeout);
                 self.outputs.push_back(Output::Connect);
@@ -255,6 +261,7 @@ impl Client {
         }
         self.membership = Some((ring, members));
         (self.tested, self.is_reported, self.polled) = (None, false, None);
+        self.check_rival(now);
         self.report_membership(now);
         if let Some(result) = self.test_run.recent_result(now) {
             self.tested = Some(result);
@@ -262,11 +269,21 @@ impl Client {
         }
     }
 
+    /// A partition that may not use the vote disconnects, so that the others can get it.
+    fn check_rival(&mut self, now: Time) {
+        let Some((_, members)) = &self.membership else { return };
+        let is_minority = members.len() * 2 < self.configuration.0.len();
+        self.ballot.may_have_rival = self.has_mixed_votes && is_minority;
+        if self.ballot.must_abstain() && !matches!(self.link, Link::Down(_)) {
+            self.fail(now, ABSTAINS.into());
+        }
+    }
+
     fn force(&mut self, confirmed: Vec<u32>) {
         let is_same =
             |it: &[u32]| it.len() == confirmed.len() && it.iter().all(|id| confirmed.contains(id));
         if self.membership.as_ref().is_some_and(|(_, members)| is_same(members)) {
-            self.ballot.force(confirmed, self.is_ready());
+            self.ballot.force(confirmed, self.is_ready() || self.ballot.must_abstain());
             if self.is_reported {
                 self.send_membership();
             }
@@ -462,11 +479,10 @@ impl Client {
 
     /// Passes on what has changed, and repeats the vote when that is due.
     fn publish(&mut self, now: Time) {
+        self.check_rival(now);
         let Some((ring, members)) = &self.membership else { return };
         let is_needed =
             self.settings.algorithm.needs_vote(members.len(), self.configuration.0.len());
-        let is_minority = members.len() * 2 < self.configuration.0.len();
-        self.ballot.may_have_rival = self.has_mixed_votes && is_minority;
         let vote = self.ballot.cast(now, is_needed, self.failure.is_none()).map(|it| (*ring, it));
         if self.remembered != *self.ballot.memory() {
             self.remembered = self.ballot.memory().clone();

@@ -460,3 +460,15 @@ fn members_share_only_a_lease_that_decides_their_quorum() {
         assert_eq!((sharing(&mut it), it.run(0).is_empty()), (vec![], !has_leases));
     }
 }
+
+#[test]
+fn a_minority_that_may_not_use_the_vote_leaves_it_to_the_others() {
+    let mut it = Cluster::new(Lms, 3);
+    (1..=3).for_each(|id| it.input(id, client::Input::MixedVotes(true)));
+    it.rings(&[&[1], &[2], &[3]]);
+    assert_eq!(it.run(10), NO_NODE);
+    it.rings(&[&[1, 3]]);
+    assert_eq!(it.run(10), [1, 3]);
+    it.input(2, client::Input::Force(vec![2]));
+    assert!((0..50).all(|_| it.run(0) == [1, 3]), "the witness still rejects the command");
+}

@@ -96,7 +96,7 @@ impl Ballot {
         self.had_vote() && self.memory.granted == self.ring
     }
 
-    fn must_abstain(&self) -> bool {
+    pub fn must_abstain(&self) -> bool {
         self.may_have_rival && self.memory.confirmed != self.ring
     }
 
@@ -123,9 +123,6 @@ impl Ballot {
     pub fn explanation(&self) -> Option<&'static str> {
         match self.answer {
             Answer::Denied(denial) => denial.map(Denial::explanation),
-            Answer::Granted if self.must_abstain() => Some(
-                "a job adds or removes the witness, so the missing nodes may have quorum without it",
-            ),
             Answer::Granted if self.last == Some(false) => Some(
                 "this node lost the vote during a split, and other nodes may count it as reset",
             ),
@@ -171,10 +168,10 @@ impl Ballot {
         self.memory.is_leased = false;
     }
 
-    pub fn force(&mut self, members: Vec<u32>, is_connected: bool) {
+    pub fn force(&mut self, members: Vec<u32>, asks_witness: bool) {
         if self.last != Some(true) {
             (self.memory.forced, self.memory.confirmed) = (Some(members), self.ring);
-            self.answer = if is_connected { Answer::Requested } else { Answer::None };
+            self.answer = if asks_witness { Answer::Requested } else { Answer::None };
             self.barred_until = Time::ZERO;
         }
     }
