@@ -257,10 +257,16 @@ impl SlowAgents {
         {
             return Some(format!("during {}", it.describe()));
         }
-        let copies = |id| cluster.all().filter(|at| cluster.runs(*at, id)).count();
+        // A stop ends only its own copy. Another one counts until the cluster stops it, too.
+        let has_other_copy = |stop: &Action| {
+            cluster.hosts.iter().any(|host| {
+                cluster.runs(host.at, stop.resource)
+                    || host.at != stop.at && host.running.crashed().contains(stop.resource)
+            })
+        };
         let is_swapped = |it: &&Action| match (action.task, it.task) {
             (Task::Start, Task::Stop) => {
-                ORDERED.contains(&(it.resource, action.resource)) && copies(it.resource) == 0
+                ORDERED.contains(&(it.resource, action.resource)) && !has_other_copy(it)
             }
             (Task::Stop, Task::Start) => {
                 ORDERED.contains(&(action.resource, it.resource))

@@ -138,3 +138,16 @@ fn a_service_is_monitored_again_after_its_failed_stop_has_expired() {
     assert!(run.cluster.runs(0, SERVICE));
     assert_eq!(run.end(), None);
 }
+
+#[test]
+fn a_start_is_swapped_only_with_the_stop_of_the_last_copy() {
+    let mut run = Run::scripted(Mix::plain(3), SlowAgents::default());
+    run.run_for(KNOWN_AFTER + seconds(1));
+    let host = run.cluster.all().find(|at| run.cluster.runs(*at, "disk")).unwrap();
+    let start = Action { at: host, resource: "app", task: Task::Start, end: run.cluster.now() };
+    run.driver.crash(&mut run.cluster, "disk");
+    for at in run.cluster.all() {
+        run.driver.last.insert("disk", Action { at, resource: "disk", task: Task::Stop, ..start });
+        assert_eq!(run.driver.broken_order(&run.cluster, &start).is_some(), at == host);
+    }
+}
