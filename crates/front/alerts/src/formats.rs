@@ -1,10 +1,10 @@
 //! The requests that chat and paging services expect, with their limits.
 
 use events::At;
+use http_client::Address;
 use serde_json::{Value, json};
 use status::problems::{Level, Problem};
 
-use crate::http::Address;
 use crate::ledger::{ProblemChanges, Reported, UNFINISHED};
 use crate::message::{Content, Message, OpenProblem, for_chat};
 

@@ -7,9 +7,7 @@
 
 mod command;
 mod config;
-mod dial;
 mod formats;
-mod http;
 mod jobs;
 mod ledger;
 mod mail;

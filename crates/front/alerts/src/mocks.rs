@@ -101,7 +101,7 @@ impl TlsServer {
             format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n"),
         )
         .unwrap();
-        let builder = ServerConfig::builder_with_provider(crate::http::provider());
+        let builder = ServerConfig::builder_with_provider(http_client::provider());
         let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let config = builder.with_single_cert(vec![certificate], key.into()).unwrap();
         TlsServer { config: Arc::new(config), file: file.into() }

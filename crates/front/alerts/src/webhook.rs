@@ -3,14 +3,12 @@
 use std::fmt;
 use std::time::Duration;
 
-use hyper::body::Bytes;
-use hyper::{Response, StatusCode, header};
+use http_client::{Address, Bytes, Failure, Response, StatusCode, header};
 use ring::hmac;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
 use crate::formats::{Format, Post};
-use crate::http::{self, Address};
 use crate::message::Message;
 use crate::settings::{Settings, key};
 use crate::undelivered::{Retry, Undelivered};
@@ -98,21 +96,17 @@ impl Webhook {
                 hex::encode(hmac::sign(&key, format!("{time}.{body}").as_bytes()).as_ref());
             headers.push(("Quorate-Signature", format!("t={time},v1={signature}")));
         }
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| error.to_string())?;
-        let request = http::post(&self.address, self.proxy.as_ref(), trusted, &headers, body);
-        let result = runtime.block_on(async { tokio::time::timeout(self.timeout, request).await });
-        // A name lookup cannot be cancelled, and must not delay the result.
-        runtime.shutdown_background();
+        let request =
+            http_client::post(&self.address, self.proxy.as_ref(), trusted, &headers, body);
         let through = self.proxy.as_ref().map(|it| format!(" through {it}")).unwrap_or_default();
-        Err(Undelivered::from(match result {
-            Ok(Ok(reply)) if reply.status().is_success() => return Ok(()),
-            Ok(Ok(reply)) => return Err(self.rejection(&reply)),
-            Ok(Err(error)) => format!(
+        Err(Undelivered::from(match http_client::within(self.timeout, request) {
+            Ok(reply) if reply.status().is_success() => return Ok(()),
+            Ok(reply) => return Err(self.rejection(&reply)),
+            Err(Failure::Other(error)) => format!(
                 "cannot post to {self}{through}: {error}; check the URL, and that this node can \
                  reach the server and trusts its certificate"
             ),
-            Err(_) => format!(
+            Err(Failure::Timeout(_)) => format!(
                 "{self} did not reply within {} s; check the server and the firewall",
                 self.timeout.as_secs_f64()
             ),

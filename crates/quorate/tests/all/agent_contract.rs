@@ -100,6 +100,10 @@ impl Node {
         command.env("QUORATE_ROOT", &self.0).env("HA_VARRUN", self.0.join("run"));
         // A unique id, because it is part of the default paths of `ClusterMon` in /tmp.
         command.env("OCF_ROOT", OCF_ROOT).env("OCF_RESOURCE_INSTANCE", self.0.file_name().unwrap());
+        if agent == "HealthCheck" {
+            // It repeats a failed command until the timeout.
+            command.env("OCF_RESKEY_CRM_meta_timeout", "4000");
+        }
         command
     }
 
@@ -117,7 +121,7 @@ fn files(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 fn valid(agent: &str) -> &'static Params<'static> {
     match agent {
         "IPaddr" => &[("ip", "10.0.0.100")],
-        "Check" => &[("command", "true")],
+        "Check" | "HealthCheck" => &[("command", "true")],
         "Script" => &[("start", "touch up"), ("stop", "rm up"), ("status", "test -e up")],
         "Notify" => &[("name", "n")],
         "amf" => &[("instantiate", "true")],
@@ -167,7 +171,7 @@ fn no_parameter_of_any_agent_fails_a_probe_or_a_stop() {
 #[test]
 fn a_running_resource_stops_after_a_parameter_became_invalid() {
     let Some(node) = Node::enter() else { return };
-    for agent in ["IPaddr", "Web", "Script", "Notify"] {
+    for agent in ["IPaddr", "Web", "Script", "Notify", "HealthCheck"] {
         each_case(&node, agent, |params| {
             // Another valid name is another service.
             if agent == "Notify" && node.run(agent, "validate-all", params) == 0 {

@@ -200,3 +200,42 @@ fn a_check_counts_processes() {
     sleep.wait().unwrap();
     assert_eq!(node.check("start", &params), "0");
 }
+
+/// Answers the requests with these statuses, and repeats the last one. 0 sends nothing.
+fn serve(statuses: &'static [u16]) -> u16 {
+    use std::io::{BufRead, BufReader, Write};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        let mut silent = Vec::new();
+        for (at, mut stream) in listener.incoming().flatten().enumerate() {
+            BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+            match statuses[at.min(statuses.len() - 1)] {
+                0 => silent.push(stream),
+                status => drop(write!(stream, "HTTP/1.0 {status} X\r\n\r\n")),
+            }
+        }
+    });
+    port
+}
+
+#[test]
+fn a_health_check_waits_for_an_answer_and_names_what_it_got() {
+    let node = Node::new("health");
+    let reason = |action: &str, param: (&str, &str)| {
+        let mut command =
+            node.command("HealthCheck", action, &[param, ("CRM_meta_timeout", "5000")]);
+        let output = command.stderr(Stdio::piped()).output().unwrap();
+        (!output.status.success()).then(|| String::from_utf8(output.stderr).unwrap())
+    };
+    let page = |action, statuses| reason(action, ("url", &format!("http://:{}/", serve(statuses))));
+    assert_eq!(node.run("HealthCheck", "monitor", &[("command", "true")]), NOT_RUNNING);
+    assert_eq!(page("start", &[503, 503, 302]), None);
+    assert_eq!(page("monitor", &[0, 200]), None);
+    assert!(page("monitor", &[404]).unwrap().contains("status 404 Not Found"));
+    assert!(page("monitor", &[0]).unwrap().contains("no reply within 1.5 s"));
+    assert_eq!(reason("monitor", ("url", &format!("tcp://:{}", serve(&[0])))), None);
+    assert_eq!(reason("monitor", ("command", "test -e second || ! touch second")), None);
+    assert!(reason("monitor", ("command", FAMILY)).unwrap().contains("did not end within 1.5 s"));
+    wait_until("the command has ended", || node.family().is_empty());
+}

@@ -1,6 +1,7 @@
 //! OCF agents built into the executable, under the provider `quorate`. `IPaddr` and `Web` let the
 //! demo run without extra packages, and are short examples of agents in Rust. `Check`, `Script`
 //! and `Notify` run user commands: as a node health check, as a resource, and when a service moves.
+//! `HealthCheck` asks whether an application answers.
 //!
 //! An agent is an applet, that is, a program within the multi-call executable. `argv[1]` is the
 //! action, parameters are in the environment, and the exit status is the result.
@@ -13,7 +14,9 @@
 mod address;
 mod arp;
 mod check;
+mod endpoint;
 mod guard;
+mod health_check;
 mod ipaddr;
 mod network;
 mod notify;
@@ -35,6 +38,7 @@ use base::Applet;
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 
 pub use address::address_in;
+pub use endpoint::Endpoint;
 pub use network::{Network, Place};
 pub use own_address::OwnAddresses;
 pub use params::{Invalid, Params};
@@ -48,14 +52,21 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "IPaddr", dir: DIR, run: ipaddr::main },
         Applet { name: "Web", dir: DIR, run: web::main },
         Applet { name: "Check", dir: DIR, run: check::main },
+        Applet { name: "HealthCheck", dir: DIR, run: health_check::main },
         Applet { name: "Script", dir: DIR, run: script::main },
         Applet { name: "Notify", dir: DIR, run: notify::main },
         Applet { name: "systemd-unit", dir: "", run: crate::unit::main },
     ]
 }
 
-pub const METADATA: [&str; 5] =
-    [ipaddr::METADATA, web::METADATA, check::METADATA, script::METADATA, notify::METADATA];
+pub const METADATA: [&str; 6] = [
+    ipaddr::METADATA,
+    web::METADATA,
+    check::METADATA,
+    script::METADATA,
+    notify::METADATA,
+    health_check::METADATA,
+];
 
 /// Reads an operation meta-attribute that is a duration in milliseconds.
 fn meta(name: &str) -> Option<Duration> {
@@ -70,6 +81,7 @@ pub fn validate(agent: &str, params: &Params) -> Result<(), Invalid> {
         "IPaddr" => address::Settings::parse(params).map(drop),
         "Web" => web::settings(params).map(drop),
         "Check" => check::settings(params).map(drop),
+        "HealthCheck" => health_check::settings(params).map(drop),
         "Script" => script::validate(params),
         "Notify" => notify::settings(params).map(drop),
         _ => Ok(()),

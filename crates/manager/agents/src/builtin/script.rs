@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use base::paths;
 
-use super::shell::{Completion, Shell, has_syntax_error, is_single, missing_program};
+use super::shell::{Completion, Shell, command_in, is_single, missing_program};
 use super::{
     Invalid, Params, failed, guard, instance, record_start, start_file, usage, write_state,
 };
@@ -76,20 +76,11 @@ fn status_mode(params: &Params) -> Result<StatusMode, Invalid> {
     }
 }
 
-fn command(params: &Params, name: &'static str) -> Result<String, Invalid> {
-    let command = params.get(name).ok_or_else(|| params.invalid(name, "a command"))?;
-    if has_syntax_error(&command) {
-        let why = format!("the parameter `{name}` is not a valid shell command; check its quotes");
-        return Err(Invalid { name, why });
-    }
-    Ok(command)
-}
-
 pub(super) fn validate(params: &Params) -> Result<(), Invalid> {
-    command(params, "start")?;
-    command(params, "stop")?;
+    command_in(params, "start")?;
+    command_in(params, "stop")?;
     if params.get("status").is_some() {
-        command(params, "status")?;
+        command_in(params, "status")?;
     }
     status_mode(params).map(drop)
 }
@@ -101,7 +92,7 @@ fn check_user(params: &Params) -> Result<(), String> {
 /// The command in the parameter `name`, if this node can run it.
 fn runnable(params: &Params, name: &'static str) -> Result<String, String> {
     check_user(params)?;
-    let command = command(params, name).map_err(|invalid| invalid.why)?;
+    let command = command_in(params, name).map_err(|invalid| invalid.why)?;
     match missing_program(&command) {
         Some(program) => Err(format!(
             "{program} is not an executable program; install it, or fix the parameter `{name}`"
@@ -141,7 +132,7 @@ pub(super) fn main(args: &[String]) -> i32 {
 
 /// The result of the status command; `None` without one, or if the parameters are invalid.
 fn status(params: &Params, marker: &Path) -> Option<bool> {
-    let status = command(params, "status").ok()?;
+    let status = command_in(params, "status").ok()?;
     check_user(params).ok()?;
     let shell = shell(params, marker);
     Some(match status_mode(params).ok()? {
@@ -208,7 +199,7 @@ fn stop(mut params: Params, marker: &Path) -> i32 {
     }
     let never_started = fs::read_to_string(marker).is_ok_and(|it| it == NEVER_STARTED)
         && status(&params, marker) != Some(true);
-    let code = match command(&params, "stop") {
+    let code = match command_in(&params, "stop") {
         // The command only cleans up. It usually has the same typing error as the start.
         Ok(command) if never_started => {
             let _ = shell(&params, marker).run(&command, Stdio::inherit);

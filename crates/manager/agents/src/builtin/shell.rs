@@ -14,6 +14,7 @@ use base::os_error::with_remedy;
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::guard;
+use super::params::{Invalid, Params};
 
 /// How a command ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,6 +87,16 @@ fn sh_fails(option: &str, script: &str) -> bool {
 /// Only parses the command.
 pub(super) fn has_syntax_error(command: &str) -> bool {
     sh_fails("-n", command)
+}
+
+/// The command in the parameter `name`.
+pub(super) fn command_in(params: &Params, name: &'static str) -> Result<String, Invalid> {
+    let command = params.get(name).ok_or_else(|| params.invalid(name, "a command"))?;
+    if has_syntax_error(&command) {
+        let why = format!("the parameter `{name}` is not a valid shell command; check its quotes");
+        return Err(Invalid { name, why });
+    }
+    Ok(command)
 }
 
 /// Whether a command runs one program and waits for it.

@@ -1,0 +1,135 @@
+//! `ocf:quorate:HealthCheck`: a resource that runs while an application answers.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::endpoint::Endpoint;
+use super::shell::{Completion, Shell, command_in};
+use super::{Invalid, Params, failed, guard, instance, time_for_commands, usage, write_state};
+use crate::exit_status::{COMMAND_FAILED, ocf};
+
+pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
+<resource-agent name="HealthCheck" version="1.0">
+<version>1.1</version>
+<longdesc lang="en">
+Checks that an application answers. The start and the monitor repeat the check until it passes, and fail shortly before their timeout. Put this resource after the application in its group, and set the meta attribute "container" to the application's resource, so that a failure restarts the application.
+</longdesc>
+<shortdesc lang="en">Health check over HTTP, HTTPS, TCP or a command</shortdesc>
+<parameters>
+<parameter name="url">
+<longdesc lang="en">What to ask, such as http://:80/health, https://shop.example/ or tcp://:5432. A page must have a status from 200 to 399. The certificate is not checked.</longdesc>
+<shortdesc lang="en">Page or port</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="address">
+<longdesc lang="en">The IP address to connect to. The default is the host in "url", or else localhost.</longdesc>
+<shortdesc lang="en">IP address</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="command">
+<longdesc lang="en">A command for "sh -c" that must exit with 0, instead of "url".</longdesc>
+<shortdesc lang="en">Command</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="user">
+<longdesc lang="en">User that runs the command.</longdesc>
+<shortdesc lang="en">User</shortdesc>
+<content type="string" default="root"/>
+</parameter>
+</parameters>
+<actions>
+<action name="start" timeout="20s"/>
+<action name="stop" timeout="20s"/>
+<action name="monitor" timeout="10s" interval="5s" depth="0"/>
+<action name="validate-all" timeout="20s"/>
+<action name="meta-data" timeout="5s"/>
+</actions>
+</resource-agent>
+"#;
+
+/// For a call by hand, which has no timeout.
+const DEFAULT_TIME: Duration = Duration::from_secs(8);
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+pub(super) enum Test {
+    Endpoint(Endpoint),
+    Command(String),
+}
+
+pub(super) fn settings(params: &Params) -> Result<Test, Invalid> {
+    match (Endpoint::of(params)?, params.word("command")) {
+        (Some(endpoint), None) => Ok(Test::Endpoint(endpoint)),
+        (None, Some(_)) => command_in(params, "command").map(Test::Command),
+        _ => {
+            Err(Invalid { name: "url", why: "set either the parameter `url` or `command`".into() })
+        }
+    }
+}
+
+pub(super) fn main(args: &[String]) -> i32 {
+    let marker = base::paths::RUN.path().join(format!("quorate-HealthCheck-{}", instance()));
+    let action = match args.get(1).map(String::as_str) {
+        Some("meta-data") => {
+            print!("{METADATA}");
+            return ocf::OK;
+        }
+        Some("stop") => return super::remove_state(&marker),
+        // A floating address also answers to the nodes that do not have it.
+        Some("monitor" | "status") if !marker.exists() => return ocf::NOT_RUNNING,
+        Some(action @ ("start" | "monitor" | "status" | "validate-all")) => action,
+        other => return usage("HealthCheck", other),
+    };
+    let params = Params::of_operation();
+    let test = match settings(&params) {
+        Ok(test) => test,
+        Err(invalid) => return failed(ocf::NOT_CONFIGURED, &invalid.why),
+    };
+    let user = params.word("user");
+    if let Some(Err(why)) = user.map(guard::find_user) {
+        return failed(ocf::NOT_INSTALLED, &why);
+    }
+    if action == "validate-all" {
+        return ocf::OK;
+    }
+    let time = time_for_commands().unwrap_or(DEFAULT_TIME);
+    match repeat(time, |limit| test.run(user, &marker, limit)) {
+        Ok(()) if action == "start" => write_state(&marker, ""),
+        Ok(()) => ocf::OK,
+        Err(why) => failed(ocf::UNKNOWN_ERROR, &why),
+    }
+}
+
+impl Test {
+    fn run(&self, user: Option<&str>, lock: &Path, limit: Duration) -> Result<(), String> {
+        let command = match self {
+            Test::Endpoint(endpoint) => return endpoint.ask(limit),
+            Test::Command(command) => command,
+        };
+        let shell = Shell { user, lock, timeout: Some(limit) };
+        match shell.run(command, std::process::Stdio::inherit)? {
+            Completion::Ended(0) => Ok(()),
+            Completion::Ended(code) => Err(format!("{COMMAND_FAILED} with exit status {code}")),
+            Completion::TimedOut => {
+                Err(format!("the command did not end within {:.1} s", limit.as_secs_f64()))
+            }
+        }
+    }
+}
+
+/// Repeats `attempt` until it passes. Each gets half of the time, so one lost request is harmless.
+fn repeat(time: Duration, attempt: impl Fn(Duration) -> Result<(), String>) -> Result<(), String> {
+    let began = Instant::now();
+    let mut result = attempt(time / 2);
+    while result.is_err() {
+        let pause = (began.elapsed() / 5).clamp(PAUSE_MIN, PAUSE_MAX);
+        let Some(left) = time.checked_sub(began.elapsed() + pause) else { break };
+        std::thread::sleep(pause);
+        let next = attempt(left.min(time / 2));
+        // An attempt that was cut short says nothing about the cause.
+        if next.is_ok() || began.elapsed() < time {
+            result = next;
+        }
+    }
+    result
+}
