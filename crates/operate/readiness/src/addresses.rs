@@ -1,7 +1,7 @@
 //! Checks interfaces and floating addresses.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
 use agents::Class;
 use agents::builtin::{Network, Place};
@@ -57,10 +57,10 @@ pub(crate) fn conflicts<'a>(
     all: impl Iterator<Item = &'a Resource>,
     network: &Network,
 ) -> Vec<(&'a str, Note)> {
-    let mut by_interface: BTreeMap<String, BTreeMap<Ipv4Addr, &str>> = BTreeMap::new();
+    let mut by_interface: BTreeMap<String, BTreeMap<IpAddr, &str>> = BTreeMap::new();
     for it in all.filter(|it| !it.config.is_cloned && it.options.is_enabled) {
-        if let Some(Place::On { address: IpAddr::V4(v4), interface, .. }) = place(it, network) {
-            by_interface.entry(interface).or_default().insert(v4, it.id());
+        if let Some(Place::On { address, interface, .. }) = place(it, network) {
+            by_interface.entry(interface).or_default().insert(address, it.id());
         }
     }
     let mut found = Vec::new();

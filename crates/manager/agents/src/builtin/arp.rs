@@ -16,7 +16,7 @@ const BROADCAST: [u8; 6] = [0xff; 6];
 const ETHERTYPE_ARP: u16 = 0x0806;
 const SENDER_MAC: Range<usize> = 22..28;
 const SENDER_ADDRESS: Range<usize> = 28..32;
-const REPLY_TIME: Duration = Duration::from_millis(100);
+pub(super) const REPLY_TIME: Duration = Duration::from_millis(100);
 
 /// An Ethernet frame that announces an address. `operation` is 1 for a request, 2 for a reply.
 fn frame(address: Ipv4Addr, mac: [u8; 6], operation: u16) -> Vec<u8> {

@@ -1,5 +1,6 @@
 //! What a health check asks over the network: a page, or a TCP port.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use http_client::{Address, reach, unverified_status, within};
@@ -57,6 +58,20 @@ impl Endpoint {
         }
         let host = address.map_or_else(|| url.host(), |it| it.to_string());
         Ok(Endpoint { protocol, url, host })
+    }
+
+    /// Like [`ask`](Self::ask), for the parameters of a check.
+    pub fn ask_once(params: &BTreeMap<String, String>, limit: Duration) -> Result<(), String> {
+        let endpoint = Endpoint::of(&params.iter().collect()).map_err(|it| it.why)?;
+        endpoint.ok_or("the check is a command")?.ask(limit)
+    }
+
+    /// Whether it means the same host on every node.
+    pub fn is_shared(&self) -> bool {
+        match self.host.parse::<std::net::IpAddr>() {
+            Ok(address) => super::address::can_float(address),
+            Err(_) => self.host != "localhost",
+        }
     }
 
     /// Asks once. The error says what was wrong with the answer.

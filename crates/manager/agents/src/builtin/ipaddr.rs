@@ -9,17 +9,17 @@ use base::paths;
 use super::address::{Settings, address_in, can_float, width};
 use super::own_address::{MARKER_PREFIX, OwnAddresses, check_host, marker};
 use super::rtnetlink::{Address, Flags, Interface, Rtnetlink};
-use super::{Invalid, Params, arp, failed, instance, usage};
+use super::{Invalid, Params, arp, failed, instance, neighbours, usage};
 use crate::exit_status::ocf;
 
-/// The number of ARP announcements after a start.
+/// The number of announcements after a start.
 const ANNOUNCEMENTS: u32 = 3;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="IPaddr" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces an IPv4 address with gratuitous ARP. Uses netlink and needs no other program.
+Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces it to the other hosts. Uses netlink and needs no other program.
 
 If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, such as 127.0.0.100. Every process can already use such an address, so the agent does not add it and only records on which node it is active.
 </longdesc>
@@ -286,13 +286,17 @@ fn start(settings: &Settings, own: &OwnAddresses) -> io::Result<i32> {
         .iter()
         .find(|interface| interface.index == address.interface)
         .and_then(|interface| interface.mac);
-    if let (IpAddr::V4(v4), Some(mac)) = (settings.address, mac.filter(|mac| *mac != [0; 6])) {
+    if let (ip, Some(mac)) = (settings.address, mac.filter(|mac| *mac != [0; 6])) {
         for _ in 0..ANNOUNCEMENTS {
+            let sent = match ip {
+                IpAddr::V4(v4) => arp::announce(address.interface, mac, v4),
+                IpAddr::V6(v6) => neighbours::announce(address.interface, mac, v6),
+            };
             // Not fatal: neighbours just take longer to notice the move.
-            if let Err(error) = arp::announce(address.interface, mac, v4) {
+            if let Err(error) = sent {
                 eprintln!(
-                    "cannot announce {v4} by ARP: {error}; the address is active, but other hosts \
-                     may not reach it until their ARP entries expire"
+                    "cannot announce {ip}: {error}; the address is active, but other hosts \
+                     may not reach it until their caches expire"
                 );
                 break;
             }

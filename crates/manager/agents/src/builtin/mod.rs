@@ -18,6 +18,7 @@ mod endpoint;
 mod guard;
 mod health_check;
 mod ipaddr;
+mod neighbours;
 mod network;
 mod notify;
 mod own_address;
@@ -42,6 +43,8 @@ pub use endpoint::Endpoint;
 pub use network::{Network, Place};
 pub use own_address::OwnAddresses;
 pub use params::{Invalid, Params};
+
+pub const HEALTH_CHECK: &str = "HealthCheck";
 
 /// Where the links to these agents are installed.
 const DIR: &str = "lib/ocf/resource.d/quorate";

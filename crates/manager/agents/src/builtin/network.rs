@@ -1,12 +1,12 @@
 //! What a floating address would meet on this node. It changes nothing.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
 use super::address::Settings;
 use super::ipaddr::{choose_interface, is_simulated};
 use super::rtnetlink::{Address, Interface, Rtnetlink};
-use super::{Params, arp};
+use super::{Params, arp, neighbours};
 
 /// The interfaces and addresses at one instant.
 pub struct Network {
@@ -37,6 +37,10 @@ impl Network {
         self.interfaces.iter().find(|it| it.name == name)
     }
 
+    pub fn has(&self, address: IpAddr) -> bool {
+        self.addresses.iter().any(|it| it.address == address)
+    }
+
     /// Whether the interface is up and has a link. `None` if it does not exist.
     pub fn is_up(&self, name: &str) -> Option<bool> {
         self.interface(name).map(|it| it.is_up)
@@ -57,21 +61,37 @@ impl Network {
     }
 
     /// The other hosts that answer for these addresses, with their Ethernet addresses.
-    pub fn holders(&self, name: &str, wanted: &[Ipv4Addr]) -> io::Result<Vec<(Ipv4Addr, [u8; 6])>> {
+    pub fn holders(&self, name: &str, wanted: &[IpAddr]) -> io::Result<Vec<(IpAddr, [u8; 6])>> {
         let ethernet = self.interface(name).and_then(|it| Some((it.index, it.mac?)));
         let Some((index, mac)) = ethernet.filter(|it| it.1 != [0; 6]) else {
             return Ok(Vec::new());
         };
         // A host that also answers for this node's own address is a proxy, as in clouds.
-        let own = self.addresses.iter().find_map(|it| match it.address {
-            IpAddr::V4(v4) if it.interface == index && !wanted.contains(&v4) => Some(v4),
-            _ => None,
+        let own = [true, false].map(|is_v4| {
+            let mut all =
+                self.addresses.iter().filter(|it| it.interface == index).map(|it| it.address);
+            let is_asked = wanted.iter().any(|it| it.is_ipv4() == is_v4);
+            all.find(|it| is_asked && it.is_ipv4() == is_v4 && !wanted.contains(it))
         });
-        let mut found = arp::probe(index, mac, &[wanted, own.as_slice()].concat())?;
-        let proxies = found.iter().filter(|it| Some(it.0) == own).map(|it| it.1);
+        let (mut v4, mut v6, mut found) = (Vec::new(), Vec::new(), Vec::<(IpAddr, _)>::new());
+        for address in wanted.iter().chain(own.iter().flatten()) {
+            match address {
+                IpAddr::V4(it) => v4.push(*it),
+                IpAddr::V6(it) => v6.push(*it),
+            }
+        }
+        if !v4.is_empty() {
+            found.extend(arp::probe(index, mac, &v4)?.into_iter().map(|it| (it.0.into(), it.1)));
+        }
+        if !v6.is_empty() {
+            found.extend(
+                neighbours::probe(index, mac, &v6)?.into_iter().map(|it| (it.0.into(), it.1)),
+            );
+        }
+        let proxies = found.iter().filter(|it| own.contains(&Some(it.0))).map(|it| it.1);
         let ignored: Vec<_> =
             proxies.chain(self.interfaces.iter().filter_map(|it| it.mac)).collect();
         found.retain(|(_, mac)| !ignored.contains(mac));
-        Ok(found.into_iter().collect())
+        Ok(found)
     }
 }
