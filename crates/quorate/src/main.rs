@@ -112,7 +112,7 @@ fn main() {
             // If a daemon denied access, explain how to get it. Planned work does that itself,
             // because it can do without corosync.
             if let (true, Some(advice)) =
-                (status != 0 && !own::PLANNED_WORK.contains(&applet.name), qb::access::advice())
+                (status != 0 && !own::explains_access(applet.name), qb::access::advice())
             {
                 eprintln!("{advice}");
             }

@@ -3,13 +3,12 @@
 
 use cli::Command;
 
-pub const PLANNED_WORK: &[&str] =
-    &["apply", "export", "maintain", "drain", "undrain", "move", "jobs"];
+const PLANNED_WORK: &[&str] = &["apply", "export", "maintain", "drain", "undrain", "move", "jobs"];
 
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Getting started",
-        &["demo", "install", "uninstall", "cluster", "witness", "import", "doctor"],
+        &["demo", "install", "uninstall", "cluster", "service", "witness", "import", "doctor"],
     ),
     ("What is wrong, and what happened", &["status", "incident", "timeline", "alert"]),
     ("Analysis and change history", &["explain", "whatif", "survive", "changes", "undo"]),
@@ -18,6 +17,11 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Locks, shared data and events", &["lock", "kv", "events"]),
     ("Development", &["lab", "acceptance", "sim", "bench", "docs", "schemas"]),
 ];
+
+/// Whether the command itself says why a user cannot reach the cluster.
+pub fn explains_access(name: &str) -> bool {
+    name == "service" || PLANNED_WORK.contains(&name)
+}
 
 /// Each heading with its commands.
 pub fn groups() -> Vec<(&'static str, Vec<Command>)> {

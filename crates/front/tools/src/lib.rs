@@ -109,6 +109,7 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "jobs", dir: "", run: |args| run(work::jobs::main, args) },
         Applet { name: "undrain", dir: "", run: |args| run(work::drain::undrain, args) },
         Applet { name: "move", dir: "", run: |args| run(work::relocate::main, args) },
+        Applet { name: "service", dir: "", run: |args| run(work::service::main, args) },
         sbin("fence_legacy", fence_agents::legacy),
         sbin("fence_watchdog", fence_agents::watchdog),
         sbin("iso8601", iso8601::main),
@@ -141,6 +142,7 @@ pub fn commands() -> Vec<cli::Command> {
         work::drain::undrain_command(),
         work::jobs::command(),
         work::relocate::command(),
+        work::service::command(),
         docs::command(),
         schemas::command(),
     ]

@@ -21,7 +21,9 @@ use status::model::{Level, Model};
 use status::problems::Problem;
 use status::readings::{Readings, Survival};
 
-use crate::output::{self, print_error};
+use crate::output::{self, Fail, print_error};
+
+pub(crate) use screen::resource_row;
 
 /// The exit statuses of monitoring plugins.
 const OK: i32 = 0;
@@ -104,6 +106,14 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
         daemons.pause(WATCH_INTERVAL);
     }
     Ok(OK)
+}
+
+/// The model, with the nodes' readiness.
+pub(crate) fn current_model(location: &CibLocation) -> Result<Model, Fail> {
+    let mut readings = Readings::default();
+    read(location, &mut Daemons::default(), &mut readings)
+        .map_err(|why| Fail::new(base::CrmExit::Error, why))?;
+    Ok(evaluate(location, &mut readings).0)
 }
 
 fn move_json(it: &Leftover) -> serde_json::Value {

@@ -7,6 +7,7 @@ pub mod jobs;
 pub mod maintain;
 pub mod relocate;
 mod secrets_file;
+pub mod service;
 mod turn;
 
 use std::io::IsTerminal;

@@ -74,6 +74,7 @@ pub async fn commit(
     let mut claimed = None;
     entry.progress.send_if_modified(|now| {
         if let Progress::Open(proposal, _) = now {
+            let trial = proposal.trial.or(trial);
             claimed = Some(Arc::new(Proposal { trial, ..Proposal::clone(proposal) }));
             *now = Progress::Committing;
         }

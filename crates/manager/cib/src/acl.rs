@@ -42,7 +42,12 @@ pub fn is_subject(user: &str) -> bool {
 
 /// Whether access control applies: the option `enable-acl` is on and the user is an ordinary one.
 pub fn applies(cib: &Element, user: &str) -> bool {
-    is_subject(user) && is_on(&Values::without_rules(cib))
+    is_subject(user) && is_enabled(cib)
+}
+
+/// Whether ACLs apply to any user.
+pub fn is_enabled(cib: &Element) -> bool {
+    is_on(&Values::without_rules(cib))
 }
 
 fn is_on(options: &Values<'_>) -> bool {

@@ -14,6 +14,8 @@ pub const PROGRAM: &str = "check-readiness";
 pub const PREFIX: &str = "#readiness";
 /// Its value is [`Requests`].
 pub const REQUESTS: &str = "#readiness-requests";
+/// Its value describes a service that the nodes are to check before it is committed.
+pub const SURVEY: &str = "#readiness-survey";
 
 /// The checks run in two processes, so that a slow fence device delays no other result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -305,17 +305,37 @@ fn add_preference(
         "cib_delete",
         &Element::new("rsc_location").with("id", id.as_str()),
     )?;
+    let location = preference(name, node, request.promoted && is_promotable, end.as_deref());
+    change_constraint(cluster, "cib_modify", &location)
+}
+
+/// The constraint that a move of the resource has left.
+pub fn preference_of<'a>(cib: &'a Element, name: &str) -> Option<&'a Element> {
+    cib.at(&["configuration", "constraints"])?
+        .child_with_id("rsc_location", &format!("{PREFER}{name}"))
+}
+
+/// Replaces or removes that constraint, without any check.
+pub fn set_preference(cib: &mut Element, name: &str, node: Option<&str>, promoted: bool) {
+    let all = cib.child_or_new("configuration").child_or_new("constraints");
+    all.retain_children(|it| it.id().and_then(|id| id.strip_prefix(PREFER)) != Some(name));
+    if let Some(node) = node {
+        all.push(preference(name, node, promoted, None));
+    }
+}
+
+fn preference(name: &str, node: &str, promoted: bool, end: Option<&str>) -> Element {
     let location = Location {
-        id: &id,
+        id: &format!("{PREFER}{name}"),
         rule: format!("{PREFER}rule-{name}"),
         expression: format!("{PREFER}expr-{name}"),
         date: format!("{PREFER}lifetime-end-{name}"),
         resource: name,
         node,
         score: "INFINITY",
-        promoted: request.promoted && is_promotable,
+        promoted,
     };
-    change_constraint(cluster, "cib_modify", &location.element(end.as_deref()))
+    location.element(end)
 }
 
 /// Fails unless the resource is active on exactly one node or promoted on exactly one.

@@ -67,6 +67,12 @@ pub fn request(attrd: &mut Attrd, view: &View, scope: Scope) -> Result<Requests,
     raise(attrd, view, wanted).map(|()| wanted)
 }
 
+/// Lets the local cluster's nodes begin a round now. If that fails, they begin it a little later.
+pub fn hurry(cib: &xml::Element) {
+    let view = View::new(cib.clone(), status::clock::now(), None);
+    _ = Attrd::connect(TOOL).and_then(|mut attrd| request(&mut attrd, &view, Scope::Hosts));
+}
+
 /// Asks all nodes to check again, and waits for their reports. If it cannot ask, all are late.
 pub fn refresh(location: &CibLocation, scope: Scope) -> Readiness {
     let read = || location.open(TOOL, OpenMode::ReadOnly).and_then(|mut it| it.document());

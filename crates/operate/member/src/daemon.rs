@@ -18,7 +18,7 @@ use crate::key_exchange::{SealedKey, Share};
 use crate::message::{GROUP, Message, RequestId};
 use crate::nodes::Peer;
 use crate::published::Published;
-use crate::question::Answer;
+use crate::question::{Answer, Question};
 use crate::service::{Input, Output, Secrets, Service, State, Task};
 use crate::{earlier, install};
 
@@ -119,6 +119,8 @@ impl Daemon {
 
     fn on_message(&mut self, from: Peer, message: Message) -> Result<(), Error> {
         match message {
+            Message::Ask(_, Question::Reach { observer, .. })
+                if observer.id != self.group.own.node => {}
             Message::Ask(id, question) => {
                 self.spawn(move |host| Finished::Answer(id, host.answer(&question)));
             }

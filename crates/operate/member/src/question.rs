@@ -1,6 +1,7 @@
 //! What a command can ask each node. No question carries a command line.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use doctor::report::Sent;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,12 @@ pub enum Question {
     Sbd(sbd::Question),
     Doctor,
     Stop(stop::Request),
+    /// Whether a service answers `observer`, which alone replies. `params` are those of its health check.
+    Reach {
+        observer: Node,
+        params: BTreeMap<String, String>,
+        limit: Duration,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -29,4 +36,5 @@ pub enum Answer {
     Sbd(Box<sbd::Report>),
     Doctor(Result<Vec<Sent>, Error>),
     Stop(stop::State),
+    Reach(Result<(), String>),
 }

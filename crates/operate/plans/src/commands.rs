@@ -1,5 +1,6 @@
 //! The shell command for each operation, and the operation for a command of `crm`.
 
+use crate::service::{Parts, group_of};
 use crate::{FenceAction, Op, Options, Section};
 use base::dates::Duration;
 use status::model::{ResourceRole, Time};
@@ -10,7 +11,7 @@ pub(crate) fn lifetime(until: Time) -> String {
     format!("PT{}S", (until.s() - Time::now().s()).max(1))
 }
 
-pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
+pub(crate) fn command(op: &Op, cib: &xml::Element, secrets: &Secrets) -> String {
     let mut words: Vec<String> = Vec::new();
     let mut add = |fixed: &str, values: &[Option<&String>]| {
         words.extend(fixed.split_whitespace().map(str::to_owned));
@@ -84,6 +85,15 @@ pub(crate) fn command(op: &Op, secrets: &Secrets) -> String {
         }
         Op::Apply { prune: true, .. } => add("quorate apply --prune FILE", &[]),
         Op::Apply { .. } => add("quorate apply FILE", &[]),
+        Op::Service { name, .. } => {
+            let is_new = group_of(cib, name).is_none();
+            add(if is_new { "quorate service add" } else { "quorate service set" }, &[Some(name)]);
+            let none = [String::new()];
+            for (option, values) in Parts::of_operation(op).by_option() {
+                let values = if values.is_empty() && !is_new { &none } else { values };
+                values.iter().for_each(|it| add(option, &[Some(&secrets.redact(it))]));
+            }
+        }
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),
     }
     words.join(" ")

@@ -11,7 +11,9 @@ use status::secrets::Secrets;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
+use crate::service::Adoption;
 use crate::trial::{Limits, Trial};
+use crate::unit_tasks::UnitTasks;
 use crate::{
     ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, configure, propose,
 };
@@ -51,7 +53,9 @@ pub fn write(
     // Another change may have removed the node's other fence device since the plan was made.
     propose::review(host, (&real, &merged), proposal.force, &secrets)?;
     let (read, wanted) = match proposal.trial {
-        Some(limits) => (Element::clone(&real), on_trial(host, &real, merged.clone(), limits)?),
+        Some(limits) => {
+            (Element::clone(&real), on_trial(host, &real, merged.clone(), limits, proposal)?)
+        }
         None => (proposal.read.clone(), proposal.wanted.clone()),
     };
     let (reader, writer) = (host.open_complete()?, host.open_as_caller()?);
@@ -78,6 +82,7 @@ fn on_trial(
     real: &Element,
     mut merged: Element,
     limits: Limits,
+    proposal: &Proposal,
 ) -> Result<Element> {
     if host.restricted(real).is_some() {
         let detail = "The automatic revert is not available under access-control roles.";
@@ -86,7 +91,10 @@ fn on_trial(
         );
     }
     let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
-    Trial::begin(&seen, &merged, limits)?.store_as(&mut merged, &host.owner(), seen.now);
+    let Adoption { added, tasks, .. } = proposal.adoption.clone().unwrap_or_default();
+    let trial = Trial::begin(&seen, &merged, limits)?.expecting(added);
+    trial.store_as(&mut merged, &host.owner(), seen.now);
+    UnitTasks::add(&mut merged, &tasks, &host.owner(), seen.now)?;
     Ok(merged)
 }
 

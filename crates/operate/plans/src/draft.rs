@@ -20,6 +20,7 @@ use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::relocation::Relocation;
+use crate::service::{self, Adoption, Parts};
 use status::secrets::{HIDDEN, Secrets};
 
 /// The client name for edits of the copy.
@@ -41,6 +42,7 @@ pub(crate) struct Draft<'a> {
     pub warnings: Vec<String>,
     /// What the operations are meant to achieve, if they do not say that themselves.
     pub goals: Vec<Op>,
+    pub adoption: Option<Adoption>,
 }
 
 fn refused(why: impl ToString) -> Error {
@@ -88,9 +90,11 @@ impl Draft<'_> {
             | Op::Ready { node }
             | Op::Fence { node, .. }
             | Op::ConfirmOff { node, .. } => (None, Some(node), None),
-            Op::Configure { .. } | Op::Delete { .. } | Op::Apply { .. } | Op::Undo { .. } => {
-                (None, None, None)
-            }
+            Op::Configure { .. }
+            | Op::Delete { .. }
+            | Op::Apply { .. }
+            | Op::Service { .. }
+            | Op::Undo { .. } => (None, None, None),
         };
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
         let ids = || {
@@ -232,6 +236,7 @@ impl Draft<'_> {
                 self.accept_result(declared::apply(self.host, &self.cib, &file, self.secrets)?);
                 Ok(())
             }
+            Op::Service { name, .. } => self.service(name, Parts::of_operation(op)),
             Op::Undo { change } => {
                 self.accept_result(configure::undo(self.host, &self.cib, *change, self.secrets)?);
                 Ok(())
@@ -248,6 +253,14 @@ impl Draft<'_> {
             );
         }
         Ok(Seen::new(self.cib.clone(), self.host.votes(), self.secrets))
+    }
+
+    fn service(&mut self, name: &str, parts: Parts) -> Result<()> {
+        let seen = self.seen().map_err(|it| it.with_help("Add its resources instead."))?;
+        let planned =
+            service::plan(self.host, &seen, (name, parts), self.force, &mut self.adoption)?;
+        self.accept_result(planned);
+        Ok(())
     }
 
     fn delete(&mut self, objects: &[String]) -> Result<()> {

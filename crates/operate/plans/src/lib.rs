@@ -15,6 +15,7 @@ pub mod declared;
 mod draft;
 pub mod effects;
 pub mod error;
+pub mod failover_test;
 #[cfg(test)]
 mod fixture;
 mod forecast;
@@ -23,15 +24,18 @@ pub mod jobs;
 mod number;
 mod objects;
 mod op;
+mod pairs;
 mod propose;
 pub mod relocation;
 mod run;
 mod seen;
+pub mod service;
 mod simulate;
 mod staying;
 pub mod takeover;
 pub mod trial;
 pub mod turns;
+pub mod unit_tasks;
 pub mod validate;
 mod warnings;
 

@@ -21,7 +21,7 @@ words! {
     Section { Parameter = "parameter", Meta = "meta", }
 }
 
-/// One thing to do. `set`, `configure`, `delete`, `apply` and `undo` need the role `administer`, all others `operate`.
+/// One thing to do. `set`, `configure`, `delete`, `apply`, `service` and `undo` need the role `administer`, all others `operate`.
 #[derive(Clone, Debug, PartialEq, Deserialize, ToSchema)]
 #[serde(tag = "op", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Op {
@@ -138,6 +138,26 @@ pub enum Op {
         /// The value of each `${secret:NAME}`. One that is missing keeps its current value.
         #[serde(default)]
         secrets: BTreeMap<String, String>,
+    },
+    /// Adds the group `name`, or gives it exactly these parts. The plan asks every node. The commit
+    /// always has the automatic revert; afterwards, the nodes disable the units at boot.
+    Service {
+        name: String,
+        /// systemd units or timers, in the order of their start.
+        #[serde(default)]
+        units: Vec<String>,
+        /// Floating addresses, such as `10.0.0.100/24`.
+        #[serde(default)]
+        addresses: Vec<String>,
+        /// A file system, as `DEVICE:FOLDER:TYPE`.
+        mount: Option<String>,
+        /// The health check: a URL such as `http://:80/health` or `tcp://:5432`, or a command.
+        check: Option<String>,
+        /// A command that succeeds on each node that could run the service.
+        ready_command: Option<String>,
+        /// Files and folders that must be equal on all nodes.
+        #[serde(default)]
+        files: Vec<String>,
     },
     Undo {
         change: ChangeNumber,

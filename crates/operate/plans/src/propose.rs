@@ -13,6 +13,7 @@ use xml::Element;
 
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
+use crate::service::Adoption;
 use crate::trial::Limits;
 use status::secrets::Secrets;
 
@@ -33,6 +34,8 @@ pub struct Proposal {
     pub affected: BTreeSet<String>,
     /// Set it to put the change on [trial](crate::trial) when it is committed.
     pub trial: Option<Limits>,
+    /// Set if the nodes were asked about a service. The change is then always on trial.
+    pub adoption: Option<Adoption>,
 }
 
 impl Proposal {
@@ -112,16 +115,25 @@ pub fn propose(
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Proposal> {
     let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
-    let (effects, warnings, goals) = Default::default();
-    let mut draft =
-        Draft { host, secrets: &secrets, real, cib: read.clone(), force, effects, warnings, goals };
+    let (effects, warnings, goals, adoption) = Default::default();
+    let mut draft = Draft {
+        host,
+        secrets: &secrets,
+        real,
+        cib: read.clone(),
+        force,
+        effects,
+        warnings,
+        goals,
+        adoption,
+    };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
             return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, warnings, goals, .. } = draft;
+    let Draft { cib: mut wanted, effects, warnings, goals, adoption, .. } = draft;
     let mut found = Vec::new();
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
@@ -141,6 +153,9 @@ pub fn propose(
     let input = build::input(&read, Time::now().s());
     let Prediction { objects, forecast, report, unmet, warnings: more } =
         Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
+    adoption
+        .iter()
+        .try_for_each(|it| it.require_start(&forecast.not_running, &report.end.state))?;
     let affected = affected::resources((&read, &wanted), &report.end, None);
     if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {
         found.extend(crate::warnings::untested(&report.end.state, &objects));
@@ -176,7 +191,7 @@ pub fn propose(
         unmet: texts(&unmet),
         warnings,
         problems,
-        commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
+        commands: ops.iter().map(|op| commands::command(op, &read, &secrets)).collect(),
     };
     let mut read = read;
     [&mut read, &mut wanted].into_iter().for_each(cib::jobs::drop_other_status);
@@ -189,6 +204,8 @@ pub fn propose(
         effects,
         placement: report.placement,
         affected,
-        trial: None,
+        // The start of a service includes its check, so a monitor would add nothing.
+        trial: adoption.is_some().then(|| Limits { covers_monitors: false, ..Limits::default() }),
+        adoption,
     })
 }

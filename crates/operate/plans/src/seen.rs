@@ -120,6 +120,12 @@ impl Seen {
         self.model.resource(id).filter(|it| it.wanted != ResourceRole::Stopped)
     }
 
+    /// Whether the cluster manages the resource and all of its members.
+    pub fn is_managed(&self, id: &str) -> bool {
+        let resource = self.model.resource(id);
+        resource.is_some_and(|it| it.managed && it.members.iter().all(|id| self.is_managed(id)))
+    }
+
     /// The services that are unavailable, although `placement` has them.
     pub fn missing_from(&self, placement: &Placement) -> Vec<NotRunning> {
         let is_down = |it: &&Resource| {

@@ -7,10 +7,12 @@ use status::jobs::Job;
 use status::turn::Turn;
 
 use crate::error::{Error, Result};
+use crate::failover_test::FailoverTest;
 use crate::jobs::{Step, Watch};
 use crate::relocation::Relocation;
 use crate::trial::Trial;
 use crate::turns::Here;
+use crate::unit_tasks::UnitTasks;
 use crate::{Seen, turns};
 
 /// How long [`serve`] leaves a step to the job's command: on the DC, and on the other nodes.
@@ -24,6 +26,8 @@ pub fn due(seen: &Seen, here: &Here) -> Option<Step> {
         converted.map(|cib| Step::Change(Vec::new(), cib)),
         Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
+        FailoverTest::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
+        UnitTasks::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Turn::of(&seen.cib).ok().flatten().map(|job| turns::next(&job, seen, here)),
     ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))

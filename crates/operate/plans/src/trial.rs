@@ -12,7 +12,7 @@ use std::time::Duration;
 use cib::merge;
 use serde::{Deserialize, Serialize};
 use status::jobs::Job;
-use status::model::Time;
+use status::model::{Resource, Time};
 use xml::Element;
 
 use self::judge::Judge;
@@ -20,7 +20,7 @@ use self::scope::{Run, Scope};
 use crate::error::Result;
 use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
 use crate::seen::Count;
-use crate::{Effect, NotRunning, Proposal, Seen};
+use crate::{Effect, NotRunning, Proposal, Seen, pairs};
 
 /// An agent may need a few monitors before it allows a promotion.
 const PROMOTION_WAIT: Duration = Duration::from_secs(30);
@@ -86,6 +86,12 @@ pub struct Trial {
     /// Whether it has replaced another trial.
     #[serde(default)]
     is_correction: bool,
+    /// The new resources of a service. Unlike other new ones, they must run.
+    #[serde(default)]
+    added: Vec<String>,
+    /// The revert is decided, and waits until those have stopped.
+    #[serde(default)]
+    stopping: bool,
 }
 
 impl Job for Trial {
@@ -101,6 +107,7 @@ impl Job for Trial {
         let reasons =
             self.lost.iter().map(|it| format!(" {} did not run. {}", it.resource, it.why));
         match self.stage {
+            Stage::Checking if self.stopping => "The change is being reverted.".into(),
             Stage::Checking => "The change is on trial.".into(),
             _ => format!("The change was reverted.{}", String::from_iter(reasons)),
         }
@@ -146,6 +153,17 @@ impl Trial {
             let (lost, cib) = judge.revert(is_late)?;
             Some(self.reverting(seen, lost, cib))
         };
+        if self.stopping {
+            let is_active = |it: &Resource| self.added.contains(&it.id) && !it.instances.is_empty();
+            return match self.reverted(&seen.cib) {
+                // A start that the DC has just sent is not in the CIB yet.
+                _ if !has_lasted(QUIET * 2, !seen.services().any(is_active)) => {
+                    Step::Wait("the new resources to stop".into())
+                }
+                Some(cib) => self.reverting(seen, self.lost.clone(), cib),
+                None => Step::edit(seen, Trial::remove),
+            };
+        }
         if self.stage == Stage::Reverted {
             if !is_due(Duration::ZERO) {
                 return Step::Wait(seen.activity());
@@ -200,7 +218,7 @@ impl Trial {
     /// Reverts the change now; [`next`](Self::next) then clears its failures. If a later change
     /// conflicts, the trial only ends.
     pub fn cancel(&self, seen: &Seen) -> Step {
-        if self.stage != Stage::Checking || !seen.model.status.live {
+        if self.is_reverted() || !seen.model.status.live {
             return self.next(seen);
         }
         match self.reverted(&seen.cib) {
@@ -216,11 +234,28 @@ impl Trial {
     }
 
     pub fn is_reverted(&self) -> bool {
-        self.stage != Stage::Checking
+        self.stage != Stage::Checking || self.stopping
     }
 
     fn reverting(&self, seen: &Seen, lost: Vec<NotRunning>, cib: Element) -> Step {
-        Trial { stage: Stage::Reverted, lost, ..self.clone() }.advanced(seen, cib, Vec::new())
+        let next =
+            Trial { lost, stopping: !self.stopping && !self.added.is_empty(), ..self.clone() };
+        if !next.stopping {
+            return Trial { stage: Stage::Reverted, ..next }.advanced(seen, cib, Vec::new());
+        }
+        // The cluster would stop deleted resources without their order and their timeouts.
+        let mut cib = seen.cib.clone();
+        self.disable_added(&mut cib);
+        Trial::confine(&seen.cib, &mut cib);
+        next.advanced(seen, cib, Vec::new())
+    }
+
+    fn disable_added(&self, cib: &mut Element) {
+        cib.child_or_new("configuration").child_or_new("resources").for_each_mut(&mut |it| {
+            if self.added.iter().any(|id| it.id() == Some(id)) {
+                pairs::put(it, pairs::META, "target-role", Some("Stopped"));
+            }
+        });
     }
 
     /// A new failure of the same resource is another run, so it is not cleared again.
@@ -274,7 +309,8 @@ pub fn follow(
         watch.update()?;
     }
     let seen = &watch.seen;
-    let is_reverted = last.as_ref().is_some_and(Trial::is_reverted);
+    let is_reverted = last.as_ref().is_some_and(|it| it.stage != Stage::Checking);
+    let is_abandoned = last.as_ref().is_some_and(|it| it.stopping);
     let has_conflict = last.as_ref().is_some_and(|it| it.reverted(&seen.cib).is_none());
     let (still_lost, lost) =
         last.map(|it| (Judge::new(&it, seen).still_lost(), it.lost)).unwrap_or_default();
@@ -283,6 +319,7 @@ pub fn follow(
         .is_ok_and(|reverted| cib::diff::same(&reverted, &seen.cib));
     Ok(match () {
         () if is_gone || is_reverted => Verdict::Reverted { lost, still_lost },
+        () if is_abandoned => Verdict::NotReverted(lost),
         () if still_lost.is_empty() || !has_conflict => Verdict::Kept,
         () => Verdict::NotReverted(still_lost),
     })

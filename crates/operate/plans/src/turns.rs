@@ -15,6 +15,7 @@ pub use ending::{cancel, report, undrain};
 pub use for_job::{drain_for_job, end_for_job, take_for_job};
 pub use here::{Here, this_process};
 pub use need::{Hindrance, is_online, obstacle, unready, warnings};
+pub(crate) use need::{is_promotable_on, replicas};
 pub use standby::notes;
 pub use status::turn::Absence;
 pub use steps::{missing, next};

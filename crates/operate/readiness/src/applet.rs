@@ -1,4 +1,4 @@
-//! The process that performs one round of checks.
+//! The process that performs one round of checks, after the node's [tasks](plans::unit_tasks).
 
 use std::io;
 
@@ -6,12 +6,13 @@ use admin::readiness::{Scope, read_from, request};
 use base::CrmExit;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::readiness::{PROGRAM, Part, Requests};
+use plans::unit_tasks::{self, UnitTasks};
 use serde_json::json;
 use status::clock;
 use status::readiness::{Host, Report};
 
 use crate::round::{Round, read_view};
-use crate::{fence_devices, host};
+use crate::{fence_devices, host, survey};
 
 const NICE: i32 = 10;
 
@@ -58,7 +59,12 @@ fn run(part: Part, requests: Requests) -> Option<()> {
         round.mask(found.values_mut().flat_map(|it| it.targets.values_mut()));
         return round.publish(part, &Report { at, answers, found });
     }
-    let found = host::check(&mut round, is_requested)?;
+    // No other process of root follows the CIB on every node. The next round repeats a failed try.
+    if UnitTasks::due(&round.view.cib, &round.node).is_some() {
+        _ = unit_tasks::perform(&round.node);
+    }
+    let mut found = host::check(&mut round, is_requested)?;
+    found.surveys = survey::answers(&mut round);
     let has_new_files =
         before.hosts.remove(&round.node).is_some_and(|it| it.found.files != found.files);
     round.publish(part, &Report { at, answers, found })?;

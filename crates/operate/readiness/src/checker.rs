@@ -22,8 +22,7 @@ use crate::{Resource, addresses, commands, resources, validation};
 /// Agents that make block devices appear.
 const ACTIVATORS: &str = "LVM LVM-activate Raid1 crypt drbd iscsi mdraid";
 /// Agents that create no file for other resources, apart from a mount or a device.
-const SELF_CONTAINED: &str =
-    "Check Dummy Filesystem IPaddr IPaddr2 IPsrcaddr IPv6addr Route Web controld ping portblock";
+const SELF_CONTAINED: &str = "Check Dummy Filesystem HealthCheck IPaddr IPaddr2 IPsrcaddr IPv6addr Route Web controld ping portblock";
 /// The parameters of usual agents, by what they name.
 const FILES: &str = "binfile config config_file conffile configfile drbdconf identity_file \
                      mdadm_conf named_config password_script";
@@ -181,7 +180,8 @@ impl<'a> Checker<'a> {
             found.extend(it.get("device").filter(|_| is_bind).map(|path| around.file(path)));
         }
         for (name, value) in &it.config.params {
-            let is_needed = name == "needs" && self.purpose == Purpose::Import;
+            let is_needed = name == "needs" && self.purpose == Purpose::Import
+                || name == "command" && it.kind() == agents::builtin::HEALTH_CHECK;
             if it.is_ours() && (is_in(OUR_COMMANDS, name) || is_needed) {
                 found.extend(commands::check(value, around));
             }
@@ -213,10 +213,7 @@ impl<'a> Checker<'a> {
     }
 
     fn device(&self, name: &str, at: usize) -> Option<Note> {
-        let forms = [("UUID=", "uuid"), ("-U", "uuid"), ("LABEL=", "label"), ("-L", "label")];
-        let link =
-            |(start, by)| Some(format!("/dev/disk/by-{by}/{}", name.strip_prefix(start)?.trim()));
-        let path = forms.into_iter().find_map(link).unwrap_or_else(|| name.trim().into());
+        let path = device_path(name);
         let note = path.starts_with("/dev/").then(|| files::file(&path))?;
         let is_disk = ["/dev/sd", "/dev/vd", "/dev/nvme"].iter().any(|it| path.starts_with(it));
         let activates =
@@ -287,6 +284,13 @@ impl<'a> Checker<'a> {
             _ => self.earlier[at],
         })
     }
+}
+
+pub(crate) fn device_path(name: &str) -> String {
+    let forms = [("UUID=", "uuid"), ("-U", "uuid"), ("LABEL=", "label"), ("-L", "label")];
+    let link =
+        |(start, by)| Some(format!("/dev/disk/by-{by}/{}", name.strip_prefix(start)?.trim()));
+    forms.into_iter().find_map(link).unwrap_or_else(|| name.trim().into())
 }
 
 fn may_validate(it: &Resource) -> bool {

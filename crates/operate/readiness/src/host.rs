@@ -1,13 +1,11 @@
 //! Builds the report on this node's resources and its next boot.
 
-use std::collections::BTreeSet;
-
 use status::readiness::{Host, Verdict};
 
 use crate::digests::Digests;
 use crate::results::Results;
 use crate::round::Round;
-use crate::{Checker, Purpose, addresses, rejoin, resources, state};
+use crate::{Checker, Purpose, Resource, addresses, rejoin, resources, state};
 
 const RESULTS: &str = "results";
 const NOTES_MAX: usize = 5;
@@ -17,7 +15,9 @@ pub(crate) fn check(round: &mut Round, is_requested: bool) -> Option<Host> {
     let mut active = round.active();
     // A resource that has stopped meanwhile may have taken files or its address away.
     let mut found = loop {
-        let found = check_resources(round, &active, &mut results);
+        let mut all = resources(&round.view.cib, &round.node, round.input());
+        all.iter_mut().for_each(|it| it.is_active = active.contains(it.id()));
+        let found = check_resources(round, &all, |_| true, &mut results);
         round.update()?;
         let still = round.active();
         if active.is_subset(&still) {
@@ -34,11 +34,15 @@ pub(crate) fn check(round: &mut Round, is_requested: bool) -> Option<Host> {
     Some(found)
 }
 
-fn check_resources(round: &Round, active: &BTreeSet<String>, results: &mut Results) -> Host {
-    let mut all = resources(&round.view.cib, &round.node, round.input());
-    all.iter_mut().for_each(|it| it.is_active = active.contains(it.id()));
+pub(crate) fn check_resources(
+    round: &Round,
+    all: &[Resource],
+    is_selected: impl Fn(&Resource) -> bool,
+    results: &mut Results,
+) -> Host {
+    let is_selected = |it: &Resource| it.agent.class != agents::Class::Stonith && is_selected(it);
     let age_s = results.begin_round(state::uptime_s());
-    let mut checker = Checker::new(&all, Purpose::Round);
+    let mut checker = Checker::new(all, Purpose::Round);
     checker.results = std::mem::take(results);
     let key = std::fs::read(base::paths::COROSYNC_KEY.path()).unwrap_or_default();
     let mut digests = Digests::new(&key, [&checker.mounted[..], &checker.unmounted].concat());
@@ -49,7 +53,7 @@ fn check_resources(round: &Round, active: &BTreeSet<String>, results: &mut Resul
         outdated: admin::problems::daemons_outdated(),
         ..Host::default()
     };
-    for (at, it) in all.iter().enumerate().filter(|it| it.1.agent.class != agents::Class::Stonith) {
+    for (at, it) in all.iter().enumerate().filter(|it| is_selected(it.1)) {
         let (id, mut notes) = (it.id().to_owned(), checker.check(at));
         for path in
             it.options.files.iter().filter(|_| it.config.is_allowed && it.options.is_enabled)
@@ -71,7 +75,9 @@ fn check_resources(round: &Round, active: &BTreeSet<String>, results: &mut Resul
         found.resources.insert(id, notes);
     }
     if let Ok(network) = &checker.network {
-        for (id, note) in addresses::conflicts(all.iter().filter(|it| it.is_active), network) {
+        for (id, note) in
+            addresses::conflicts(all.iter().filter(|it| it.is_active && is_selected(it)), network)
+        {
             found.resources.entry(id.into()).or_default().push(note);
         }
     }

@@ -18,6 +18,7 @@ mod resource;
 mod results;
 mod round;
 mod state;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod units;

@@ -40,15 +40,12 @@ impl Options {
         let pairs = sets.flat_map(Element::children);
         let pairs = Vec::from_iter(pairs.filter_map(|it| it.get("name").zip(it.get("value"))));
         let get = |name| pairs.iter().find(|it| it.0 == name).map(|it| it.1.trim());
-        let files = get("files").unwrap_or_default();
-        let files = crm_language::words::split(files).unwrap_or_else(|_| vec![files.into()]);
-        let files = files.iter().flat_map(|it| it.split(',')).filter(|it| !it.is_empty());
         let timeout_ms = op.and_then(|it| u32::try_from(parse_ms(it.get("timeout")?)?).ok());
         let names = pairs.iter().map(|it| it.0.to_owned());
         Options {
             is_enabled: op.and_then(|it| parse_bool(it.get("enabled")?)) != Some(false),
             command: get("command").filter(|it| !it.is_empty()).map(str::to_owned),
-            files: files.map(str::to_owned).collect(),
+            files: plans::service::files_in(get("files").unwrap_or_default()),
             validates: get("validate").and_then(parse_bool) == Some(true),
             timeout: timeout_ms
                 .filter(|it| *it > 0)

@@ -207,6 +207,13 @@ pub(crate) fn needs(
     found
 }
 
+pub(crate) fn enabled_at_boot(unit: &str) -> Note {
+    let word = base::text::shell_word(unit);
+    Risk.note(format!(
+        "{unit} is enabled at boot, so it can run twice; run `systemctl disable {word}`"
+    ))
+}
+
 /// What does not prevent a start, but does harm at a boot or a stop.
 pub(crate) fn risks(name: &str, units: &Units, it: &Resource) -> Vec<Note> {
     let Ok(unit) = units.get(name) else { return Vec::new() };
@@ -214,10 +221,7 @@ pub(crate) fn risks(name: &str, units: &Units, it: &Resource) -> Vec<Note> {
     if let Some(starter) =
         units.starter(name, &unit).filter(|_| !(config.is_cloned && config.is_allowed))
     {
-        found.push(Risk.note(format!(
-            "{starter} is enabled at boot, so it can run twice; run `systemctl disable {}`",
-            base::text::shell_word(&starter)
-        )));
+        found.push(enabled_at_boot(&starter));
     }
     // A unit of type oneshot has no start timeout by default.
     let start = unit.start_timeout.filter(|it| *it != Duration::MAX);

@@ -38,6 +38,9 @@ impl Host for ThisHost {
             Question::Measurements => Answer::Measurements(doctor::measurements_keys()),
             Question::Doctor => crate::health::answer(),
             Question::Stop(request) => Answer::Stop(crate::stop::local::answer(request)),
+            Question::Reach { params, limit, .. } => {
+                Answer::Reach(agents::builtin::Endpoint::ask_once(params, *limit))
+            }
             Question::Vote => Answer::Vote(voter().has_vote()),
             Question::ForceVote(members) => {
                 voter().force(members.iter().map(|it| it.id.0).collect());

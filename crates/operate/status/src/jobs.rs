@@ -77,12 +77,18 @@ pub trait Job: Serialize + DeserializeOwned {
         remove(cib, Self::NAME);
     }
 
+    /// Whether the roles of the user who has written the job cover this section.
+    fn may_write(cib: &Element, section: &str) -> bool {
+        let sections = entry(cib, &id_of::<Self>()).and_then(|it| it.get(SECTIONS));
+        sections.is_none_or(|all| all.split(' ').any(|it| it == section))
+    }
+
     /// Takes back what a step from `old` to `new` changes beyond the roles of the user who has
     /// written the job. Call it on each step whose effect depends on the job's state.
     fn confine(old: &Element, new: &mut Element) {
         let sections = entry(old, &id_of::<Self>()).and_then(|it| it.get(SECTIONS));
-        let (Some(sections), Some(was)) = (sections, old.child("configuration")) else { return };
-        let is_allowed = |it: &Element| sections.split(' ').any(|name| name == it.name());
+        let (Some(_), Some(was)) = (sections, old.child("configuration")) else { return };
+        let is_allowed = |it: &Element| Self::may_write(old, it.name());
         let mut confined = was.clone();
         let wanted = new.child_or_new("configuration");
         confined.retain_children(|it| !is_allowed(it) || wanted.child(it.name()).is_some());

@@ -26,6 +26,7 @@ pub mod html;
 pub mod incident;
 pub mod job_summary;
 pub mod jobs;
+pub mod last_test;
 pub mod messages;
 pub mod model;
 mod one_line;

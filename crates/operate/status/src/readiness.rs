@@ -18,7 +18,7 @@ use xml::Element;
 
 use crate::model::time::Time;
 pub use answer::{NodeReadiness, ReadyState};
-pub use report::{Device, Fencing, Host, Note, Report, Verdict};
+pub use report::{Device, Fencing, Host, Note, Report, Survey, Unit, UnitLimits, Verdict};
 
 /// An older report no longer shows that a node is ready.
 const AGE_MAX_S: u64 = 900;

@@ -62,6 +62,8 @@ pub enum Holder {
     Command { process: Process, reboots: bool },
     /// A job of the node service. `earlier` is the stage of a turn that it has taken over.
     Job { id: String, absence: Absence, earlier: Option<Stage> },
+    /// `quorate service test`, which has a job of its own.
+    Test,
 }
 
 /// What the work has done to the node.
@@ -129,6 +131,7 @@ impl Turn {
                     "its cluster services restart"
                 }
                 (Holder::Job { absence: Absence::Removal, .. }, _) => "it is being removed",
+                (Holder::Test, _) => "one of its services is being tested",
                 (Holder::Command { reboots: true, .. }, Progress::Succeeded) => {
                     "it waits to reboot"
                 }

@@ -3,6 +3,7 @@
 use admin::leftovers::Leftover;
 use base::text::{escape_line, shell_word};
 use status::incident::{Incident, span};
+use status::last_test::{LastTest, TestResult};
 use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, Time};
 use status::problems::{self, Problem};
 use status::readings::Readings;
@@ -154,8 +155,10 @@ impl Screen<'_> {
 
     /// The services. Beyond `limit`, those that run are left out first.
     fn resources(&self, limit: usize) -> String {
-        let is_service =
-            |it: &&Resource| it.members.is_empty() && (!it.fence_device || limit == usize::MAX);
+        let is_service = |it: &&Resource| {
+            (it.members.is_empty() || it.answers.is_some() || it.last_test.is_some())
+                && (!it.fence_device || limit == usize::MAX)
+        };
         let mut all: Vec<&Resource> = self.model.resources.iter().filter(is_service).collect();
         if !self.model.status.live && limit != usize::MAX {
             // They may run in another partition.
@@ -198,10 +201,11 @@ fn node_row(node: &Node) -> [String; 3] {
     [node.name.clone(), node.state.word().into(), Vec::from_iter(flags).join(", ")]
 }
 
-fn resource_row(resource: &Resource) -> [String; 3] {
+pub(crate) fn resource_row(resource: &Resource) -> [String; 3] {
     let state = match (resource.state, resource.wanted) {
         (ResourceState::Stopped, ResourceRole::Stopped) => "disabled",
         _ if !resource.managed => "unmanaged",
+        _ if resource.answers == Some(true) => "answers",
         (state, _) => state.word(),
     };
     let mut instances = Vec::from_iter(&resource.instances);
@@ -212,8 +216,19 @@ fn resource_row(resource: &Resource) -> [String; 3] {
     });
     let more = instances.len().checked_sub(NODES_NAMED_MAX).filter(|more| *more > 0);
     let nodes = named.chain(more.map(|more| format!("and {more} more")));
-    let rest = Vec::from_iter(nodes).join(", ") + &readiness::summary(resource);
+    let rest = Vec::from_iter(nodes).join(", ")
+        + &readiness::summary(resource)
+        + &resource.last_test.map(last_test).unwrap_or_default();
     [resource.id.clone(), state.into(), rest.trim_start().into()]
+}
+
+fn last_test(LastTest { at, result }: LastTest) -> String {
+    let verb = match result {
+        TestResult::Passed => "tested",
+        TestResult::Incomplete => "partly tested",
+        TestResult::Failed => "failed its test",
+    };
+    format!("  {verb} {} ago", span((Time::now().ms() - at.ms()).max(0)))
 }
 
 /// One line for each row, with aligned columns.

@@ -4,9 +4,11 @@ use admin::source::CibLocation;
 use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
+use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::Trial;
+use plans::unit_tasks::UnitTasks;
 use plans::{Seen, turns};
 use status::incident::span;
 use status::job_summary::JobSummary;
@@ -130,6 +132,10 @@ fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<S
 
 /// The step that cancels a job, and its result in words.
 fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), Fail> {
+    if let (FailoverTest::NAME, Ok(Some(test))) = (name, FailoverTest::of(&seen.cib)) {
+        let result = format!("The test ends, and {} returns to {}.", test.resource, test.origin);
+        return Ok((test.finish(seen, None), result));
+    }
     match (name, Turn::of(&seen.cib), Trial::of(&seen.cib), Relocation::of(&seen.cib)) {
         (Turn::NAME, Ok(Some(turn)), ..) => {
             let mut cib = turns::cancel(&turn, seen, is_forced)?;
@@ -160,6 +166,9 @@ fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), F
         ),
         (Relocation::NAME, .., Ok(Some(job))) => {
             Ok((job.cancel(seen), "The constraints of the move are removed.".into()))
+        }
+        (UnitTasks::NAME, ..) => {
+            removal(seen, name, is_forced, "a unit may stay stopped, or enabled at boot")
         }
         _ => removal(seen, name, is_forced, "this user or this release cannot read the job"),
     }

@@ -30,6 +30,7 @@ pub fn role_for(op: &Op) -> Role {
         | Op::Configure { .. }
         | Op::Delete { .. }
         | Op::Apply { .. }
+        | Op::Service { .. }
         | Op::Undo { .. } => Role::Administer,
         _ => Role::Operate,
     }

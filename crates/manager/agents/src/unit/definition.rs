@@ -20,6 +20,7 @@ pub struct Definition {
     pub starters: Vec<String>,
     pub working_folder: Option<String>,
     pub is_oneshot: bool,
+    pub remains_after_exit: bool,
     /// Its paths refer to another root folder, or to its own mounts.
     pub has_own_mounts: bool,
     pub user: Option<String>,
@@ -43,6 +44,10 @@ pub struct Definition {
     /// `None` if the unit has systemd's default. [`Duration::MAX`] is infinity.
     pub start_timeout: Option<Duration>,
     pub stop_timeout: Option<Duration>,
+    /// systemd's defaults for a start and a stop.
+    pub default_timeouts: [Duration; 2],
+    /// Its parts, and the units that it triggers.
+    pub stopped_with_it: Vec<String>,
 }
 
 pub struct Definitions {
@@ -147,6 +152,9 @@ fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
         starters: texts(&["WantedBy", "RequiredBy", "TriggeredBy"]),
         working_folder: text("WorkingDirectory").filter(|it| it.starts_with('/')),
         is_oneshot: all.text("Type") == "oneshot",
+        remains_after_exit: all.number("RemainAfterExit") != 0,
+        stopped_with_it: texts(&["ConsistsOf", "BoundBy", "Triggers"]),
+        default_timeouts: defaults.map(Duration::from_micros),
         has_own_mounts: text("RootDirectory").or(text("RootImage")).is_some()
             || rows("BindPaths").chain(rows("BindReadOnlyPaths")).next().is_some(),
         user: text("User").filter(|_| has_fixed_user),

@@ -43,6 +43,10 @@ fn remove_pairs(owner: &mut Element, is_selected: impl Fn(&Element, &Element) ->
     owner.retain_children(|it| !is_set(it) || !emptied.iter().any(|id| it.id() == Some(id)));
 }
 
+fn remove_last_test(resource: &mut Element) {
+    remove_pairs(resource, |_, pair| pair.get("name") == Some(status::last_test::ATTRIBUTE));
+}
+
 /// The configuration without the parts that a file neither contains nor changes.
 pub(super) fn without(cib: &Element) -> Element {
     let resources = resource_ids(cib);
@@ -68,6 +72,7 @@ pub(super) fn without(cib: &Element) -> Element {
             "rsc_defaults" => remove_pairs(section, |_, pair| {
                 pair.id() == Some(staying::PAIR) && pair.get("value") == Some("1")
             }),
+            "resources" => section.children_mut().for_each(remove_last_test),
             "constraints" => section.retain_children(|it| !moves::is_temporary(it)),
             _ => {}
         }
@@ -159,10 +164,13 @@ pub(super) fn remove_unnamed(base: &mut Element, loaded: &Element) {
     });
 }
 
-/// Removes the temporary constraints of the resources that `wanted` deletes.
+/// Removes the temporary constraints and test results of the resources that `wanted` deletes.
 pub(super) fn remove_those_of_deleted(now: &mut Element, base: &Element, wanted: &Element) {
     let (old, new) = (resource_ids(base), resource_ids(wanted));
     let is_deleted = |id: &str| old.contains(id) && !new.contains(id);
+    let tops =
+        now.at_mut(&["configuration", "resources"]).into_iter().flat_map(Element::children_mut);
+    tops.filter(|it| it.id().is_some_and(is_deleted)).for_each(remove_last_test);
     if let Some(all) = now.at_mut(&["configuration", "constraints"]) {
         all.retain_children(|it| {
             !moves::is_temporary(it) || !it.get("rsc").is_some_and(is_deleted)

@@ -71,7 +71,7 @@ impl Trial {
             let mut confined = wanted.clone();
             Trial::confine(&seen.cib, &mut confined);
             let exceeds_role = !changed_objects(&confined, wanted).is_empty();
-            if exceeds_role || !is_same && scope.affected.is_disjoint(&affected) {
+            if exceeds_role || first.stopping || !is_same && scope.affected.is_disjoint(&affected) {
                 return Err(busy());
             }
             if first.stage == Stage::Checking {
@@ -129,7 +129,21 @@ impl Trial {
             to_clear,
             cleanups: 0,
             is_correction: first.is_some(),
+            added: first
+                .filter(|it| it.stage == Stage::Checking)
+                .map(|it| it.added)
+                .unwrap_or_default(),
+            stopping: false,
         })
+    }
+
+    /// Also reverts the change if one of these new resources does not run.
+    #[must_use]
+    pub fn expecting(mut self, added: Vec<String>) -> Trial {
+        let counts = added.iter().map(|id| Count { resource: id.clone(), running: 1, promoted: 0 });
+        self.expected.extend(counts);
+        self.added.extend(added);
+        self
     }
 
     /// The ids of the changed objects.

@@ -62,7 +62,9 @@ impl<'a> Judge<'a> {
                 Some(scope) => !scope.earlier.contains(&run),
                 None => old.is_none() || count > 0,
             };
-            let has_timed_out = Entry(entry).status() == Some(ExecStatus::Timeout);
+            // A health check gives up just before its timeout.
+            let has_timed_out =
+                Entry(entry).status() == Some(ExecStatus::Timeout) || service.is_health_check();
             is_new.then_some(Failed { failure, run, count, has_timed_out })
         };
         let failed = scope::failed(&seen.cib).filter_map(since_change).collect();
@@ -155,6 +157,7 @@ impl<'a> Judge<'a> {
         let is_blamed = |(expected, service): &&(&Count, &Resource)| {
             trial.scope.is_none()
                 || self.failures_of(&service.id).next().is_some()
+                || trial.added.contains(&service.id) && self.failed.is_empty()
                 || runs(expected, &without) && (hangs || !runs(expected, &with))
         };
         let mut blamed: BTreeSet<&str> =
@@ -163,7 +166,8 @@ impl<'a> Judge<'a> {
         blamed.extend(self.failed.iter().filter(|it| it.is_stop()).map(|it| &*it.run.resource));
         // The old configuration may need a node that has failed since.
         let is_doomed = |it: &Count| self.is_urgent() && blamed.contains(&*it.resource);
-        let kept = trial.expected.iter().filter(|it| runs(it, &with) && !is_doomed(it)).count();
+        let older = trial.expected.iter().filter(|it| !trial.added.contains(&it.resource));
+        let kept = older.filter(|it| runs(it, &with) && !is_doomed(it)).count();
         let harms = trial.expected.iter().filter(|it| runs(it, &without)).count() < kept;
         let lost = seen.services().filter(|it| blamed.contains(&*it.id)).map(|it| seen.explain(it));
         (has_stop || !blamed.is_empty() && !harms).then(|| (lost.collect(), reverted))
@@ -177,7 +181,10 @@ impl Trial {
 
     /// `None` if a later change conflicts.
     pub(super) fn reverted(&self, cib: &Element) -> Option<Element> {
-        let (after, before) = (xml::parse(&self.after).ok()?, xml::parse(&self.before).ok()?);
+        let (mut after, before) = (xml::parse(&self.after).ok()?, xml::parse(&self.before).ok()?);
+        if self.stopping {
+            self.disable_added(&mut after);
+        }
         let mut reverted = merge::merge(&after, &before, cib).ok()?;
         Trial::confine(cib, &mut reverted);
         Some(reverted)

@@ -28,7 +28,7 @@ fn require_no_work(turn: &Turn, seen: &Seen, is_forced: bool) -> Result<()> {
     let is_at_work = turn.stage == Stage::Working
         && match turn.holder {
             Holder::Command { .. } => turn.progress == Progress::Begun,
-            Holder::Job { .. } => true,
+            Holder::Job { .. } | Holder::Test => true,
             Holder::Unknown | Holder::Hand => !turn.is_stuck(seen.now),
         };
     if is_forced || !is_at_work {

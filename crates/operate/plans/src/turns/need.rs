@@ -118,16 +118,22 @@ pub fn unready(
     found
 }
 
-pub(super) fn replicas(seen: &Seen, service: &Resource) -> Replicas {
-    let name = format!("master-{}", service.id);
-    let score = |it: &status::model::Instance| {
-        let text = seen.model.node(&it.node)?.attributes.get(&name)?;
-        Some(!text.starts_with('-') && text != "0")
-    };
+/// Whether the agent has given the node a positive promotion score.
+pub(crate) fn is_promotable_on(seen: &Seen, service: &Resource, node: &str) -> bool {
+    let score =
+        seen.model.node(node).and_then(|it| it.attributes.get(&format!("master-{}", service.id)));
+    score.is_some_and(|text| !text.starts_with('-') && text != "0")
+}
+
+pub(crate) fn replicas(seen: &Seen, service: &Resource) -> Replicas {
     Replicas {
         resource: service.id.clone(),
         running: Count::of(service).running,
-        promotable: service.instances.iter().filter(|it| score(it) == Some(true)).count(),
+        promotable: service
+            .instances
+            .iter()
+            .filter(|it| is_promotable_on(seen, service, &it.node))
+            .count(),
     }
 }
 

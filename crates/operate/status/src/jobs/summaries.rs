@@ -15,6 +15,8 @@ pub fn summaries(cib: &Element, now: Time) -> Vec<JobSummary> {
         let title = match name {
             "trial" => "try a change",
             "move" => "move a resource",
+            "units" => "run systemctl",
+            "test" => "test a service",
             _ => "planned work",
         };
         // Release 0.3.0 records neither the owner nor the time.
@@ -46,7 +48,7 @@ fn of_turn(turn: &Turn, job: JobSummary, now: Time) -> JobSummary {
             ("maintain", format!("{}, process {}", job.owner, process.pid))
         }
         Holder::Job { id, .. } => ("work on", format!("job {id}")),
-        Holder::Unknown => ("work on", job.owner),
+        Holder::Unknown | Holder::Test => ("work on", job.owner),
     };
     let (title, step) = (format!("{verb} {}", turn.node), turn.activity().into());
     JobSummary { title, owner, step, since: turn.since, stuck: turn.is_stuck(now), ..job }

@@ -273,6 +273,15 @@ pub struct Resource {
     pub failures: Vec<Failure>,
     /// The parameters of `agent`. Secrets are `******`.
     pub parameters: BTreeMap<String, String>,
+    /// Whether its health checks pass. Null if the cluster monitors none.
+    pub answers: Option<bool>,
+    pub last_test: Option<crate::last_test::LastTest>,
+}
+
+impl Resource {
+    pub fn is_health_check(&self) -> bool {
+        self.members.is_empty() && self.agent.as_deref() == Some("ocf:quorate:HealthCheck")
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]

@@ -101,6 +101,8 @@ impl Builder<'_> {
             readiness: Vec::new(),
             failures: Vec::new(),
             parameters: BTreeMap::new(),
+            answers: None,
+            last_test: crate::last_test::LastTest::of(&r.xml),
         };
         let mut below: Vec<Resource> = Vec::new();
         for member in self.members(copies) {
@@ -123,6 +125,7 @@ impl Builder<'_> {
             };
             resource.parameters = self.view.parameters(first).into_iter().map(shown).collect();
             self.fill_state(&mut resource, copies);
+            resource.answers = self.answers(&resource);
         } else if members.is_empty() {
             // A bundle without a primitive has the state of its containers.
             let containers: Vec<RscIx> = r.bundle.replicas.iter().map(|it| it.container).collect();
@@ -132,6 +135,23 @@ impl Builder<'_> {
         }
         all.push(resource);
         all.append(&mut below);
+    }
+
+    /// Without a recurring monitor, a check that has passed once says nothing about now.
+    fn answers(&self, resource: &Resource) -> Option<bool> {
+        if !resource.is_health_check() || !resource.managed {
+            return None;
+        }
+        let is_monitor = |(node, id, entry): (&str, &str, &Element)| {
+            id == resource.id
+                && Entry(entry).interval_ms() > 0
+                && Entry(entry).code() == Some(Code::Ok)
+                && resource.instances.iter().any(|it| it.node == node)
+        };
+        match resource.state {
+            ResourceState::Running => history(&self.view.cib).any(is_monitor).then_some(true),
+            _ => Some(false),
+        }
     }
 
     /// The instances of each direct member.
@@ -260,6 +280,8 @@ fn combined(states: impl Iterator<Item = ResourceState> + Clone) -> ResourceStat
 fn summarize(resource: &mut Resource, members: &[&Resource]) {
     resource.members = members.iter().map(|member| member.id.clone()).collect();
     resource.state = combined(members.iter().map(|member| member.state));
+    let answers = members.iter().filter_map(|member| member.answers).min();
+    resource.answers = answers.map(|it| it && resource.state == ResourceState::Running);
     resource.failures = members.iter().flat_map(|member| member.failures.clone()).collect();
     resource.next = members.iter().flat_map(|member| member.next.clone()).collect();
     resource.next.sort();

@@ -73,6 +73,55 @@ pub struct Host {
     pub rejoin: Vec<Note>,
     /// The daemons whose executable an update has replaced.
     pub outdated: Vec<String>,
+    /// By the id of the question.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub surveys: BTreeMap<String, Survey>,
+}
+
+/// The answer about a service that is not committed yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Survey {
+    /// The report on its members.
+    pub found: Host,
+    /// Why no node may run it.
+    pub refusals: Vec<Note>,
+    pub units: BTreeMap<String, Unit>,
+}
+
+/// The flags are unset for a unit that the service has already.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unit {
+    pub is_active: bool,
+    pub is_enabled: bool,
+    pub limits: UnitLimits,
+}
+
+/// systemd's timeouts for a unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct UnitLimits {
+    pub start_s: u32,
+    pub stop_s: u32,
+    /// The start timeout, if the unit sets one itself.
+    pub own_start_s: Option<u32>,
+}
+
+impl Default for UnitLimits {
+    fn default() -> UnitLimits {
+        UnitLimits { start_s: 90, stop_s: 90, own_start_s: None }
+    }
+}
+
+impl UnitLimits {
+    #[must_use]
+    pub fn longest(self, other: UnitLimits) -> UnitLimits {
+        UnitLimits {
+            start_s: self.start_s.max(other.start_s),
+            stop_s: self.stop_s.max(other.stop_s),
+            own_start_s: self.own_start_s.max(other.own_start_s),
+        }
+    }
 }
 
 /// By device.

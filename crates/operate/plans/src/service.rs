@@ -1,0 +1,106 @@
+//! A service: an ordinary group that is described by its [`Parts`].
+//!
+//! A plan [asks](survey) the nodes, and [defines](define) the group. Its commit stores a
+//! [trial](crate::trial), and the [tasks](crate::unit_tasks) that follow it on each node.
+
+mod group;
+mod parts;
+pub mod survey;
+#[cfg(test)]
+mod tests;
+
+use admin::review::Force;
+use cib::document::primitives;
+use scheduler::ClusterState;
+use status::model::NodeReadiness;
+use xml::Element;
+
+pub use group::define;
+pub use parts::{Mount, Parts, files_in, group_of};
+
+use self::parts::Kind;
+use crate::error::{Error, ErrorKind, Result};
+use crate::unit_tasks::Task;
+use crate::{Host, NotRunning, Seen};
+
+/// What a plan has found out about the services that it defines.
+#[derive(Clone, Debug, Default)]
+pub struct Adoption {
+    pub nodes: Vec<NodeReadiness>,
+    /// The new resources.
+    pub added: Vec<String>,
+    pub tasks: Vec<Task>,
+}
+
+impl Adoption {
+    /// The cluster would stop a unit that runs now, and no trial would bring it back.
+    pub(crate) fn require_start(&self, stopped: &[NotRunning], end: &ClusterState) -> Result<()> {
+        let is_enabled = |id: &str| end.find_resource(id).is_some_and(|it| !end.is_disabled(it));
+        match stopped
+            .iter()
+            .find(|it| self.added.contains(&it.resource) && is_enabled(&it.resource))
+        {
+            Some(it) => Err(refused(format!("{} would not start: {}", it.resource, it.why))),
+            None => Ok(()),
+        }
+    }
+}
+
+fn refused(why: impl Into<String>) -> Error {
+    Error::new(ErrorKind::Refused, why)
+}
+
+/// The CIB in which the service has these parts, and warnings.
+pub(crate) fn plan(
+    host: &dyn Host,
+    seen: &Seen,
+    (name, parts): (&str, Parts),
+    force: Force,
+    adoption: &mut Option<Adoption>,
+) -> Result<(Element, Vec<String>)> {
+    let parts = parts.parsed()?;
+    if Parts::of(&seen.cib, name).as_ref() == Some(&parts) {
+        return Ok((seen.cib.clone(), Vec::new()));
+    }
+    let draft = define(&seen.cib, name, &parts, &Default::default())?;
+    require_orderly_stops(seen, &draft, name)?;
+    if !host.location().is_local() {
+        let note = "No node was asked, because this is not the CIB of the local cluster.";
+        return Ok((draft, vec![note.into()]));
+    }
+    if !seen.can_decide() {
+        return Err(refused("The cluster has no quorum or no DC; see `quorate status`."));
+    }
+    if !Seen::new(draft.clone(), None, &Default::default()).is_managed(name) {
+        return Err(refused(format!(
+            "The cluster would not manage {name}, so it cannot try the change. End the maintenance first."
+        )));
+    }
+    let ids = group_of(&draft, name).into_iter().flat_map(primitives).filter_map(Element::id);
+    let ids = Vec::from_iter(ids);
+    let answers = survey::ask(&host.location(), name, &parts)?;
+    let found = survey::judge(seen, (name, &ids), &answers, force)?;
+    let adoption = adoption.get_or_insert_default();
+    let added = ids.iter().filter(|id| seen.model.resource(id).is_none());
+    adoption.added.extend(added.map(|id| (*id).to_owned()));
+    adoption.nodes.extend(found.nodes);
+    adoption.tasks.extend(found.tasks);
+    Ok((define(&seen.cib, name, &parts, &found.limits)?, found.warnings))
+}
+
+/// The cluster would stop a deleted resource without its order and its timeout.
+fn require_orderly_stops(seen: &Seen, draft: &Element, name: &str) -> Result<()> {
+    let members = group_of(&seen.cib, name).into_iter().flat_map(primitives);
+    let slow = members.filter(|it| matches!(Kind::of(it), Some(Kind::Unit | Kind::Mount)));
+    let is_deleted_while_active = |id: &&str| {
+        group_of(draft, name).is_none_or(|it| it.find_id(id).is_none())
+            && seen.model.resource(id).is_some_and(|it| !it.instances.is_empty())
+    };
+    match slow.filter_map(Element::id).find(is_deleted_while_active) {
+        None => Ok(()),
+        Some(id) => Err(refused(format!(
+            "The change would remove {id}, which is running. Name it again to keep it, or run `crm \
+             resource stop {id}` first."
+        ))),
+    }
+}

@@ -1,0 +1,255 @@
+//! The parts of a service, as an administrator types them and as its group has them.
+
+use agents::builtin::{self, HEALTH_CHECK, Params, address_in};
+use agents::systemd::{agent_name, unit_name};
+use cib::document::primitives;
+use serde::{Deserialize, Serialize};
+use xml::Element;
+
+use crate::Op;
+use crate::error::{Error, Result};
+use crate::pairs::{self, PARAMS};
+
+/// These limits keep the question to the nodes small.
+const ITEMS_MAX: usize = 32;
+const BYTES_MAX: usize = 1024;
+/// The cluster needs these on every node.
+const OWN_UNITS: [&str; 6] =
+    ["corosync", "pacemaker", "pacemaker_remote", "quorate-member", "sbd", "dbus"];
+
+/// [`Op::Service`] describes the fields.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Parts {
+    pub units: Vec<String>,
+    pub addresses: Vec<String>,
+    pub mount: Option<String>,
+    pub check: Option<String>,
+    pub ready_command: Option<String>,
+    pub files: Vec<String>,
+}
+
+/// The kinds of members, in the order of their start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Mount,
+    Address,
+    Unit,
+    Check,
+}
+
+impl Kind {
+    pub fn of(primitive: &Element) -> Option<Kind> {
+        match (primitive.get("class")?, primitive.get("type")?) {
+            ("systemd" | "service", _) => Some(Kind::Unit),
+            ("ocf", "Filesystem") => Some(Kind::Mount),
+            ("ocf", "IPaddr" | "IPaddr2") => Some(Kind::Address),
+            ("ocf", HEALTH_CHECK) => Some(Kind::Check),
+            _ => None,
+        }
+    }
+
+    /// The part that the primitive provides, as it is typed.
+    pub fn text(self, primitive: &Element) -> Option<String> {
+        let get = |name| pairs::get(primitive, PARAMS, name);
+        Some(match self {
+            Kind::Mount => format!("{}:{}:{}", get("device")?, get("directory")?, get("fstype")?),
+            Kind::Address => match (get("ip")?, get("cidr_netmask")) {
+                (ip, Some(mask)) if !ip.contains('/') => format!("{ip}/{mask}"),
+                (ip, _) => ip.into(),
+            },
+            Kind::Unit => agent_name(&unit_name(primitive.get("type")?))?,
+            Kind::Check => get("url").or(get("command"))?.into(),
+        })
+    }
+
+    /// Whether two parts would control the same thing.
+    pub fn overlaps(self, a: &str, b: &str) -> bool {
+        match self {
+            Kind::Mount => Mount::parse(a).zip(Mount::parse(b)).is_some_and(|(a, b)| {
+                a.folder == b.folder || a.device == b.device && !a.device.contains(":/")
+            }),
+            Kind::Address => address_in(a) == address_in(b),
+            Kind::Unit => a == b,
+            Kind::Check => false,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Mount<'a> {
+    pub device: &'a str,
+    pub folder: &'a str,
+    pub kind: &'a str,
+}
+
+impl Mount<'_> {
+    /// Reads from the right, because a device may contain colons.
+    pub fn parse(text: &str) -> Option<Mount<'_>> {
+        let (rest, kind) = text.rsplit_once(':')?;
+        let (device, folder) = rest.rsplit_once(':')?;
+        let folder = folder.trim_end_matches('/');
+        (!device.is_empty() && folder.starts_with('/') && !kind.is_empty() && !kind.contains('/'))
+            .then_some(Mount { device, folder, kind })
+    }
+}
+
+pub(super) fn readiness_of(primitive: &Element) -> Option<&Element> {
+    primitive.child("operations")?.children().find(|it| it.get("name") == Some("readiness"))
+}
+
+/// The paths in the setting `files` of the operation `readiness`.
+pub fn files_in(text: &str) -> Vec<String> {
+    let words = crm_language::words::split(text).unwrap_or_else(|_| vec![text.into()]);
+    words.iter().flat_map(|it| it.split(',')).filter(|it| !it.is_empty()).map(Into::into).collect()
+}
+
+pub(super) fn is_url(check: &str) -> bool {
+    check.split(' ').next().is_some_and(|it| it.contains(":/"))
+}
+
+pub fn group_of<'a>(cib: &'a Element, name: &str) -> Option<&'a Element> {
+    cib.at(&["configuration", "resources"])?.child_with_id("group", name)
+}
+
+impl Parts {
+    /// The parts of any group. Other members, and a second file system or check, are left out.
+    pub fn of(cib: &Element, name: &str) -> Option<Parts> {
+        group_of(cib, name).map(Parts::within)
+    }
+
+    /// The same for any resource.
+    pub fn within(resource: &Element) -> Parts {
+        let all = |kind: Kind| {
+            let members = primitives(resource).filter(move |it| Kind::of(it) == Some(kind));
+            members.filter_map(move |it| kind.text(it))
+        };
+        let setting = |name| pairs::get(primitives(resource).find_map(readiness_of)?, PARAMS, name);
+        Parts {
+            units: all(Kind::Unit).collect(),
+            addresses: all(Kind::Address).collect(),
+            mount: all(Kind::Mount).next(),
+            check: all(Kind::Check).next(),
+            ready_command: setting("command").map(Into::into),
+            files: setting("files").map(files_in).unwrap_or_default(),
+        }
+    }
+
+    pub fn operation(self, name: &str) -> Op {
+        let Parts { units, addresses, mount, check, ready_command, files } = self;
+        Op::Service { name: name.into(), units, addresses, mount, check, ready_command, files }
+    }
+
+    /// Each option of `quorate service add`, with its values.
+    pub fn by_option(&self) -> [(&'static str, &[String]); 6] {
+        [
+            ("--unit", &self.units),
+            ("--address", &self.addresses),
+            ("--mount", self.mount.as_slice()),
+            ("--check", self.check.as_slice()),
+            ("--ready-command", self.ready_command.as_slice()),
+            ("--files", &self.files),
+        ]
+    }
+
+    /// Empty for another operation.
+    pub(crate) fn of_operation(op: &Op) -> Parts {
+        match op.clone() {
+            Op::Service { units, addresses, mount, check, ready_command, files, .. } => {
+                Parts { units, addresses, mount, check, ready_command, files }
+            }
+            _ => Parts::default(),
+        }
+    }
+
+    pub(super) fn of_kind(&self, kind: Kind) -> &[String] {
+        match kind {
+            Kind::Mount => self.mount.as_slice(),
+            Kind::Address => &self.addresses,
+            Kind::Unit => &self.units,
+            Kind::Check => self.check.as_slice(),
+        }
+    }
+
+    /// Checks what was typed, and gives it one spelling. Empty and repeated values are dropped.
+    pub fn parsed(self) -> Result<Parts> {
+        let parts = Parts {
+            units: each("units", self.units, unit)?,
+            addresses: each("addresses", self.addresses, |it| validated("IPaddr", "ip", it))?,
+            mount: each("mount", self.mount, mount)?.pop(),
+            check: each("check", self.check, check)?.pop(),
+            ready_command: each("ready_command", self.ready_command, |it| Ok(it.into()))?.pop(),
+            files: each("files", self.files, file)?,
+        };
+        if parts.units.is_empty() && parts.addresses.is_empty() && parts.mount.is_none() {
+            let detail = "A service needs a unit, an address or a file system.";
+            return Err(Error::invalid("/units", detail));
+        }
+        Ok(parts)
+    }
+}
+
+type Parsed = std::result::Result<String, String>;
+
+fn each(
+    field: &str,
+    values: impl IntoIterator<Item = String>,
+    parse: fn(&str) -> Parsed,
+) -> Result<Vec<String>> {
+    let invalid = |why: String| Error::invalid(format!("/{field}"), why);
+    let mut all = Vec::new();
+    for (index, value) in values.into_iter().filter(|it| !it.trim().is_empty()).enumerate() {
+        if index >= ITEMS_MAX || value.len() > BYTES_MAX || value.trim().contains(char::is_control)
+        {
+            return Err(invalid(format!(
+                "`{field}` takes at most {ITEMS_MAX} values, each one line of up to {BYTES_MAX} bytes."
+            )));
+        }
+        let value = parse(value.trim()).map_err(invalid)?;
+        all.extend((!all.contains(&value)).then_some(value));
+    }
+    Ok(all)
+}
+
+fn unit(text: &str) -> Parsed {
+    let is_valid = text.chars().all(|it| it.is_ascii_alphanumeric() || ":_.@\\-".contains(it))
+        && !text.starts_with(['-', '.'])
+        && !text.ends_with(".target");
+    match agent_name(&unit_name(text)).filter(|_| is_valid) {
+        Some(name) if OWN_UNITS.contains(&&*name) => Err(format!(
+            "The cluster needs {name} on every node, so it cannot be part of a service."
+        )),
+        Some(name) => Ok(name),
+        None => Err(format!(
+            "`{text}` is not the name of one service, timer, socket, path or mount unit, such as \
+             nginx or report.timer."
+        )),
+    }
+}
+
+fn validated(agent: &str, name: &str, text: &str) -> Parsed {
+    let term = if agent == HEALTH_CHECK { "The check" } else { "The address" };
+    match builtin::validate(agent, &Params::from_iter([(name, text)])) {
+        Ok(()) => Ok(text.into()),
+        Err(invalid) => {
+            Err(invalid.why.replacen(&format!("the parameter `{name}`"), term, 1) + ".")
+        }
+    }
+}
+
+fn check(text: &str) -> Parsed {
+    validated(HEALTH_CHECK, if is_url(text) { "url" } else { "command" }, text)
+}
+
+fn mount(text: &str) -> Parsed {
+    let Mount { device, folder, kind } = Mount::parse(text).ok_or(
+        "A file system is DEVICE:FOLDER:TYPE, such as /dev/disk/by-label/shop:/var/lib/shop:ext4.",
+    )?;
+    Ok(format!("{device}:{folder}:{kind}"))
+}
+
+fn file(text: &str) -> Parsed {
+    match text.starts_with('/') && !text.contains([',', '"', '\'', '\\']) {
+        true => Ok(text.into()),
+        false => Err(format!("`{text}` is not one absolute path without commas and quotes.")),
+    }
+}
