@@ -12,9 +12,7 @@ begin_cluster_with_nginx() { # EXECUTABLE
     must 'Quorate and nginx are installed' in_parallel 'm1 m2 m3' install_nginx "$1"
     add_power_switch
     must 'a cluster is created' on m1 quorate cluster create shop --token 10000 --yes
-    local printed=$said
     must 'm2 joins' as_printed m2 join --yes
-    said=$printed
     must 'm3 joins' as_printed m3 join --yes
     must 'it has fencing' on m1 sh -c 'crm configure primitive plugs stonith:fence_plug \
         params pcmk_host_list="m1 m2 m3" && crm configure property stonith-enabled=true'
