@@ -19,6 +19,16 @@ pub const SUMMARY: &str = "summary";
 /// The attribute of a record that lists the sections which its job may change. Without it, the job
 /// may change all.
 pub const SECTIONS: &str = "sections";
+/// The name of the pair that lists the resources which a job takes over from the hosts.
+pub const ADOPTED: &str = "adopted";
+
+/// Whether the resource is expected to run on several nodes, because the cluster is only taking it
+/// over. Next to older nodes, a job is an alert.
+pub fn is_being_adopted(cib: &Element, id: &str) -> bool {
+    let alerts = cib.at(&["configuration", "alerts"]).into_iter().flat_map(Element::children);
+    let mut lists = records(cib).chain(alerts).filter_map(|it| value(it, ADOPTED));
+    lists.any(|all| all.split(' ').any(|it| it == id))
+}
 
 pub fn records(cib: &Element) -> impl Iterator<Item = &Element> {
     cib.at(&["status", ELEMENT]).into_iter().flat_map(Element::children)

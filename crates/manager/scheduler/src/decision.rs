@@ -48,6 +48,7 @@ impl Decision {
                 step.reason = Some(format!("{other}it runs on {}", crate::explain::list(nodes)));
             }
         }
+        decision.twice.retain(|(id, _)| !cib::jobs::is_being_adopted(cib, id));
         if !decision.steps.is_empty() {
             let cluster = plan.cluster();
             let input = Input { now: cluster.now, ..Input::default() };

@@ -11,6 +11,8 @@ use crate::grammar::DefaultsKind;
 
 /// Names in common use that are not in the settings tables.
 const EXTRA_NAMES: &[&str] = &[
+    status::last_test::ATTRIBUTE,
+    "container",
     "last-lrm-refresh",
     "master-max",
     "master-node-max",

@@ -27,7 +27,7 @@ cluster. All nodes check again whether they could take over. Changes nothing wit
 The token timeout decides how soon a failed node is detected. The doctor compares it with the
 longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms.
 --apply also adapts the timeouts of the witness, sbd and fencing. If those of sbd change, it
-restarts the cluster services of one node at a time.
+restarts the cluster's daemons on one node at a time.
 
 To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
 `quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,

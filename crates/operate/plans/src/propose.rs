@@ -13,7 +13,7 @@ use xml::Element;
 
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
-use crate::service::Adoption;
+use crate::service::{self, Adoption};
 use crate::trial::Limits;
 use status::secrets::Secrets;
 
@@ -137,7 +137,12 @@ pub fn propose(
     let mut found = Vec::new();
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
-    let changes = describe_change(&read, &wanted, &secrets, Detail::Whole);
+    let changes = match &ops[..] {
+        [Op::Service { name, .. }] if service::group_of(&read, name).is_none() => {
+            service::describe(&wanted, name, &secrets)
+        }
+        _ => describe_change(&read, &wanted, &secrets, Detail::Whole),
+    };
     if changes.is_empty() && merge::patch(&read, &wanted).is_none() {
         wanted = read.clone();
     } else {

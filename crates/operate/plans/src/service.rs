@@ -13,6 +13,7 @@ use admin::review::Force;
 use cib::document::primitives;
 use scheduler::ClusterState;
 use status::model::NodeReadiness;
+use status::secrets::Secrets;
 use xml::Element;
 
 pub use group::define;
@@ -86,6 +87,29 @@ pub(crate) fn plan(
     adoption.nodes.extend(found.nodes);
     adoption.tasks.extend(found.tasks);
     Ok((define(&seen.cib, name, &parts, &found.limits)?, found.warnings))
+}
+
+/// A new group with one line for each member, for a reader who does not know resources yet.
+pub(crate) fn describe(cib: &Element, name: &str, secrets: &Secrets) -> Vec<String> {
+    let line = |member: &Element| {
+        let kind = Kind::of(member)?;
+        let timeout =
+            |task| member.descendants().find(|it| it.get("name") == Some(task))?.get("timeout");
+        let (part, start, stop) = (kind.text(member)?, timeout("start")?, timeout("stop")?);
+        let what = match kind {
+            Kind::Mount => format!("the file system {part}"),
+            Kind::Address => format!("the address {part}"),
+            Kind::Unit => format!("the unit {part}, with {start} to start and {stop} to stop"),
+            Kind::Check => format!("the check {part}, which must pass within {start} of a start"),
+        };
+        Some(format!("+ {}: {what}", member.id()?))
+    };
+    let Parts { ready_command, files, .. } = Parts::of(cib, name).unwrap_or_default();
+    let mut lines = vec![format!("+ group {name}")];
+    lines.extend(group_of(cib, name).into_iter().flat_map(primitives).filter_map(line));
+    lines.extend(ready_command.map(|it| format!("+ readiness: the command {it}")));
+    lines.extend(files.iter().map(|it| format!("+ readiness: the same {it} on all nodes")));
+    lines.iter().map(|it| secrets.redact(it)).collect()
 }
 
 /// The cluster would stop a deleted resource without its order and its timeout.

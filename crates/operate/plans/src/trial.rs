@@ -103,6 +103,10 @@ impl Job for Trial {
         Some(after(self.deadline, OVERDUE_S))
     }
 
+    fn adopted(&self) -> &[String] {
+        &self.added
+    }
+
     fn summary(&self) -> String {
         let reasons =
             self.lost.iter().map(|it| format!(" {} did not run. {}", it.resource, it.why));

@@ -5,7 +5,7 @@
 pub mod alerts;
 mod summaries;
 
-use cib::jobs::{RECORD, SECTIONS, SUMMARY, value};
+use cib::jobs::{ADOPTED, RECORD, SECTIONS, SUMMARY, value};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xml::Element;
@@ -52,6 +52,11 @@ pub trait Job: Serialize + DeserializeOwned {
     /// When the job counts as stuck, unless it has been stored again or has ended.
     fn stuck_at(&self) -> Option<Time> {
         None
+    }
+
+    /// See [`ADOPTED`].
+    fn adopted(&self) -> &[String] {
+        &[]
     }
 
     fn of(cib: &Element) -> Result<Option<Self>, Unreadable> {
@@ -105,6 +110,7 @@ fn write<J: Job>(job: &J, cib: &mut Element, owner: Option<String>, since: Optio
     let values = [
         (SUMMARY, Some(job.summary())),
         (J::ATTRIBUTE, serde_json::to_string(job).ok()),
+        (ADOPTED, Some(job.adopted().join(" ")).filter(|it| !it.is_empty())),
         (OWNER, owner),
         (SINCE, since),
         (STUCK_AT, job.stuck_at().map(|it| it.s().to_string())),

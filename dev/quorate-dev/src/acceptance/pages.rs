@@ -23,7 +23,7 @@ const PAGES: &[(&str, &str)] = &[
     page!("import.md"),
     page!("reference.md"),
     page!("remote-nodes.md"),
-    page!("services.md"),
+    page!("locks.md"),
     page!("testing.md"),
 ];
 
@@ -32,13 +32,9 @@ const RECIPES: &[(&str, &str)] =
     &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
 
 /// Pages whose blocks in the `crm` language must load, in order, into a copy of the CIB.
-/// `tests/machines/first-cluster` and `manual` run these services.
-const DEFINITIONS: &[(&str, &str)] = &[
-    page!("first-cluster.md"),
-    page!("configuring-services.md"),
-    page!("postgresql.md"),
-    page!("agents.md"),
-];
+/// `tests/machines/manual` runs these services.
+const DEFINITIONS: &[(&str, &str)] =
+    &[page!("configuring-services.md"), page!("postgresql.md"), page!("agents.md")];
 
 /// Pages whose commands run in order on the live cluster.
 const PROCEDURES: &[(&str, &str)] = &[page!("maintenance.md"), page!("backup.md")];
@@ -62,6 +58,7 @@ enum Tested {
 const TESTED: &[(&str, &str, Tested)] = &[
     ("README.md", "make demo", Tested::By(".ci/steps")),
     ("README.md", "quorate cluster", Tested::By("tests/machines/first-cluster")),
+    ("first-cluster.md", "quorate service", Tested::By("tests/machines/service")),
     ("first-cluster.md", "", Tested::By("tests/machines/first-cluster")),
     ("explain.md", "quorate", Tested::By("crates/quorate/tests/all/insight.rs")),
     ("changes.md", "crm configure", Tested::Here(conflict)),
@@ -78,7 +75,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("import.md", "quorate import", Tested::By("dev/quorate-dev/src/acceptance/import.rs")),
     ("reference.md", "cibadmin --replace", Tested::Here(oversized)),
     ("remote-nodes.md", "crm configure primitive", Tested::Here(as_shown)),
-    ("services.md", "quorate", Tested::By("dev/quorate-dev/src/acceptance/services.rs")),
+    ("locks.md", "quorate", Tested::By("dev/quorate-dev/src/acceptance/services.rs")),
     ("testing.md", "quorate sim", Tested::Here(as_shown)),
 ];
 
@@ -194,13 +191,11 @@ fn recipes(runner: &mut Runner) {
             runner.step(&name, 1, &format!("{copy}; {}", in_lab(&line))).check();
         }
     }
-    let units = "mkdir -p /etc/systemd/system && for unit in nginx shop mailer cache worker; do printf \
+    let units = "mkdir -p /etc/systemd/system && for unit in shop mailer cache worker; do printf \
                  '[Service]\\nExecStart=sleep 1000\\n' >/etc/systemd/system/$unit.service; done";
     runner.step("the examples' systemd units are installed", 1, units).check();
     for (page, text) in DEFINITIONS {
         for (index, block) in definitions(text).enumerate() {
-            // The lab already has a resource of this name.
-            let block = block.replace("group web ", "group site ");
             let load = format!("{copy}; crm configure load update - <<'END'\n{block}END\n");
             let name = format!("{page}: example {} loads", index + 1);
             runner.step(&name, 1, &in_lab(&load)).lacks(&["WARNING", "ERROR"]).check();

@@ -36,7 +36,7 @@ const PROGRAMS: &[(&str, &str, &str)] = &[
     ("abuse", "-lc", source!("abuse.c")),
 ];
 
-const PAGE: &str = include_str!("../../../../docs/services.md");
+const PAGE: &str = include_str!("../../../../docs/locks.md");
 const SOCKET: &str = "/run/quorate-ais/socket";
 /// The memory that misbehaving clients may cost the daemon, in kB.
 const GROWTH_KB: u64 = 30_000;
@@ -160,7 +160,7 @@ fn commands(runner: &mut Runner) -> io::Result<()> {
     for (example, n) in examples(PAGE).into_iter().zip((1..=3).cycle()) {
         let output = runner.lab.sh(n, &example.command)?;
         let result = difference(&example.printed, &output.text).map_or(Ok(()), Err);
-        runner.verdict(&format!("services.md: {}", example.command), result);
+        runner.verdict(&format!("locks.md: {}", example.command), result);
     }
     spawn(runner, 3, "watch", "quorate kv watch --json w/")?;
     expect(runner, "a key is stored for 2 s", 1, "quorate kv put w/a 1 --ttl 2s", &[]);

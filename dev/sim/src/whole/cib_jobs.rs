@@ -1,10 +1,11 @@
-//! Runs the jobs that the CIB stores: the trial, the move and the turn.
+//! Runs the jobs that the CIB stores: the trial, the move, the turn, and those of a service.
 //!
 //! A `terminal` begins a job and performs its steps. The finisher on each node performs those that
 //! stay undone. The `rules` see each step.
 
 mod change;
 mod rules;
+mod service;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use base::Time;
 use pacemaker::pacemakerd::core::Input;
 use plans::takeover;
 use plans::turns::Here;
+use plans::unit_tasks::Action;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use status::jobs::{Job, has_any};
@@ -35,6 +37,8 @@ use super::watch::Watch;
 
 /// The limit of each stage of a trial or turn.
 const TIMEOUT_S: u32 = 90;
+/// Lower seeds have found faults, and more kinds of commands would change their runs.
+const FIRST_SEED_WITH_SERVICES: u64 = 60_000;
 
 /// Mirrors `takeover::serve`.
 struct Finisher {
@@ -44,6 +48,7 @@ struct Finisher {
 
 #[derive(Default)]
 pub(super) struct CibJobs {
+    draws_services: bool,
     terminals: Vec<Terminal>,
     finishers: BTreeMap<usize, Finisher>,
     /// How often each node has been reset.
@@ -53,6 +58,8 @@ pub(super) struct CibJobs {
     /// The number of acknowledged writes.
     steps: usize,
     rules: Rules,
+    /// The last task of a node, and whether the cluster ran the added unit there at that time.
+    last_task: Option<(Action, bool)>,
 }
 
 fn turn_of(cib: &Element) -> Option<Turn> {
@@ -60,6 +67,10 @@ fn turn_of(cib: &Element) -> Option<Turn> {
 }
 
 impl CibJobs {
+    pub fn for_seed(seed: u64) -> CibJobs {
+        CibJobs { draws_services: seed >= FIRST_SEED_WITH_SERVICES, ..CibJobs::default() }
+    }
+
     fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
         self.last_pid += 1;
         cluster.log(format_args!("n{}: command {} is {command:?}", at + 1, self.last_pid));
@@ -113,6 +124,10 @@ impl CibJobs {
         }
         let Some(seen) = watch.update(cluster) else { return };
         self.rules.check_progress(cluster, at, seen);
+        if let Some((action, step)) = service::task(seen, &here.node) {
+            self.last_task = Some((action, cluster.runs(at, service::ADDED_UNIT)));
+            return watch.perform(cluster, step);
+        }
         let step = takeover::due(seen, &here);
         *due_since = step.as_ref().map(|_| due_since.unwrap_or(now));
         let is_due = due_since.is_some_and(|it| now.since(it) >= takeover::delay(seen, &here));
@@ -129,13 +144,16 @@ impl Driver for CibJobs {
         let banned = Some(node).filter(|_| cluster.mix.nodes > 1 && random.random_bool(0.3));
         let work =
             pick(random, &[Work::Succeeds, Work::Reboots, Work::Reboots, Work::Fails, Work::Hangs]);
-        let command = match random.random_range(0..12) {
+        let kinds = if self.draws_services { 16 } else { 12 };
+        let command = match random.random_range(0..kinds) {
             0..4 => Command::Apply(Change { is_broken: random.random(), banned }),
             4 | 5 => Command::Move(node),
             6 => Command::Drain(node),
             7 | 8 => Command::Maintain(work),
             9 => Command::Undrain,
             10 => Command::Cancel,
+            12 => Command::AddService { is_broken: random.random() },
+            13.. => Command::TestService,
             _ => {
                 cluster.log("the terminals are lost");
                 return self.terminals.clear();

@@ -67,7 +67,9 @@ pub(super) struct Run<D> {
 pub fn run_whole(config: &WholeConfig, coverage: &mut Coverage) -> Outcome {
     match config.extra {
         Extra::SlowAgents => run_with(config, SlowAgents::default(), coverage),
-        Extra::Jobs => run_with(config, (CibJobs::default(), NodeJobs::default()), coverage),
+        Extra::Jobs => {
+            run_with(config, (CibJobs::for_seed(config.seed), NodeJobs::default()), coverage)
+        }
         Extra::None => run_with(config, (), coverage),
     }
 }

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use base::Time;
 use plans::Seen;
+use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::Trial;
+use plans::unit_tasks::UnitTasks;
 use status::jobs::Job;
 use status::problems::Kind;
 use status::turn::Stage;
@@ -65,7 +67,9 @@ pub(in crate::whole) fn may_end_standby(cib: &Element, at: usize) -> bool {
 fn summaries(cib: &Element) -> Vec<String> {
     let moving = Relocation::of(cib).expect("the move is readable").map(|it| it.summary());
     let all = [trial_of(cib).map(|it| it.summary()), moving, turn_of(cib).map(|it| it.summary())];
-    all.into_iter().flatten().collect()
+    let test = FailoverTest::of(cib).expect("the test is readable").map(|it| it.summary());
+    let tasks = UnitTasks::of(cib).expect("the tasks are readable").map(|it| it.summary());
+    all.into_iter().chain([test, tasks]).flatten().collect()
 }
 
 impl Rules {
@@ -158,8 +162,15 @@ impl Rules {
             let is_untried = version(cib).is_some() && !self.judged.contains(&version(cib));
             let left = if is_untried && trial_of(cib).is_none() {
                 "a change without its trial"
-            } else if has_move(cib) && Relocation::of(cib) == Ok(None) {
+            } else if has_move(cib)
+                && Relocation::of(cib) == Ok(None)
+                && FailoverTest::of(cib) == Ok(None)
+            {
                 "a constraint without its move"
+            } else if turn_of(cib).is_some_and(|it| it.holder == status::turn::Holder::Test)
+                && FailoverTest::of(cib) == Ok(None)
+            {
+                "a turn without its test"
             } else if cluster.all().any(is_stray) {
                 "a standby without its turn"
             } else {

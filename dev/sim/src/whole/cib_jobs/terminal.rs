@@ -2,6 +2,7 @@
 
 use base::Time;
 use plans::Seen;
+use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::{Limits, Trial};
@@ -12,7 +13,7 @@ use xml::Element;
 
 use super::change::{self, Change};
 use super::rules::Rules;
-use super::{TIMEOUT_S, turn_of};
+use super::{TIMEOUT_S, service, turn_of};
 use crate::whole::cluster::Cluster;
 use crate::whole::mix::{SERVICE, seconds};
 use crate::whole::watch::Watch;
@@ -35,6 +36,10 @@ pub(super) enum Work {
 pub(super) enum Command {
     Apply(Change),
     Move(usize),
+    AddService {
+        is_broken: bool,
+    },
+    TestService,
     Drain(usize),
     Maintain(Work),
     /// Of the node that has the turn.
@@ -112,7 +117,7 @@ impl Command {
     fn reconnect_s(self) -> u32 {
         match self {
             Command::Drain(_) | Command::Maintain(_) | Command::Undrain => TIMEOUT_S,
-            Command::Apply(_) | Command::Move(_) | Command::Cancel => 0,
+            _ => 0,
         }
     }
 
@@ -143,10 +148,15 @@ impl Command {
                 change::add_move(&mut cib, to);
                 Relocation::begin(seen, &mut cib, SERVICE, OWNER).ok()?;
             }
+            Command::AddService { is_broken } => cib = service::add(seen, is_broken, OWNER)?,
+            Command::TestService => cib = service::begin_test(seen, OWNER)?,
             Command::Drain(at) => return ask(format!("n{}", at + 1)),
             Command::Maintain(_) => return ask(here.node.clone()),
             Command::Undrain => cib = turns::undrain(seen, &turn_of(&cib)?.node, false).ok()?,
             Command::Cancel => match (turn_of(&cib), Trial::of(&cib).ok()?) {
+                (Some(turn), _) if turn.holder == Holder::Test && !turn.is_stuck(seen.now) => {
+                    return Some(FailoverTest::of(&cib).ok()??.finish(seen, None));
+                }
                 (Some(turn), _) => {
                     cib = turns::cancel(&turn, seen, turn.is_stuck(seen.now)).ok()?
                 }
@@ -162,6 +172,8 @@ impl Command {
         let step = match (self, turn_of(cib)) {
             (Command::Apply(_), _) => Trial::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::Move(_), _) => Relocation::of(cib).ok().flatten().map(|it| it.next(seen)),
+            (Command::AddService { .. }, _) => service::follow_add(seen),
+            (Command::TestService, _) => service::follow_test(seen),
             (Command::Maintain(work), Some(turn)) if turn.holder == *holder => {
                 let has_ended =
                     work != Work::Hangs && seen.now.s().abs_diff(turn.stage_since.s()) >= WORK_S;

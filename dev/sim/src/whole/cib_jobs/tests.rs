@@ -5,18 +5,21 @@ use std::time::Duration;
 use super::change::version;
 use super::*;
 use crate::whole::faults::Fault;
-use crate::whole::mix::{Fencing, Mix, Votes, seconds};
+use crate::whole::mix::{Fencing, Mix, SERVICE, Votes, seconds};
 use crate::whole::run::Run;
 
 const GOOD: Command = Command::Apply(Change { is_broken: false, banned: None });
 const BAD: Command = Command::Apply(Change { is_broken: true, banned: None });
 /// Each command with the number of its steps. Those of a drain include `undrain`.
-const JOBS: [(Command, usize); 5] = [
+const JOBS: [(Command, usize); 8] = [
     (GOOD, 2),
     (BAD, 4),
     (Command::Move(1), 2),
     (Command::Drain(0), 4),
     (Command::Maintain(Work::Reboots), 6),
+    (Command::AddService { is_broken: false }, 5),
+    (Command::AddService { is_broken: true }, 8),
+    (Command::TestService, 6),
 ];
 
 /// Waits until a step is written, but its writer has not got the reply.
@@ -32,6 +35,7 @@ fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[u
     let case = format!("{command:?}, step {step}, without {off:?}, {mix:?}");
     println!("{case}");
     let mut run = Run::scripted(mix, CibJobs::default());
+    let origin = run.cluster.all().find(|at| run.cluster.runs(*at, SERVICE)).unwrap();
     run.driver.start(&run.cluster, 0, command);
     run_until_step(&mut run, 1);
     run.inject(Fault::Change, Duration::ZERO);
@@ -41,7 +45,9 @@ fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[u
     }
     run_until_step(&mut run, step);
     let has_job = run.cluster.hosts.iter().filter_map(|it| it.document()).all(has_any);
-    assert!(step < steps || !has_job, "more steps follow: {case}");
+    // A test has two more steps for each further node.
+    let is_last = step == steps && (mix.nodes == 2 || !matches!(command, Command::TestService));
+    assert!(!is_last || !has_job, "more steps follow: {case}");
     if off.is_empty() {
         run.driver.terminals.clear();
     } else if off.len() == mix.nodes {
@@ -50,6 +56,19 @@ fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[u
     }
     off.iter().for_each(|at| run.inject(Fault::PowerCut(*at), seconds(20)));
     assert_eq!(run.end(), None, "{case}");
+    match command {
+        Command::AddService { is_broken } => {
+            let is_kept =
+                plans::service::group_of(&run.cluster.hosts[0].disk, service::ADDED).is_some();
+            let (action, ran) = run.driver.last_task.expect(&case);
+            assert_eq!((is_kept, action == Action::Disable), (!is_broken, !is_broken), "{case}");
+            assert!(is_kept || !ran, "{case}");
+        }
+        Command::TestService if off.is_empty() => {
+            assert!(run.cluster.runs(origin, SERVICE), "{case}")
+        }
+        _ => {}
+    }
     let is_good = matches!(command, Command::Apply(it) if !it.is_broken);
     for host in &run.cluster.hosts {
         assert_eq!(version(&host.disk), is_good.then_some(1), "{case}");
@@ -70,6 +89,11 @@ fn pair() -> Mix {
 #[test]
 fn each_job_ends_without_its_command() {
     JOBS.into_iter().for_each(|job| interrupt(pair(), job, 1, &[]));
+}
+
+#[test]
+fn a_test_returns_the_service_without_its_command() {
+    interrupt(pair(), JOBS[7], 2, &[]);
 }
 
 #[test]

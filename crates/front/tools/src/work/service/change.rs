@@ -181,7 +181,13 @@ impl Work<'_> {
             ))
         };
         let mut watch = Watch::open(&self.host.0).map_err(lost)?;
-        let waiting = &mut |what: &str| self.console.waiting(what);
+        // The copies of a unit stop one by one, so the same states would alternate.
+        let mut shown = std::collections::BTreeSet::new();
+        let waiting = &mut |what: &str| {
+            if shown.insert(what.to_owned()) {
+                self.console.waiting(what);
+            }
+        };
         let verdict = trial::follow(&mut watch, proposal, waiting).map_err(lost)?;
         let tasks = unit_tasks::follow(&mut watch, tasks, waiting).map_err(lost)?;
         let mut problems = match verdict {

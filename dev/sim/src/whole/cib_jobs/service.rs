@@ -1,0 +1,67 @@
+//! Mirrors `quorate service add` and `test`.
+
+use generate::parts::pairs;
+use plans::Seen;
+use plans::failover_test::{FailoverTest, Route, Stage, active_node};
+use plans::jobs::Step;
+use plans::service::{Parts, define, group_of};
+use plans::trial::{Limits, Trial};
+use plans::unit_tasks::{Action, Task, UnitTasks};
+use status::jobs::Job;
+use status::last_test::TestResult;
+use xml::Element;
+
+use super::TIMEOUT_S;
+use crate::stack::agents::BROKEN;
+use crate::whole::mix::SERVICE;
+
+pub(super) const ADDED: &str = "new";
+pub(super) const ADDED_UNIT: &str = "new-unit";
+const UNIT: &str = "unit";
+
+/// With `is_broken`, the unit starts and its check does not.
+pub(super) fn add(seen: &Seen, is_broken: bool, owner: &str) -> Option<Element> {
+    let parts = Parts { units: vec![UNIT.into()], check: Some("true".into()), ..Parts::default() };
+    group_of(&seen.cib, ADDED).is_none().then_some(())?;
+    let mut cib = define(&seen.cib, ADDED, &parts, &Default::default()).ok()?;
+    let group = cib.at_mut(&["configuration", "resources"])?.child_with_id_mut("group", ADDED)?;
+    let check = group.child_with_id_mut("primitive", "new-check")?;
+    check.push(pairs("instance_attributes", "new-fault", &[(BROKEN, &is_broken.to_string())]));
+    let limits = Limits { timeout_s: TIMEOUT_S, covers_monitors: false, ..Limits::default() };
+    let trial = Trial::begin(seen, &cib, limits).ok()?;
+    trial
+        .expecting(vec![ADDED_UNIT.into(), "new-check".into()])
+        .store_as(&mut cib, owner, seen.now);
+    let tasks = [Action::Restore, Action::Disable].map(|it| Task::new("n1", UNIT, it));
+    UnitTasks::add(&mut cib, &tasks, owner, seen.now).ok()?;
+    Some(cib)
+}
+
+pub(super) fn follow_add(seen: &Seen) -> Option<Step> {
+    let of_trial = Trial::of(&seen.cib).ok()?.map(|it| it.next(seen));
+    of_trial.or_else(|| Some(UnitTasks::of(&seen.cib).ok()??.next(seen)))
+}
+
+/// Mirrors `unit_tasks::perform`.
+pub(super) fn task(seen: &Seen, node: &str) -> Option<(Action, Step)> {
+    let task = UnitTasks::due(&seen.cib, node).filter(|_| seen.can_decide())?;
+    let task = Task { result: Some(Ok(())), ..task };
+    Some((task.action, Step::Change(Vec::new(), UnitTasks::report(&seen.cib, &task))))
+}
+
+pub(super) fn begin_test(seen: &Seen, owner: &str) -> Option<Element> {
+    FailoverTest::begin(seen, &Route::of(seen, SERVICE).ok()?, owner, TIMEOUT_S).ok()
+}
+
+/// Visits the other nodes in the order of their names.
+pub(super) fn follow_test(seen: &Seen) -> Option<Step> {
+    let test = FailoverTest::of(&seen.cib).ok()??;
+    let visited = active_node(seen, SERVICE).filter(|it| *it != test.origin);
+    let nodes = seen.model.nodes.iter().map(|it| &*it.name);
+    let next = nodes.filter(|it| *it != test.origin && Some(*it) > visited).min();
+    Some(match (test.next(seen), &test.stage, next) {
+        (Step::Wait(_), Stage::Resting, Some(node)) => test.move_to(seen, node),
+        (Step::Wait(_), Stage::Resting, None) => test.finish(seen, Some(TestResult::Passed)),
+        (step, ..) => step,
+    })
+}
