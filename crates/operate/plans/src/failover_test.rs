@@ -189,8 +189,6 @@ impl FailoverTest {
         if !seen.can_decide() {
             return Step::Wait(seen.activity());
         }
-        let wait =
-            |what: String| Step::Wait(if seen.idle_for.is_some() { what } else { seen.activity() });
         let is_late = self.has_lasted(seen, self.timeout_s);
         let is_lost = is_late || self.is_idle_for(seen, LOST_S);
         let (id, active) = (&self.resource, active_node(seen, &self.resource));
@@ -214,7 +212,7 @@ impl FailoverTest {
             (Stage::Fencing(node), _) if is_late || is_lost && active.is_none() => {
                 self.fail(seen, Finding::new(node, format!("No other node has taken {id} over.")))
             }
-            (Stage::Fencing(_), _) => wait(format!("{id} to run on another node")),
+            (Stage::Fencing(_), _) => Step::Wait(format!("{id} to run on another node")),
             (Stage::Rejoining(node), _) if !turns::is_online(seen, node) => match is_late {
                 true => self
                     .fail(seen, Finding::new(node, "It has not joined again after its fencing.")),
@@ -228,9 +226,9 @@ impl FailoverTest {
                         seen,
                         Finding::new(node, format!("The test has waited in vain for {what}.")),
                     ),
-                    Some(what) => wait(what),
+                    Some(what) => Step::Wait(what),
                     None if is_late || self.is_idle_for(seen, SETTLE_S) => rest(),
-                    None => wait(format!("{id} to keep running")),
+                    None => Step::Wait(format!("{id} to keep running")),
                 }
             }
         }
