@@ -257,9 +257,10 @@ impl Draft<'_> {
 
     fn service(&mut self, name: &str, parts: Parts) -> Result<()> {
         let seen = self.seen().map_err(|it| it.with_help("Add its resources instead."))?;
-        let planned =
+        let (cib, warnings) =
             service::plan(self.host, &seen, (name, parts), self.force, &mut self.adoption)?;
-        self.accept_result(planned);
+        self.cib = cib;
+        self.warnings.extend(warnings);
         Ok(())
     }
 

@@ -224,7 +224,7 @@ impl FailoverTest {
                 {
                     Some(what) if is_lost => self.fail(
                         seen,
-                        Finding::new(node, format!("The test has waited in vain for {what}.")),
+                        Finding::new(node, format!("The test has timed out waiting for {what}.")),
                     ),
                     Some(what) => Step::Wait(what),
                     None if is_late || self.is_idle_for(seen, SETTLE_S) => rest(),

@@ -21,6 +21,7 @@ pub use parts::{Mount, Parts, files_in, group_of};
 
 use self::parts::Kind;
 use crate::error::{Error, ErrorKind, Result};
+use crate::relocation::Relocation;
 use crate::unit_tasks::Task;
 use crate::{Host, NotRunning, Seen};
 
@@ -80,13 +81,19 @@ pub(crate) fn plan(
     let ids = group_of(&draft, name).into_iter().flat_map(primitives).filter_map(Element::id);
     let ids = Vec::from_iter(ids);
     let answers = survey::ask(&host.location(), name, &parts)?;
-    let found = survey::judge(seen, (name, &ids), &answers, force)?;
+    let mut found = survey::judge(seen, (name, &ids), &answers, force)?;
     let adoption = adoption.get_or_insert_default();
     let added = ids.iter().filter(|id| seen.model.resource(id).is_none());
     adoption.added.extend(added.map(|id| (*id).to_owned()));
     adoption.nodes.extend(found.nodes);
     adoption.tasks.extend(found.tasks);
-    Ok((define(&seen.cib, name, &parts, &found.limits)?, found.warnings))
+    let mut cib = define(&seen.cib, name, &parts, &found.limits)?;
+    // The scheduler places the group before its probes have found the running unit.
+    if found.best.is_some() && group_of(&seen.cib, name).is_none() {
+        admin::moves::set_preference(&mut cib, name, found.best.as_deref(), false);
+        found.warnings.extend(Relocation::begin(seen, &mut cib, name, &host.owner())?);
+    }
+    Ok((cib, found.warnings))
 }
 
 /// A new group with one line for each member, for a reader who does not know resources yet.

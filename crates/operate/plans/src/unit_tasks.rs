@@ -136,7 +136,7 @@ impl UnitTasks {
         }
     }
 
-    /// What the node must do now. Whoever may write resources can run any program as root anyway.
+    /// What the node must do now. A user who may write resources can run any program as root anyway.
     pub fn due(cib: &Element, node: &str) -> Option<Task> {
         let job = UnitTasks::of(cib).ok()?.filter(|it| it.deadline.is_some())?;
         let task = job.open().find(|it| it.node == node && it.is_needed(cib));

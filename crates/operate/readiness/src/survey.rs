@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::AgentDirs;
-use agents::builtin::{Network, address_in};
+use agents::builtin::{Endpoint, HEALTH_CHECK, Network, address_in};
 use agents::systemd::unit_name;
 use agents::unit::Definition;
 use plans::service::survey::{Question, questions};
@@ -56,6 +56,10 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     survey.refusals.extend(
         held.map(|it| Fails.note(format!("{it} is in use by this node; choose a free address"))),
     );
+    let checks = all.iter().filter(|it| is_member(it) && it.kind() == HEALTH_CHECK);
+    survey
+        .refusals
+        .extend(checks.filter_map(|it| asks_this_node(it, &parts, &round.node, &network)));
     let [was, mount] = [&old, &question.parts].map(|it| Mount::parse(it.mount.as_ref()?));
     for (table, effect) in [
         ("/proc/self/mounts", "is mounted; unmount it first"),
@@ -70,6 +74,27 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     survey.found.resources.values_mut().for_each(|notes| notes.retain(|it| !solved.contains(it)));
     round.mask(survey.refusals.iter_mut().chain(survey.found.resources.values_mut().flatten()));
     Some(survey)
+}
+
+/// Such a check passes here, and stops the service after every failover.
+fn asks_this_node(check: &Resource, parts: &Parts, node: &str, network: &Network) -> Option<Note> {
+    let endpoint =
+        Endpoint::of(&check.config.params.iter().collect()).ok()?.filter(Endpoint::is_shared)?;
+    let (host, short) =
+        (endpoint.host(), |name: &str| name.split('.').next().map(str::to_lowercase));
+    let is_own = match address_in(host) {
+        Some(it) => {
+            !it.is_loopback()
+                && network.has(it)
+                && !parts.addresses.iter().any(|own| address_in(own) == Some(it))
+        }
+        None => [node, &base::paths::host_name()].into_iter().any(|it| short(it) == short(host)),
+    };
+    is_own.then(|| {
+        Fails.note(format!(
+            "the check asks {host}, which stays on this node; leave the host out, as in http://:80/"
+        ))
+    })
 }
 
 fn of_units(old: &Parts, parts: &Parts) -> Survey {
@@ -100,7 +125,10 @@ fn limits(unit: &Definition) -> UnitLimits {
     UnitLimits {
         start_s: finite(unit.start_timeout.unwrap_or(start)).unwrap_or(UNLIMITED_S),
         stop_s: finite(unit.stop_timeout.unwrap_or(stop)).unwrap_or(UNLIMITED_S),
-        own_start_s: unit.start_timeout.and_then(finite),
+        own_start_s: unit
+            .start_timeout
+            .or(unit.names_start_timeout.then_some(start))
+            .and_then(finite),
     }
 }
 

@@ -206,6 +206,11 @@ pub(crate) fn resource_row(resource: &Resource) -> [String; 3] {
         (ResourceState::Stopped, ResourceRole::Stopped) => "disabled",
         _ if !resource.managed => "unmanaged",
         _ if resource.answers == Some(true) => "answers",
+        (ResourceState::Degraded, _)
+            if resource.answers == Some(false) && resource.instances.len() == 1 =>
+        {
+            "no answer"
+        }
         (state, _) => state.word(),
     };
     let mut instances = Vec::from_iter(&resource.instances);

@@ -66,6 +66,10 @@ impl Endpoint {
         endpoint.ok_or("the check is a command")?.ask(limit)
     }
 
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
     /// Whether it means the same host on every node.
     pub fn is_shared(&self) -> bool {
         match self.host.parse::<std::net::IpAddr>() {

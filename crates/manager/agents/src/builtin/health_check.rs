@@ -1,5 +1,6 @@
 //! `ocf:quorate:HealthCheck`: a resource that runs while an application answers.
 
+use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -36,6 +37,11 @@ Checks that an application answers. The start and the monitor repeat the check u
 <shortdesc lang="en">User</shortdesc>
 <content type="string" default="root"/>
 </parameter>
+<parameter name="move_after">
+<longdesc lang="en">After so many failed monitors within 15 minutes, the resource leaves the node. Unlike migration-threshold, this also works with a short failure-timeout.</longdesc>
+<shortdesc lang="en">Failures before a move</shortdesc>
+<content type="integer"/>
+</parameter>
 </parameters>
 <actions>
 <action name="start" timeout="20s"/>
@@ -49,6 +55,7 @@ Checks that an application answers. The start and the monitor repeat the check u
 
 /// For a call by hand, which has no timeout.
 const DEFAULT_TIME: Duration = Duration::from_secs(8);
+const MEMORY_S: u64 = 900;
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -58,6 +65,7 @@ pub(super) enum Test {
 }
 
 pub(super) fn settings(params: &Params) -> Result<Test, Invalid> {
+    params.number("move_after")?;
     match (Endpoint::of(params)?, params.word("command")) {
         (Some(endpoint), None) => Ok(Test::Endpoint(endpoint)),
         (None, Some(_)) => command_in(params, "command").map(Test::Command),
@@ -96,8 +104,30 @@ pub(super) fn main(args: &[String]) -> i32 {
     match repeat(time, |limit| test.run(user, &marker, limit)) {
         Ok(()) if action == "start" => write_state(&marker, ""),
         Ok(()) => ocf::OK,
-        Err(why) => failed(ocf::UNKNOWN_ERROR, &why),
+        Err(why) if action == "start" => failed(ocf::UNKNOWN_ERROR, &why),
+        Err(why) => match (count_failure(&marker), params.integer("move_after")) {
+            // This is the most general of the codes that ban a resource from one node.
+            (count, Ok(Some(limit))) if count >= limit => {
+                failed(ocf::NOT_INSTALLED, &format!("failure {count} within 15 minutes: {why}"))
+            }
+            _ => failed(ocf::UNKNOWN_ERROR, &why),
+        },
     }
+}
+
+/// Returns the number of recent failures on this node. One counts for each start.
+fn count_failure(marker: &Path) -> usize {
+    let file = marker.with_added_extension("failures");
+    let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec;
+    let mut text = fs::read_to_string(&file).unwrap_or_default();
+    if fs::read(marker).is_ok_and(|it| it.is_empty()) {
+        text += &format!(" {now}");
+    }
+    let is_recent = |it: &&str| it.parse().is_ok_and(|at| now.abs_diff(at) < MEMORY_S);
+    let recent = Vec::from_iter(text.split(' ').filter(is_recent));
+    // Without the files, the application is only restarted.
+    _ = fs::write(&file, recent.join(" ")).and(fs::write(marker, "failed"));
+    recent.len()
 }
 
 impl Test {

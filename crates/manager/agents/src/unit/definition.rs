@@ -44,6 +44,8 @@ pub struct Definition {
     /// `None` if the unit has systemd's default. [`Duration::MAX`] is infinity.
     pub start_timeout: Option<Duration>,
     pub stop_timeout: Option<Duration>,
+    /// The unit sets a start timeout, which may equal the default.
+    pub names_start_timeout: bool,
     /// systemd's defaults for a start and a stop.
     pub default_timeouts: [Duration; 2],
     /// Its parts, and the units that it triggers.
@@ -75,21 +77,29 @@ impl Definitions {
         let (path, all) = (format!("{OBJECT}/unit/{escaped}"), [Value::Str(String::new())]);
         let answer = self.bus.call(SYSTEMD, &path, Some(PROPERTIES), "GetAll", &all)?;
         let all = Properties(answer);
-        Ok(Definition { outputs: outputs(&all), ..parse(&all, self.defaults) })
-    }
-}
-
-/// systemd publishes only how it opens these files, so their paths come from the unit's text.
-fn outputs(all: &Properties) -> Vec<String> {
-    let is_file = |name: &&str| matches!(all.text(name), "file" | "append" | "truncate");
-    let path = |name: &str| {
         let files = std::iter::once(all.text("FragmentPath")).chain(all.texts("DropInPaths"));
         let text =
             Vec::from_iter(files.filter_map(|it| std::fs::read_to_string(it).ok())).join("\n");
-        let mut settings = text.lines().filter_map(|it| it.split_once('='));
-        let (_, value) = settings.rfind(|it| it.0.trim() == name)?;
+        let names_start_timeout =
+            setting(&text, "TimeoutStartSec").or(setting(&text, "TimeoutSec")).is_some();
+        Ok(Definition {
+            outputs: outputs(&all, &text),
+            names_start_timeout,
+            ..parse(&all, self.defaults)
+        })
+    }
+}
+
+fn setting<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    Some(text.lines().filter_map(|it| it.split_once('=')).rfind(|it| it.0.trim() == name)?.1)
+}
+
+/// systemd publishes only how it opens these files, so their paths come from the unit's text.
+fn outputs(all: &Properties, text: &str) -> Vec<String> {
+    let is_file = |name: &&str| matches!(all.text(name), "file" | "append" | "truncate");
+    let path = |name: &str| {
         // A specifier such as `%i` is usually in the name of the file.
-        let start = value.split_once(':')?.1.split('%').next()?;
+        let start = setting(text, name)?.split_once(':')?.1.split('%').next()?;
         Some(start.trim().to_owned())
     };
     ["StandardOutput", "StandardError"].into_iter().filter(is_file).filter_map(path).collect()
@@ -169,6 +179,7 @@ fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
         environment: texts(&["Environment"]),
         paths,
         outputs: Vec::new(),
+        names_start_timeout: false,
         created: folders.into_iter().flat_map(below).collect(),
         required: texts(&["Requires", "Requisite", "BindsTo", "Triggers"]),
         mount: text("What").zip(text("Where")),

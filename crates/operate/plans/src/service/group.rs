@@ -190,7 +190,9 @@ impl Editor<'_> {
         let all = [("start", 0, start), ("stop", 0, stop), ("monitor", interval, monitor)];
         let all = all.map(|(name, interval, timeout)| operation(&id, name, interval, timeout));
         let operations = all.into_iter().fold(Element::new("operations"), Element::with_child);
-        member.with("type", agent).with_child(operations)
+        let mut member = member.with("type", agent).with_child(operations);
+        put(&mut member, PARAMS, "move_after", (kind == Kind::Check).then_some("3"));
+        member
     }
 
     /// Lets the check ask the first address, and restart the first unit with all that follow it.

@@ -14,8 +14,17 @@ use crate::pairs::{self, PARAMS};
 const ITEMS_MAX: usize = 32;
 const BYTES_MAX: usize = 1024;
 /// The cluster needs these on every node.
-const OWN_UNITS: [&str; 6] =
-    ["corosync", "pacemaker", "pacemaker_remote", "quorate-member", "sbd", "dbus"];
+const OWN_UNITS: [&str; 9] = [
+    "corosync",
+    "pacemaker",
+    "pacemaker_remote",
+    "quorate-member",
+    "sbd",
+    "dbus",
+    "networking",
+    "NetworkManager",
+    "systemd-networkd",
+];
 
 /// [`Op::Service`] describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,8 +112,13 @@ pub fn files_in(text: &str) -> Vec<String> {
     words.iter().flat_map(|it| it.split(',')).filter(|it| !it.is_empty()).map(Into::into).collect()
 }
 
+/// Also for `localhost:80`, so that the error names the missing scheme.
 pub(super) fn is_url(check: &str) -> bool {
-    check.split(' ').next().is_some_and(|it| it.contains(":/"))
+    check.split(' ').next().is_some_and(|it| {
+        it.contains(':')
+            && !it.starts_with('/')
+            && it.find('=').is_none_or(|at| it[..at].contains(':'))
+    })
 }
 
 pub fn group_of<'a>(cib: &'a Element, name: &str) -> Option<&'a Element> {

@@ -84,6 +84,8 @@ pub(super) struct Found {
     pub limits: BTreeMap<String, UnitLimits>,
     pub tasks: Vec<Task>,
     pub warnings: Vec<String>,
+    /// Where a new service starts, unless all nodes suit it equally.
+    pub best: Option<String>,
 }
 
 /// `ids` are the members of the service.
@@ -111,6 +113,14 @@ pub(super) fn judge(
         error.more.needs_force = true;
         return Err(error.with_help("Repair the node first. An administrator can also force this."));
     }
+    let rank = |it: &&NodeReadiness| {
+        let units = answers.get(&it.node).into_iter().flat_map(|it| it.units.values());
+        (!is_obstacle(it), units.filter(|it| it.is_active).count())
+    };
+    let best = found.nodes.iter().rev().max_by_key(rank);
+    found.best = best
+        .filter(|best| found.nodes.iter().any(|it| rank(&it) < rank(best)))
+        .map(|it| it.node.clone());
     let mut notes = Vec::new();
     for (node, answer) in answers {
         let risks =

@@ -280,8 +280,9 @@ fn combined(states: impl Iterator<Item = ResourceState> + Clone) -> ResourceStat
 fn summarize(resource: &mut Resource, members: &[&Resource]) {
     resource.members = members.iter().map(|member| member.id.clone()).collect();
     resource.state = combined(members.iter().map(|member| member.state));
+    // The check's last result is outdated if another member has failed since.
     let answers = members.iter().filter_map(|member| member.answers).min();
-    resource.answers = answers.map(|it| it && resource.state == ResourceState::Running);
+    resource.answers = answers.filter(|it| !it || resource.state == ResourceState::Running);
     resource.failures = members.iter().flat_map(|member| member.failures.clone()).collect();
     resource.next = members.iter().flat_map(|member| member.next.clone()).collect();
     resource.next.sort();

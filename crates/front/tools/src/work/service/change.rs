@@ -18,6 +18,8 @@ use crate::output::{Fail, print_best_effort};
 use crate::overview::current_model;
 use crate::work::{Console, await_join, confirm, failed, read_cib, watch};
 
+const SLOW_START: &str =
+    "If the application only needs longer to start, set TimeoutStartSec in its unit.";
 const STOP_TIMEOUT_S: i64 = 3600;
 /// A check's interval and timeout, as `add` sets them.
 const CHECK_S: i64 = 15;
@@ -208,6 +210,7 @@ impl Work<'_> {
                     .into_iter()
                     .chain(lines(&lost))
                     .chain(down)
+                    .chain(self.parsed.has("check").then(|| SLOW_START.into()))
                     .collect()
             }
             Verdict::NotReverted(lost) => [
@@ -226,7 +229,11 @@ impl Work<'_> {
         let (name, mut watch) = (self.name, watch(&self.host.0)?);
         match watch.seen.model.resource(name) {
             None => {
-                self.console.line(&format!("{name} does not exist. Nothing to change."));
+                let near =
+                    plans::error::near(name, watch.seen.model.resources.iter().map(|it| &*it.id));
+                let hint =
+                    near.first().map(|it| format!(" Did you mean {it}?")).unwrap_or_default();
+                self.console.line(&format!("{name} does not exist. Nothing to change.{hint}"));
                 return Ok(End::Unchanged);
             }
             Some(it) if it.parent.is_some() || it.fence_device => {

@@ -106,6 +106,7 @@ impl Report {
         rows.extend(self.failures.iter().map(|it| finding("Failure", it)));
         rows.extend(self.error.iter().map(|it| row("Error", it.clone())));
         rows.extend(self.left_out.iter().map(|it| finding("Not tested", it)));
+        rows.push(row("Not tested", "running for longer than a few seconds on each node".into()));
         if !self.steps.iter().any(|it| matches!(it.action, Action::Fence(_))) {
             rows.push(row("Not tested", "fencing".into()));
         }

@@ -218,6 +218,12 @@ impl Run<'_> {
         if let Some(failure) = self.report.failures.first().cloned() {
             self.decide(|test, seen| test.fail(seen, failure.clone()))?;
         }
+        if !self.report.planned.is_empty() {
+            self.console.line(&format!(
+                "If you interrupt the test, the cluster returns {} to {}.",
+                route.resource, route.origin
+            ));
+        }
         for action in self.report.planned.clone() {
             let active =
                 active_node(&self.watch.seen, &route.resource).unwrap_or_default().to_owned();
