@@ -20,6 +20,7 @@ install_packages() {
     install_all openipmi ipmitool dlm-controld || skip 'no IPMI simulator and DLM for the real fence agents'
     install_all keepalived || skip 'no keepalived to compare the import with'
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
+    install_all resource-agents-paf || skip 'no agent for the PostgreSQL of the manual'
     install_all prometheus prometheus-alertmanager tinyproxy-bin || skip 'no Prometheus, Alertmanager and proxy'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
     unpack_qdevice || skip 'no Debian corosync-qdevice and corosync-qnetd for a mixed witness'

@@ -24,7 +24,8 @@ base=$here/../../target/machines/$SUITE
 SYSTEM=systemd,systemd-sysv
 # Packages that machines can install without a network.
 DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh pcs resource-agents fence-agents sbd
-    dbus iproute2 procps psmisc logrotate rpm postgresql keepalived nginx unattended-upgrades)
+    dbus iproute2 procps psmisc logrotate rpm postgresql keepalived nginx unattended-upgrades
+    resource-agents-paf redis-server)
 [ "$SUITE" = bookworm ] || DEBS+=(fence-agents-common fence-agents-sbd)
 
 machines_possible() {

@@ -45,3 +45,14 @@ install_executable() { # MACHINE QUORATE
     follow_manual "$1" 'Without packages' && install -m 755 "$2" "$MACHINES/$1/root/root/quorate" &&
         on "$1" /root/quorate install
 }
+
+# Prints the code blocks of the page on standard input, with the machines' names. Each ends with a zero byte.
+code_blocks() {
+    awk '
+        function end() { if (text) printf "%s%c", text, 0; text = "" }
+        /^```/ { end(); is_fenced = !is_fenced; next }
+        is_fenced { text = text $0 "\n"; next }
+        sub(/^    /, "") { text = text $0 "\n"; next }
+        { end() }
+        END { end() }' | sed 's/\<node\([1-3]\)\>/m\1/g'
+}
