@@ -88,7 +88,7 @@ moves() { # HEADING
     local target
     target=$(after "$(primary)")
     must "the primary moves to $target" follow "${names[0]}" "$1" 1 "s/m2/$target/"
-    recovers ''
+    must '  the cluster is idle' eventually has_no_job "$target"
     must '  it has stayed there' test "$(primary)" = "$target"
 }
 
