@@ -32,9 +32,13 @@ const RECIPES: &[(&str, &str)] =
     &[page!("fencing.md"), page!("reference.md"), page!("monitoring.md")];
 
 /// Pages whose blocks in the `crm` language must load, in order, into a copy of the CIB.
-/// `tests/machines/manual` runs these services.
-const DEFINITIONS: &[(&str, &str)] =
-    &[page!("configuring-services.md"), page!("postgresql.md"), page!("agents.md")];
+/// `tests/machines/manual`, `postgresql` and `redis` run these services.
+const DEFINITIONS: &[(&str, &str)] = &[
+    page!("configuring-services.md"),
+    page!("postgresql.md"),
+    page!("redis.md"),
+    page!("agents.md"),
+];
 
 /// Pages whose commands run in order on the live cluster.
 const PROCEDURES: &[(&str, &str)] = &[page!("maintenance.md"), page!("backup.md")];
