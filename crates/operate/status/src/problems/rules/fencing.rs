@@ -72,7 +72,7 @@ pub(in crate::problems) fn no_fence_device(setup: &Setup<'_>, checker: Checker) 
     let text = "No fence device is configured, so no resource can start.";
     let problem = row(level, Kind::NoFenceDevice, Subject::Cluster, text)
         .help("Configure a fence device for each node.")
-        .command("crm ra list stonith", None);
+        .command("quorate cluster add-fence", None);
     vec![match checker {
         Doctor => problem.worded(
             Error,
