@@ -67,7 +67,7 @@ pub fn lines(before: &Element, after: &Element, secrets: &Secrets, detail: Detai
     let (before, after) = (&shorten(before), &shorten(after));
     let Some(patch) = cib::diff::diff(before, after) else { return Vec::new() };
     let line = |change: patch::Change<'_>| {
-        let owner = owner(change.path).map(|id| {
+        let owner = owner(&change).map(|id| {
             let nodes = [after, before].map(|cib| cib.at(&["configuration", "nodes"]));
             let nodes = nodes.into_iter().flatten().filter(|_| change.path.contains("/nodes/"));
             nodes.filter_map(|all| all.child_with_id("node", id)?.get("uname")).next().unwrap_or(id)
@@ -192,9 +192,10 @@ fn ids(path: &str) -> impl Iterator<Item = &str> {
 
 /// The id of the object that contains a patch's target: the primitive, or else the outermost
 /// resource, node, constraint or option set.
-fn owner(path: &str) -> Option<&str> {
-    let primitive =
-        path.split_once("/primitive[@id='").and_then(|(_, rest)| rest.split_once("']/"));
+fn owner<'a>(change: &patch::Change<'a>) -> Option<&'a str> {
+    // The path of a new element is that of its parent.
+    let (path, end) = (change.path, if change.operation == "create" { "']" } else { "']/" });
+    let primitive = path.split_once("/primitive[@id='").and_then(|(_, rest)| rest.split_once(end));
     primitive.map(|(id, _)| id).or_else(|| ids(path).next())
 }
 
@@ -233,6 +234,18 @@ mod tests {
             )
         };
         assert_eq!(lines(&with(80), &with(81)), ["  server: port=81 (was 80)"]);
+    }
+
+    #[test]
+    fn the_first_meta_attribute_of_a_group_member_is_described_under_the_member() {
+        let with = |text| {
+            format!(
+                "<resources><group id='g'><primitive id='a'>{text}</primitive></group></resources>"
+            )
+        };
+        let meta = "<meta_attributes id='m'><nvpair id='p' name='x' value='1'/></meta_attributes>";
+        assert_eq!(lines(&with(""), &with(meta)), ["+ a: x=1"]);
+        assert_eq!(lines(&with(meta), &with("")), ["- a: x=1"]);
     }
 
     #[test]
