@@ -90,6 +90,8 @@ pub fn apply(
     // A file that needs objects of the cluster cannot be loaded alone, and then has no such note.
     if !file.prune
         && let Ok((mut pruned, _)) = load(&base, Scope::All)
+        // A file without any of the cluster's options and defaults is meant as a part.
+        && (has_options(&pruned) || !has_options(&base))
     {
         let mut kept = wanted.clone();
         owned::remove_unnamed(&mut kept, &pruned);
@@ -113,6 +115,12 @@ pub fn apply(
     owned::remove_those_of_deleted(&mut now, &base, &wanted);
     let merged = merge::merge(&base, &wanted, &now);
     Ok((merged.map_err(|all| configure::conflict(ErrorKind::Refused, &all, secrets))?, notes))
+}
+
+fn has_options(cib: &Element) -> bool {
+    let sections = ["crm_config", "rsc_defaults", "op_defaults"].into_iter();
+    let sections = sections.filter_map(|name| cib.at(&["configuration", name]));
+    sections.flat_map(Element::descendants).any(|it| it.name() == "nvpair")
 }
 
 /// Ignores empty sets and sections, which the `crm` language cannot express.

@@ -62,6 +62,13 @@ fn removing_needs_prune() {
 }
 
 #[test]
+fn a_file_without_options_gets_no_note_about_what_it_lacks() {
+    let (changed, notes) = applied(&in_use(), "primitive mail ocf:test:Mail", false);
+    assert!(changed.find_id("mail").is_some() && changed.find_id("web").is_some());
+    assert!(notes.is_empty(), "{notes:?}");
+}
+
+#[test]
 fn an_export_has_no_secret_and_nothing_owned() {
     let cib = in_use();
     for format in [Format::Text, Format::Xml] {
