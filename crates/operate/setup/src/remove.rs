@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use admin::source::CibLocation;
 use base::NodeId;
+use cib::fencing::{host_map, targets};
 use corosync_client::quorum::Quorum;
 use corosync_conf::{file, proxmox};
 use member::job::Job;
 use member::job::recipes::{self, Leaving, Start};
 use member::nodes::{self, Node};
 use member::{Cluster, Error};
+use xml::Element;
 
 use crate::host::ThisHost;
 use crate::{existing, jobs, layout, machine, units, witness};
@@ -115,6 +118,10 @@ pub fn remove_nodes(
             job(cluster, &leaving, &skipped)
         })?;
         removed.iter().for_each(|it| report(Progress::Removed(&it.name)));
+        if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), machine::TOOL) {
+            let notes = removed.iter().flat_map(|it| fence_device_notes(&view.cib, &it.name));
+            notes.for_each(|text| report(Progress::Warning(&text)));
+        }
         for Node { name, .. } in skipped {
             report(Progress::Warning(&format!(
                 "{name} is down and keeps the old corosync.conf. Before it runs the cluster's \
@@ -124,6 +131,33 @@ pub fn remove_nodes(
         remaining.retain(|it| !removed.contains(it));
     }
     Ok(())
+}
+
+/// One note for each fence device that names a removed node. The devices are not changed: a
+/// replacement with the same name needs them, and one with an emptied list may apply to any node.
+fn fence_device_notes(cib: &Element, node: &str) -> Vec<String> {
+    let note = |device: &Element| {
+        let (id, mut pairs) = (device.id()?, device.descendants());
+        let (name, hosts) = pairs.find_map(|pair| {
+            let (name, value) = (pair.get("name")?, pair.get("value")?);
+            let hosts = match name {
+                "pcmk_host_list" => targets(value),
+                "pcmk_host_map" => host_map(value).into_keys().collect(),
+                _ => return None,
+            };
+            hosts.iter().any(|it| it.eq_ignore_ascii_case(node)).then_some((name, hosts))
+        })?;
+        let advice = match hosts.len() {
+            1 => format!("run `crm --wait resource stop {id}` and `crm configure delete {id}`"),
+            _ => format!("remove the name with `crm configure edit {id}`"),
+        };
+        Some(format!(
+            "the fence device {id} still has {node} in {name}. Unless a new host will join as \
+             {node}, {advice}"
+        ))
+    };
+    let all = cib.at(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+    all.filter(|it| it.get("class") == Some("stonith")).filter_map(note).collect()
 }
 
 /// The node with this name or address.
@@ -254,6 +288,23 @@ fn leave_running_cluster() -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn fence_devices_that_name_a_removed_node_are_reported() {
+        let devices = [("all", "list", "n1,n2"), ("own", "map", "n2:7"), ("other", "list", "n22")];
+        let devices = devices.map(|(id, kind, hosts)| {
+            format!(
+                "<primitive id='{id}' class='stonith'><instance_attributes><nvpair \
+                 name='pcmk_host_{kind}' value='{hosts}'/></instance_attributes></primitive>"
+            )
+        });
+        let devices = devices.concat();
+        let cib =
+            format!("<cib><configuration><resources>{devices}</resources></configuration></cib>");
+        let notes = fence_device_notes(&xml::parse(&cib).unwrap(), "n2");
+        assert_eq!(notes.len(), 2, "{notes:?}");
+        assert!(notes[0].ends_with("edit all`") && notes[1].ends_with("delete own`"), "{notes:?}");
+    }
 
     /// Plans a removal from five nodes, of which the first `up` are running. Returns the removed and
     /// the skipped nodes of each step.
