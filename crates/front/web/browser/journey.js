@@ -71,6 +71,17 @@ class Tab {
     await Promise.all([loaded, this.page.getByRole(role, { name, exact: true }).first().click()]);
   }
 
+  async openOtherActions() {
+    await this.page.getByText('Other actions').click();
+  }
+
+  // Opens one of the forms of the resource whose page is shown.
+  async change(form) {
+    await this.openOtherActions();
+    await this.click('link', 'Change…');
+    if (form) await this.click('link', form);
+  }
+
   async logIn(password) {
     await this.page.getByLabel('User').fill(settings.user);
     await this.page.getByLabel('Password').fill(password);
@@ -111,7 +122,7 @@ async function failAndUndo(tab) {
     await tab.click('link', 'web-server');
     await tab.shows('h1', 'web-server runs on');
     assert.ok(!(await page.content()).includes(settings.secret));
-    await tab.click('link', 'Change…');
+    await tab.change();
     await tab.shows('label', 'The path of the configuration file');
     assert.ok(!(await page.content()).includes(settings.secret));
   });
@@ -185,11 +196,28 @@ async function operate(tab) {
     await commit(tab, 'Move…', `start web-server on ${target}`);
     await open('web-server');
     await tab.shows('h1', `web-server runs on ${target}`);
-    await tab.click('button', 'Clear moves and bans…');
+    assert.equal(await page.locator('#actions').getByRole('button').count(), 1);
+  });
+  await tab.step('the other actions stay open while the page changes', async () => {
+    await tab.openOtherActions();
+    target = await page.getByLabel('Node to pin it to').locator('option').last().getAttribute('value');
+    await request('resource', 'unmanage');
+    await tab.shows('#actions button.first', 'Manage…');
+    await request('resource', 'manage');
+    await tab.shows('.others button', 'Unmanage…');
+  });
+  await tab.checkLayout('actions');
+  await tab.step('a pin and its end', async () => {
+    await page.getByLabel('Node to pin it to').selectOption(target);
+    await commit(tab, 'Pin…', `start web-server on ${target}`);
+    await open('web-server');
+    await tab.openOtherActions();
+    await tab.click('button', 'Unpin…');
     await tab.click('button', 'Commit');
   });
   await tab.step('a restart', async () => {
     await open('web-server');
+    await tab.openOtherActions();
     await commit(tab, 'Restart…', `restart web-server on ${target}`);
   });
   await tab.step('standby and its end', async () => {
@@ -221,7 +249,15 @@ async function build(tab) {
     ['site-files', 'Filesystem', { device: 'tmpfs', directory: '/run/site', fstype: 'tmpfs' }],
     ['site-server', 'apache', { configfile: '/etc/apache2/apache2.conf', statusurl: 'http://127.0.0.1/server-status' }],
   ];
+  await tab.step('the search uses descriptions, and lists the usual agents first', async () => {
+    const searches = { address: /IPaddr\s+Floating/, floating: /IPaddr\s+Floating/, postgres: /pgsql.*PostgreSQL/s, 'symbolic link': /symlink/ };
+    for (const [words, first] of Object.entries(searches)) {
+      await page.goto(`/edit?form=agents&q=${words}`);
+      assert.match(await page.locator('.rows tr').first().innerText(), first);
+    }
+  });
   for (const [id, agent, parameters] of members) {
+    const joinsLater = id === members[1][0];
     const isFirst = id === members[0][0];
     await tab.step(`the search finds ${agent}`, async () => {
       await tab.click('link', 'Changes');
@@ -233,7 +269,7 @@ async function build(tab) {
     await tab.step('its form is filled in', async () => {
       await tab.click('link', `ocf:heartbeat:${agent}`);
       await page.getByLabel('Name of the resource').fill(id);
-      await page.getByLabel('Group (optional)').fill('site');
+      if (!joinsLater) await page.getByLabel('Group (optional)').fill('site');
       for (const section of await page.locator('main details').all()) {
         if (await section.getAttribute('open') === null) await section.locator('summary').click();
       }
@@ -243,13 +279,21 @@ async function build(tab) {
     await tab.step(`${id} starts in the group`, async () => {
       await preview(id);
       await tab.shows('.plan', `start ${id}`);
+      if (joinsLater) {
+        await tab.shows('.warning', 'may run on another node than site-ip');
+        await confirm();
+        await open(id);
+        await tab.change('Group');
+        await page.getByLabel('Group (empty for none)').fill('site');
+        await preview(id);
+      }
       await confirm();
     });
   }
   const node = settings.nodes[2];
   await tab.step('a location is filled in', async () => {
     await open('site');
-    await tab.click('link', 'Constraints…');
+    await tab.change('Constraints');
     await tab.click('link', 'Add a location…');
     await page.getByLabel('Name of the constraint').fill('site-home');
     await page.locator('[name=node]').selectOption(node);
@@ -262,13 +306,13 @@ async function build(tab) {
     await open('site');
     await tab.shows('h1', `site runs on ${node}`);
     assert.match(await request('site'), /^200 tmpfs/);
-    await tab.click('link', 'Constraints…');
+    await tab.change('Constraints');
     await tab.shows('h2', 'site-home');
   });
   await tab.checkLayout('constraints');
   await tab.step('a form edits an operation and a meta attribute', async () => {
     await open('site-ip');
-    await tab.click('link', 'Settings…');
+    await tab.change('Operations and meta attributes');
     await page.locator('fieldset:has([value=monitor])').getByLabel('Timeout').fill('77s');
     for (const closed of await page.locator('details:not([open]) > summary', { hasText: 'Other parameters' }).all()) await closed.click();
     await page.locator('[name="value.failure-timeout"]').fill('1h');
@@ -278,7 +322,7 @@ async function build(tab) {
   });
   await tab.step('a change that stops the server is reverted', async () => {
     await open('site-server');
-    await tab.click('link', 'Change…');
+    await tab.change();
     await page.locator('[name="value.configfile"]').fill('/nonexistent');
     await tab.click('button', 'Preview the parameters…');
     await page.getByLabel('Revert automatically').check();
@@ -289,8 +333,10 @@ async function build(tab) {
   });
   await tab.step('the group is stopped and deleted', async () => {
     await open('site');
+    await tab.openOtherActions();
     await commit(tab, 'Stop…', 'stop site-server');
     await open('site');
+    await tab.openOtherActions();
     await tab.click('button', 'Delete…');
     await tab.shows('.diff', '- rsc_location site-home');
     await confirm();

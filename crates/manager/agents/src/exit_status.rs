@@ -7,6 +7,7 @@ pub(crate) mod quote;
 use std::time::Duration;
 
 pub use base::ExecStatus;
+pub use quote::split_last_lines;
 
 /// OCF exit codes by name.
 pub mod ocf {

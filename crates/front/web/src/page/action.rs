@@ -128,14 +128,16 @@ impl Action {
             (Verb::Restart, _) => format!("Restart {subject}"),
             (Verb::Manage, _) => format!("Manage {subject}"),
             (Verb::Unmanage, _) => format!("Stop managing {subject}"),
-            (Verb::Move, Some(node)) => format!("Move {subject} to {node}"),
-            (Verb::MovePromoted, Some(node)) => format!("Promote {subject} on {node}"),
-            (Verb::Move, None) => format!("Move {subject} to another node"),
-            (Verb::MovePromoted, None) => format!("Promote {subject} on another node"),
-            (Verb::Relocate, Some(node)) => {
-                format!("Move {subject} to {node} without a constraint")
+            (Verb::Move, Some(node)) => format!("Pin {subject} to {node}"),
+            (Verb::MovePromoted, Some(node)) => {
+                format!("Pin the promoted role of {subject} to {node}")
             }
-            (Verb::Relocate, None) => format!("Move {subject} away without a constraint"),
+            (Verb::Move, None) => format!("Ban {subject} from its node"),
+            (Verb::MovePromoted, None) => {
+                format!("Ban the promoted role of {subject} from its node")
+            }
+            (Verb::Relocate, Some(node)) => format!("Move {subject} to {node}"),
+            (Verb::Relocate, None) => format!("Move {subject} to another node"),
             (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
             (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
             (Verb::Standby, _) => format!("Put {subject} in standby"),

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, HashMap};
 use maud::{Markup, html};
 
 use super::url;
-use super::widgets::{Context, Icon, count, node_link};
+use super::widgets::{Context, Icon, count, node_link, some_of};
 use crate::model::{
-    Instance, Node, NodeState, Resource, ResourceKind, ResourceRole, ResourceState,
+    Instance, Node, NodeState, ReadyState, Resource, ResourceKind, ResourceRole, ResourceState,
 };
 
 /// With more rows than this, healthy resources are counted instead of listed.
@@ -27,27 +27,35 @@ impl Mark {
         let is_past = context.is_down();
         let next = resource.next.iter().find(|next| next.node == node).filter(|_| !is_past);
         let instance = resource.instances.iter().find(|instance| instance.node == node);
+        let is = |state| resource.readiness.iter().any(|it| it.node == node && it.state == state);
+        let may_run = resource.may_run.iter().any(|it| it == node);
         let (icon, word) = match (instance, next.map(|next| next.role)) {
             (Some(it), Some(ResourceRole::Promoted)) if it.role != ResourceRole::Promoted => {
                 (Icon::Next, "promoted next")
             }
+            (Some(it), next) if !is_past && lacks_member(context, resource, it) => match next {
+                Some(_) => (Icon::Next, "starting"),
+                None => (Icon::Off, "runs in part"),
+            },
             (Some(instance), _) => instance_mark(resource, instance, is_past),
             (None, Some(ResourceRole::Promoted)) => (Icon::Next, "promoted next"),
             (None, Some(_)) => (Icon::Next, "starts next"),
             _ if resource.failures.iter().any(|it| it.node == node) => (Icon::Failed, "failed"),
-            _ if resource
-                .readiness
-                .iter()
-                .any(|it| it.node == node && it.state == status::model::ReadyState::NotReady) =>
-            {
-                (Icon::Failed, "not ready")
+            _ if is_past => return None,
+            _ if is(ReadyState::NotReady) => (Icon::Warn, "not ready"),
+            // The row of its group says whether the node is ready.
+            _ if may_run && is(ReadyState::Ready) && resource.group.is_none() => {
+                (Icon::Fine, "ready")
             }
-            _ if !is_past && resource.may_run.iter().any(|it| it == node) => {
-                (Icon::May, "may run here")
-            }
+            _ if may_run => (Icon::May, "may run here"),
             _ => return None,
         };
         Some(Mark { icon, word })
+    }
+
+    /// Whether it says only if the node could take the resource over.
+    fn is_standby(self) -> bool {
+        matches!(self.icon, Icon::May | Icon::Fine | Icon::Warn)
     }
 
     /// With `node`, the mark includes the node's name, for narrow boards without column headings.
@@ -56,7 +64,7 @@ impl Mark {
         // short.
         let class = match self.icon {
             Icon::May => Some("unseen"),
-            Icon::Failed => None,
+            Icon::Failed | Icon::Warn => None,
             _ => Some("word"),
         };
         html! {
@@ -67,6 +75,17 @@ impl Mark {
             }
         }
     }
+}
+
+/// The instance of a group has the state of only those members that are active on its node.
+fn lacks_member(context: Context<'_>, resource: &Resource, instance: &Instance) -> bool {
+    let mut members = resource.members.iter().filter_map(|id| context.model.resource(id));
+    instance.state == ResourceState::Running
+        && members.any(|member| member.instances.iter().all(|it| it.node != instance.node))
+}
+
+fn nodes_not_ready(resource: &Resource) -> impl Iterator<Item = &String> {
+    resource.readiness.iter().filter(|it| it.state == ReadyState::NotReady).map(|it| &it.node)
 }
 
 /// The icon and text for an active instance.
@@ -112,7 +131,7 @@ pub fn node_state(context: Context<'_>, node: &Node) -> (Option<Icon>, String) {
 /// A line of the board.
 enum Row<'a> {
     Heading(&'static str),
-    /// The name of a group, above its members.
+    /// The name of a clone or bundle, above its members.
     Parent(&'a Resource),
     Resource {
         resource: &'a Resource,
@@ -140,11 +159,14 @@ fn add_rows<'a>(resource: &'a Resource, is_member: bool, all: &ById<'a>, rows: &
         rows.push(Row::Resource { resource, is_member });
         return;
     }
-    rows.push(Row::Parent(resource));
+    rows.push(match resource.kind {
+        ResourceKind::Group => Row::Resource { resource, is_member },
+        _ => Row::Parent(resource),
+    });
     members.into_iter().for_each(|member| add_rows(member, true, all, rows));
 }
 
-/// Whether a resource is in its configured state, without failures.
+/// Whether a resource is in its configured state, without failures or nodes that are not ready.
 pub fn is_healthy(resource: &Resource) -> bool {
     let wanted = match resource.wanted {
         ResourceRole::Stopped => ResourceState::Stopped,
@@ -153,7 +175,10 @@ pub fn is_healthy(resource: &Resource) -> bool {
     // An entry in `next` is not always a move: it can name a node on which the resource runs.
     let stays =
         resource.next.iter().all(|to| resource.instances.iter().any(|it| it.node == to.node));
-    resource.state == wanted && resource.failures.is_empty() && stays
+    resource.state == wanted
+        && resource.failures.is_empty()
+        && stays
+        && nodes_not_ready(resource).next().is_none()
 }
 
 /// `vm-` for `vm-0417`, `web` for `web12`.
@@ -244,6 +269,7 @@ fn table(context: Context<'_>, rows: &[Row<'_>]) -> Markup {
         (Icon::Run, "runs"),
         (Icon::Promoted, "promoted"),
         (Icon::Unpromoted, "unpromoted"),
+        (Icon::Fine, "ready"),
         (Icon::Next, "next"),
         (Icon::Unknown, "was here"),
     ];
@@ -302,12 +328,14 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
         Row::Resource { resource, is_member } => {
             let marks: Vec<_> =
                 nodes.iter().map(|it| Mark::of(context, resource, &it.name)).collect();
-            let icons = marks.iter().flatten().map(|mark| mark.icon).filter(|it| *it != Icon::May);
+            let icons = marks.iter().flatten().filter(|it| !it.is_standby()).map(|it| it.icon);
             let active = icons.clone().count();
             // A narrow board then shows "on N nodes" instead of each node.
-            let is_brief = active > 2 && icons.clone().all(|icon| icon == Icon::Run);
+            let is_brief = active > 2
+                && icons.clone().all(|icon| icon == Icon::Run)
+                && nodes_not_ready(resource).next().is_none();
             html! {
-                tr.member[*is_member].in-brief[is_brief] role="row" {
+                tr.whole[resource.kind == ResourceKind::Group].member[*is_member].in-brief[is_brief] role="row" {
                     (name(resource))
                     @if active == 0 {
                         td role="cell" colspan=(nodes.len().max(1)) { (inactive(context, resource)) }
@@ -365,7 +393,12 @@ fn inactive(context: Context<'_>, resource: &Resource) -> Markup {
         _ if !context.model.status.live => ("m-off", "not running in this partition"),
         _ => ("m-failed", "stopped on all nodes"),
     };
-    html! { span class={ "mark " (class) } { (Icon::Off) (word) } }
+    html! {
+        span class={ "mark " (class) } { (Icon::Off) (word) }
+        @if !context.is_down() && nodes_not_ready(resource).next().is_some() {
+            " " span.mark.m-warn { (Icon::Warn) "not ready: " (some_of(nodes_not_ready(resource))) }
+        }
+    }
 }
 
 /// A short hint at what a resource is.

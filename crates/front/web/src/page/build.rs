@@ -3,7 +3,9 @@
 
 pub mod add;
 pub mod constraints;
+pub mod group;
 mod operations;
+pub mod search;
 pub mod settings;
 
 use maud::{Markup, html};
@@ -15,7 +17,7 @@ use super::plan::force_button;
 use super::widgets::{Context, error_box, sentence, working};
 use super::{edit, url};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::Op;
+use crate::model::{Op, ResourceKind};
 
 /// The field that holds a hash of the edited object, as the form showed it.
 const SEEN: &str = "seen";
@@ -25,6 +27,7 @@ status::words! {
         Agents = "agents",
         Add = "add",
         Settings = "settings",
+        Group = "group",
         Options = "options",
         Constraints = "constraints",
         Constraint = "constraint",
@@ -41,6 +44,31 @@ impl Form {
     pub fn url(self, parameters: &[(&str, &str)]) -> String {
         let all = [("form", self.word())].into_iter().chain(parameters.iter().copied());
         url::with("/edit", &Vec::from_iter(all.map(|(name, value)| (name, Some(value)))))
+    }
+}
+
+/// The links between the forms that change one resource. The form `None` is that of `edit`.
+pub fn links(context: Context<'_>, resource: Option<&str>, current: Option<Form>) -> Markup {
+    let Some(resource) = resource.and_then(|id| context.model.resource(id)) else {
+        return html! {};
+    };
+    let is_primitive = resource.kind == ResourceKind::Primitive;
+    let forms = [
+        Some((None, if resource.agent.is_some() { "Parameters" } else { "As text" })),
+        Some((
+            Some(Form::Settings),
+            if is_primitive { "Operations and meta attributes" } else { "Meta attributes" },
+        )),
+        group::can_change(context.model, resource).then_some((Some(Form::Group), "Group")),
+        Some((Some(Form::Constraints), "Constraints")),
+    ];
+    html! {
+        nav.parts aria-label="What to change" {
+            @for (form, label) in forms.into_iter().flatten() {
+                @let href = url::with("/edit", &[("form", form.map(Form::word)), ("resource", Some(&resource.id))]);
+                a href=(href) aria-current=[(form == current).then_some("page")] { (label) }
+            }
+        }
     }
 }
 
@@ -147,6 +175,7 @@ impl<'a> Input<'a> {
                 div.head {
                     p.path { a href="/changes" { "Changes" } " / edit" }
                     h1 { (sentence(title)) }
+                    (links(self.context, self.fields.get("resource"), Form::of(self.fields).ok().flatten()))
                 }
                 div.columns.one { section.sheet { (content) } }
             }
@@ -176,7 +205,12 @@ impl<'a> Input<'a> {
 
 /// Creates or replaces an object of a section. The cluster generates the missing ids.
 fn load(section: &str, object: Element) -> Op {
-    let xml = Element::new("configuration").with_child(Element::new(section).with_child(object));
+    load_all(section, [object])
+}
+
+fn load_all(section: &str, objects: impl IntoIterator<Item = Element>) -> Op {
+    let section = objects.into_iter().fold(Element::new(section), Element::with_child);
+    let xml = Element::new("configuration").with_child(section);
     Op::Configure { text: None, xml: Some(xml.to_text()), replace: false, objects: Vec::new() }
 }
 

@@ -8,7 +8,7 @@ use super::action::Fields;
 use super::layout::{Tab, View};
 use super::plan::force_button;
 use super::widgets::{Context, error_box, sentence, working};
-use super::{pairs, url};
+use super::{build, pairs, url};
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{Agent, Op, Resource, Section};
 use status::secrets::HIDDEN;
@@ -83,6 +83,7 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                     @if let Some(id) = subject.id { " · " a href=(url::resource(id)) { (id) } }
                 }
                 h1 { (sentence(&title)) }
+                (build::links(context, subject.id, None))
             }
             div.columns.even.one[subject.primitive.is_none()] {
                 @if let Some((primitive, agent)) = &subject.primitive {

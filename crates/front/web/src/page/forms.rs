@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use xml::Element;
 
 use super::action::{Action, Fields};
-use super::build::{self, Input, add, constraints, settings};
+use super::build::{self, Input, add, constraints, group, search, settings};
 use super::edit::{self, Rejected, Subject};
 use super::respond::{self, Port};
 use super::views::Views;
@@ -130,9 +130,10 @@ impl Request {
         let masked = self.masked().await?;
         let input = &self.input(&masked, error);
         let view = match form {
-            build::Form::Agents => add::search(input, &agents::installed().await?),
+            build::Form::Agents => search::view(input, &agents::installed().await?),
             build::Form::Add => add::view(input, &self.agent().await?),
             build::Form::Settings => settings::resource_view(input)?,
+            build::Form::Group => group::view(input)?,
             build::Form::Options => settings::options_view(input),
             build::Form::Constraints => constraints::list(input),
             build::Form::Constraint => constraints::view(input)?,
@@ -147,6 +148,7 @@ impl Request {
         let operations = match form {
             build::Form::Add => add::operations(input, added.insert(self.agent().await?))?,
             build::Form::Settings => settings::resource_operations(input)?,
+            build::Form::Group => group::operations(input)?,
             build::Form::Options => settings::options_operations(input)?,
             build::Form::Constraint => constraints::operations(input)?,
             build::Form::Agents | build::Form::Constraints => {
@@ -154,6 +156,9 @@ impl Request {
             }
         };
         let mut plan = plans::plan(&self.state, &self.caller, operations, force).await?;
+        if let Some(agent) = &added {
+            plan.warnings.extend(group::added_alone(input, agent));
+        }
         if let Some(agent) = added.filter(|_| self.fields.get(add::VALIDATE).is_some()) {
             let id = self.fields.require("id")?.trim();
             plan.warnings.extend(agents::validate(&agent, id, add::parameters(input)).await?);

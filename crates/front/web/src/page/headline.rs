@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use status::problems::{Kind, Subject};
 
 use super::action::{Action, Verb};
+use super::build::Form;
 use super::layout::{self, is_outage};
 use super::widgets::{Context, Icon, Weight, link_button, quote, resource_link, sentence, some_of};
 use super::{time, url};
@@ -50,8 +51,12 @@ pub fn suspect_text(change: &Change, failed: Time) -> Markup {
     }
 }
 
-/// The buttons for a resource with failures.
-pub fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
+/// The undo that may repair a resource with failures.
+pub fn repairing_undo(
+    context: Context<'_>,
+    resource: &Resource,
+    changes: &[Change],
+) -> Option<Action> {
     // An undo could stop or restart what runs, so it is offered only if nothing does.
     let runs = |id: &String| {
         let instances = context.model.resource(id).into_iter().flat_map(|it| &it.instances);
@@ -61,10 +66,13 @@ pub fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Chan
     let suspect = suspect(resource, changes).filter(|(change, _)| {
         !change.objects.iter().chain([&resource.id]).chain(&resource.members).any(runs)
     });
+    suspect.map(|(change, _)| Action::undo(change.number, Some(&resource.id)))
+}
+
+fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
     let cleanup = Action::new(Verb::Cleanup, &resource.id);
     html! {
-        @if let Some((change, _)) = suspect {
-            @let undo = Action::undo(change.number, Some(&resource.id));
+        @if let Some(undo) = repairing_undo(context, resource, changes) {
             (context.button(&undo, &undo.title(), Weight::Primary))
         }
         @if !resource.failures.is_empty() {
@@ -168,6 +176,9 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
         }
         (Kind::NodeMaintenance, Subject::Node(node)) => button(Verb::Ready, node),
         (Kind::ResourceUnmanaged, Subject::Resource(id)) => button(Verb::Manage, id),
+        (Kind::NoFenceDevice, _) => {
+            context.edit_button(&Form::Agents.url(&[("q", "stonith:")]), "Add a fence device")
+        }
         (_, Subject::Resource(id)) => more(url::resource(id), id),
         (_, Subject::Node(node) | Subject::Link { peer: node, .. }) => more(url::node(node), node),
         (_, Subject::Cluster) if !context.is_down() => {

@@ -158,9 +158,15 @@ impl Loader<'_> {
         let (changes, is_provisional) = self.recent_if_ready(!found.failures.is_empty()).await;
         let cib = self.visible.cib.as_deref();
         let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
-        let extras =
-            resource::Extras { report, operations: &operations, constraints, changes: &changes };
         let real = state.snapshot().readings.cib.clone();
+        let is_restricted = real.as_ref().is_some_and(|it| caller.restricted(it).is_some());
+        let extras = resource::Extras {
+            report,
+            operations: &operations,
+            constraints,
+            changes: &changes,
+            is_restricted,
+        };
         let is_denied = real
             .is_some_and(|real| !::plans::may_operate(&plans::Request(state, caller), &real, id));
         Ok(Loaded {

@@ -1,6 +1,8 @@
 //! The overview, in the tab "Now": the headline, the table of resources by node (the board), the
 //! section "Safety" (quorum, fencing, links, failures) and the latest events.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use admin::leftovers::Leftover;
 use events::Event;
 use maud::{Markup, html};
@@ -10,7 +12,9 @@ use super::build::Form;
 use super::layout::{Tab, View};
 use super::widgets::{Context, Icon, count, resource_link, sentence, some_of};
 use super::{board, headline};
-use crate::model::{Change, FencingState, NodeFencing, NodeKind, NodeState, ResourceKind, Time};
+use crate::model::{
+    Change, Failure, FencingState, NodeFencing, NodeKind, NodeState, ResourceKind, Time,
+};
 
 /// What the overview shows in addition to the model.
 #[derive(Default)]
@@ -54,7 +58,7 @@ fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);
     let members = nodes.filter(|node| node.kind == NodeKind::Member).count();
-    let moved = std::collections::BTreeSet::from_iter(extras.moves.iter().map(|it| &it.resource));
+    let moved = BTreeSet::from_iter(extras.moves.iter().map(|it| &it.resource));
     html! {
         section.headline {
             h1 { (sentence(&model.status.headline)) }
@@ -212,12 +216,20 @@ fn failures(context: Context<'_>) -> Option<(Icon, Markup)> {
     let primitives = context.model.resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
     let failed: Vec<Markup> = primitives
         .filter(|resource| !resource.failures.is_empty())
-        .map(|it| html! { (resource_link(&it.id)) " (" (it.failures.len()) ")" })
+        .map(|it| html! { (resource_link(&it.id)) " (" (failure_count(&it.failures)) ")" })
         .collect();
     Some(match failed.is_empty() {
         true => (Icon::Fine, html! { "none" }),
         false => (Icon::Warn, some_of(failed)),
     })
+}
+
+/// The history keeps only a node's last failure, so the number comes from its fail count. That is
+/// infinite after one failed start or stop.
+fn failure_count(failures: &[Failure]) -> i64 {
+    let by_node = BTreeMap::from_iter(failures.iter().map(|it| (&it.node, it.count)));
+    let counted = |count| if (1..scheduler::score::INFINITY).contains(&count) { count } else { 1 };
+    by_node.into_values().map(counted).map(i64::from).sum()
 }
 
 fn latest(context: Context<'_>, events: &[Event]) -> Markup {

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::action::{Action, Fields};
+use super::build::group;
 use super::layout::{self, Tab, View};
 use super::time;
 use super::widgets::{
@@ -81,6 +82,7 @@ pub fn view(
                         p { "Expected downtime: " (some_of(plan.away_s.iter().map(downtime))) "." }
                     }
                     @for warning in plan.warnings.iter().filter(is_new) { p.warning { (sentence(warning)) } }
+                    @if let Some(text) = action.and_then(|it| group::left_behind(context.model, it, plan)) { p.warning { (sentence(&text)) } }
                     @if let Some((text, _)) = &danger { p.warning { (text) } }
                     @if danger.as_ref().is_some_and(|(_, node)| **node == context.model.status.seen_from) {
                         div.buttons { (layout::open_buttons(layout::other_nodes(context), port)) }

@@ -1,23 +1,26 @@
 //! A resource: its state, the reasons for its placement, its operations and its parameters.
 
+mod actions;
+
+use agents::exit_status::split_last_lines;
 use maud::{Markup, html};
 use scheduler::explain::{NodeView, ResourceReport, Term};
 use scheduler::score;
 use status::problems::Subject;
 use xml::Element;
 
-use super::action::{Action, Verb};
-use super::build::Form;
 use super::layout::{Tab, View, is_outage};
 use super::widgets::{
-    Context, Icon, Weight, error_box, link_button, node_link, quote, resource_link, sentence,
-    some_of,
+    Context, Icon, error_box, last_lines, node_link, quote, resource_link, sentence, some_of,
 };
-use super::{board, headline, time, url};
+use super::{board, headline, time};
 use crate::error::Result;
-use crate::model::{Change, Operation, Resource, ResourceKind, ResourceRole, ResourceState};
+use crate::model::{
+    Change, Failure, Operation, Resource, ResourceKind, ResourceRole, ResourceState,
+};
 use status::secrets::HIDDEN;
 
+const FAILURES_MAX: usize = 3;
 const OPERATIONS_MAX: usize = 30;
 /// The number of clone instances whose placement is explained.
 const REPORTS_MAX: usize = 20;
@@ -30,6 +33,8 @@ pub struct Extras<'a> {
     pub constraints: Option<&'a Element>,
     /// Newest first.
     pub changes: &'a [Change],
+    /// Whether ACLs apply to the user.
+    pub is_restricted: bool,
 }
 
 pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> View {
@@ -47,7 +52,7 @@ pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> V
         ];
         html! {
             (fragments.add("head", head(context, resource, &title, extras.changes)))
-            (fragments.add("actions", buttons(context, resource, extras)))
+            (fragments.add("actions", actions::view(context, resource, extras)))
             div.columns { @for sheet in sheets { (sheet) } }
         }
     })
@@ -91,7 +96,6 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Chang
             || !model.status.live
     });
     let since = resource.instances.iter().filter_map(|it| it.since).max();
-    let last_failure = resource.failures.iter().max_by_key(|failure| failure.at);
     html! {
         div.head {
             p.path {
@@ -111,85 +115,41 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Chang
                 }
                 @if let Some(description) = &resource.description { p.soft { (description) } }
             }
-            @if let Some(last) = last_failure {
-                @let alike = resource.failures.iter().filter(|it| (&it.task, &it.says) == (&last.task, &last.says));
-                div.reason {
-                    @if let Some(says) = &last.says { pre { (says) } }
-                    p {
-                        (last.task) " of " (last.resource) " failed on " (some_of(alike.map(|it| &it.node)))
-                        ", last at " (context.clock(last.at)) ": " (last.name) " (" (last.code) ")"
-                    }
-                    @if let Some((change, failed)) = headline::suspect(resource, changes) {
-                        p { (headline::suspect_text(change, failed)) }
-                    }
-                }
-            }
+            (failures(context, resource, changes))
         }
     }
 }
 
-fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Markup {
-    let id = &resource.id;
-    let button = |verb, label| context.button(&Action::new(verb, id), label, Weight::Normal);
-    let is_active = !resource.instances.is_empty();
-    // The instances of a clone cannot move; only the promoted role can.
-    let is_clone = |it: &Resource| matches!(it.kind, ResourceKind::Clone | ResourceKind::Bundle);
-    let mut family =
-        std::iter::successors(Some(resource), |it| context.model.resource(it.parent.as_ref()?));
-    let movement = match (family.any(is_clone), resource.promotable && is_clone(resource)) {
-        (_, true) => Some((Verb::MovePromoted, "Promote elsewhere")),
-        (false, _) => Some((Verb::Move, "Move")),
-        (true, false) => None,
+/// The latest failures that differ. In a group, that of a check must not hide the unit's log.
+fn failures(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
+    let is_alike = |a: &Failure, b: &Failure| {
+        (&a.resource, &a.task, &a.says) == (&b.resource, &b.task, &b.says)
     };
-    let is_there = |node: &&String| {
-        resource.instances.iter().any(|it| {
-            it.node == **node && (it.role == ResourceRole::Promoted || !resource.promotable)
-        })
-    };
-    let destination = |label: &str| {
-        html! {
-            select name="extra" aria-label=(label) {
-                option value="" { "to the best other node" }
-                @for node in resource.may_run.iter().filter(|node| !is_there(node)) {
-                    option value=(node) { "to " (node) }
-                }
-            }
+    let mut all = Vec::from_iter(&resource.failures);
+    all.sort_by_key(|it| std::cmp::Reverse(it.at));
+    let mut shown: Vec<&Failure> = Vec::new();
+    for failure in all {
+        if shown.len() < FAILURES_MAX && !shown.iter().any(|it| is_alike(it, failure)) {
+            shown.push(failure);
         }
-    };
-    // A ban of a group's member affects the whole group.
-    let mut moved = moved(extras.constraints);
-    moved.retain(|it| it == id || resource.members.iter().any(|member| member == it));
+    }
     html! {
-        div.buttons {
-            (headline::repair_buttons(context, resource, extras.changes))
-            @if resource.wanted == ResourceRole::Stopped { (button(Verb::Start, "Start")) }
-            @else { (button(Verb::Stop, "Stop")) }
-            @if is_active { (button(Verb::Restart, "Restart")) }
-            @if let Some((verb, label)) = movement.filter(|_| is_active) {
-                (context.button_with(&Action::new(verb, id), label, Weight::Normal, &destination("Destination")))
-                (context.button_with(&Action::new(Verb::Relocate, id), "Switch over", Weight::Normal, &destination("Node to switch to")))
+        @for last in shown {
+            @let alike = resource.failures.iter().filter(|it| is_alike(it, last));
+            div.reason {
+                @if let Some((text, lines)) = last.says.as_deref().map(split_last_lines) {
+                    pre { (text) } (last_lines(&lines))
+                }
+                p {
+                    (last.task) " of " (last.resource) " failed on " (some_of(alike.map(|it| &it.node)))
+                    ", last at " (context.clock(last.at)) ": " (last.name) " (" (last.code) ")"
+                }
             }
-            @for moved in moved {
-                @let label = if moved == id { "Clear moves and bans".into() } else { format!("Clear moves and bans of {moved}") };
-                (context.button(&Action::new(Verb::Clear, moved), &label, Weight::Normal))
-            }
-            @if resource.managed { (button(Verb::Unmanage, "Unmanage")) }
-            @else { (button(Verb::Manage, "Manage")) }
-            (context.edit_button(&url::of("/edit", "resource", id), "Change"))
-            (context.edit_button(&Form::Settings.url(&[("resource", id)]), "Settings"))
-            (context.edit_button(&Form::Constraints.url(&[("resource", id)]), "Constraints"))
-            (button(Verb::Delete, "Delete"))
-            (link_button(&url::of("/events", "resource", id), "Events", Weight::Normal))
+        }
+        @if let Some((change, failed)) = headline::suspect(resource, changes) {
+            p.soft { (headline::suspect_text(change, failed)) }
         }
     }
-}
-
-/// The resources that have a constraint from a move or ban. Its id starts with `cli-`.
-pub fn moved(constraints: Option<&Element>) -> std::collections::BTreeSet<&str> {
-    let all = constraints.into_iter().flat_map(Element::children);
-    all.filter(|it| it.id().is_some_and(|id| id.starts_with("cli-")))
-        .filter_map(|it| it.get("rsc"))
-        .collect()
 }
 
 fn placement(context: Context<'_>, resource: &Resource, report: &Result<ResourceReport>) -> Markup {

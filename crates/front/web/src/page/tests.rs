@@ -1,5 +1,6 @@
 //! Tests the views of the web page by sending requests to its router, with CIBs built in the tests.
 
+mod services;
 mod site;
 
 use std::sync::Arc;
@@ -95,8 +96,7 @@ async fn a_resource_has_its_reasons_and_dependencies() {
         <rsc_location id='cli-ban-web' rsc='web' node='n3' score='-INFINITY'/>"
         .into();
     let site = Site::new(cluster.readings());
-    let parts =
-        ["web runs on n2.", "-INFINITY", "ordered afterdb", "1.6 s", "Clear moves and bans"];
+    let parts = ["web runs on n2.", "-INFINITY", "ordered afterdb", "1.6 s", "Unpin…"];
     assert_shows(&site.get("/resource?id=web").await, &parts);
     assert_shows(&site.get("/resource?id=db").await, &["ordered beforeweb"]);
     assert_shows(&site.get("/node?name=n2").await, &["would recover", "fence n2", "start web on"]);

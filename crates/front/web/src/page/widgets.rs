@@ -68,9 +68,13 @@ impl Context<'_> {
 
     /// A link to the form that edits the configuration.
     pub fn edit_button(&self, href: &str, label: &str) -> Markup {
+        self.weighted_edit_button(href, label, Weight::Normal)
+    }
+
+    pub fn weighted_edit_button(&self, href: &str, label: &str, weight: Weight) -> Markup {
         match self.refusal(Role::Administer) {
             Some(reason) => disabled_button(label, &reason),
-            None => link_button(href, &format!("{label}…"), Weight::Normal),
+            None => link_button(href, &format!("{label}…"), weight),
         }
     }
 
@@ -171,9 +175,18 @@ pub fn node_link(name: &str) -> Markup {
     html! { a href=(url::node(name)) { (name) } }
 }
 
-/// The output of an agent or a command.
+/// The output of an agent or a command. The last lines of a unit's log get a block of their own.
 pub fn quote(text: &str) -> Markup {
-    html! { span.quote { (text) } }
+    let (text, lines) = agents::exit_status::split_last_lines(text);
+    html! { span.quote { (text) } (last_lines(&lines)) }
+}
+
+pub fn last_lines(lines: &[&str]) -> Markup {
+    html! {
+        @if !lines.is_empty() {
+            span.lines { small { " Its last lines: " } @for line in lines { samp { (line) " " } } }
+        }
+    }
 }
 
 /// Formats a sentence: words with hyphens are kept on one line, and text in backticks becomes code.

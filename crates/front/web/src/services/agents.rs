@@ -1,5 +1,7 @@
 //! Lists the agents of this node, and lets one check its parameters.
 
+mod description;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -12,8 +14,16 @@ use crate::state::blocking;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The full names, OCF agents first.
-pub async fn installed() -> Result<Vec<String>> {
+/// An agent of this node. Its texts are empty if its file does not have them.
+pub struct Installed {
+    /// `class:provider:type` or `class:type`.
+    pub name: String,
+    pub summary: String,
+    pub description: String,
+}
+
+/// OCF agents come first.
+pub async fn installed() -> Result<Vec<Installed>> {
     blocking(|| {
         let dirs = AgentDirs::system();
         let providers = dirs.providers().into_iter().map(|it| (Class::Ocf, Some(it)));
@@ -22,9 +32,13 @@ pub async fn installed() -> Result<Vec<String>> {
         let names =
             providers.chain(others.map(|class| (class, None))).flat_map(|(class, provider)| {
                 let kinds = dirs.agents(class, provider.as_deref()).into_iter();
-                kinds.map(move |kind| AgentName::new(class, provider.as_deref(), &kind).to_string())
+                kinds.map(move |kind| AgentName::new(class, provider.as_deref(), &kind))
             });
-        Ok(names.collect())
+        let described = names.map(|name| {
+            let [summary, description] = description::of(&name, &dirs).unwrap_or_default();
+            Installed { name: name.to_string(), summary, description }
+        });
+        Ok(described.collect())
     })
     .await
 }

@@ -1,5 +1,6 @@
 //! Shortens a service's output for an exit reason, which every reader of the CIB's status sees.
 
+const SEPARATOR: &str = " | ";
 const LINES_MAX: usize = 3;
 /// For all lines together.
 const BYTES_MAX: usize = 360;
@@ -17,7 +18,16 @@ pub(crate) fn last_lines(output: &str, secrets: &[String]) -> Option<String> {
     // The text goes into an XML attribute.
     let is_invalid = |c: char| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}');
     let lines = masked.lines().map(|line| super::cut(line, limit).replace(is_invalid, " "));
-    Some(Vec::from_iter(lines).join(" | ")).filter(|it| !it.is_empty())
+    Some(Vec::from_iter(lines).join(SEPARATOR)).filter(|it| !it.is_empty())
+}
+
+/// Splits an exit reason into its own text and the lines that it quotes from a unit or a command.
+pub fn split_last_lines(reason: &str) -> (&str, Vec<&str>) {
+    let splits = ["; log: ", ": log: ", "; output: "].map(|label| reason.split_once(label));
+    match splits.into_iter().flatten().min_by_key(|(text, _)| text.len()) {
+        Some((text, lines)) => (text, lines.splitn(LINES_MAX, SEPARATOR).collect()),
+        None => (reason, Vec::new()),
+    }
 }
 
 #[cfg(test)]

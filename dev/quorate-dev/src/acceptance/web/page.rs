@@ -134,6 +134,7 @@ fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
     match request {
         ["parameter", name] => output(runner, 1, &format!("crm_resource -r web-server -g {name}")),
         ["configuration"] => output(runner, 1, "crm configure show"),
+        ["resource", verb] => output(runner, 1, &format!("crm resource {verb} web-server")),
         ["site"] => {
             let page = format!(
                 "curl -s --noproxy '*' -m {DEADLINE} -o /dev/null -w '%{{http_code}}' http://192.168.100.100/"

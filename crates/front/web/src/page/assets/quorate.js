@@ -49,9 +49,11 @@ function replaceFragment(fresh) {
     .filter(other => other.getAttribute('href') === focused.getAttribute('href'));
   const position = focused ? twinsIn(old).indexOf(focused) : -1;
   // A choice that the user has made stays.
-  const choice = old.querySelector('select')?.value;
-  const select = fresh.querySelector('select');
-  if (select && [...select.options].some(option => option.value === choice)) select.value = choice;
+  for (const select of fresh.querySelectorAll('select')) {
+    const choice = [...old.querySelectorAll('select')].find(other => other.ariaLabel === select.ariaLabel)?.value;
+    if ([...select.options].some(option => option.value === choice)) select.value = choice;
+  }
+  if (old.querySelector('details')?.open) fresh.querySelector('details')?.setAttribute('open', '');
   old.replaceWith(fresh);
   if (focused) (twinsIn(fresh)[position] ?? twinsIn(fresh)[0] ?? byId('page')).focus({ preventScroll: true });
   if (fresh.id === 'summary') announce(fresh);

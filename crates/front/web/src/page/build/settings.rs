@@ -40,7 +40,7 @@ pub fn resource_view(input: &Input<'_>) -> Result<View> {
         h2 { "Meta attributes" }
         (pairs::fields(&meta, &known, input.typed()))
     };
-    Ok(input.form(&format!("Settings of {id}"), &["resource"], Some(resource), &content))
+    Ok(input.form(&format!("Change {id}"), &["resource"], Some(resource), &content))
 }
 
 pub fn resource_operations(input: &Input<'_>) -> Result<Vec<Op>> {

@@ -49,7 +49,7 @@ impl Cluster {
         cluster
     }
 
-    fn record(&mut self, node: usize, id: &str, agent: &str, code: u8, reason: &str) {
+    pub fn record(&mut self, node: usize, id: &str, agent: &str, code: u8, reason: &str) {
         let reason = escaped(reason);
         let entry = format!(
             "<lrm_resource id='{id}' {agent}><lrm_rsc_op id='{id}_last_0' operation='start' \

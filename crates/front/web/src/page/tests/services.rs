@@ -1,0 +1,148 @@
+//! Tests what the page shows and offers for a service.
+
+use super::*;
+
+/// The group `site` with `files` and `server`, of which the first `running` run on n2.
+fn site(running: usize) -> Cluster {
+    let mut cluster = Cluster::of(&["n1", "n2", "n3"]);
+    cluster.resources += "<group id='site'>";
+    cluster.add("files", "");
+    cluster.add("server", &parameter("server", "password", SECRET));
+    cluster.resources += "</group>";
+    ["files", "server"][..running].iter().for_each(|id| cluster.run(id, 1));
+    cluster
+}
+
+fn between<'a>(html: &'a str, start: &str, end: &str) -> &'a str {
+    html.split_once(start).unwrap().1.split_once(end).unwrap().0
+}
+
+fn row<'a>(html: &'a str, id: &str) -> &'a str {
+    between(between(html, "id=\"board\"", "</table>"), &format!(">{id}</a>"), "</tr>")
+}
+
+#[tokio::test]
+async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
+    let report = |node: &str, verdict: Verdict| {
+        let notes = [("files", Verdict::Passed), ("server", verdict)];
+        let resources = notes.map(|(id, it)| (id.into(), vec![it.note("no user")])).into();
+        let at = crate::model::Time::now().s();
+        (
+            node.into(),
+            Report { at, found: Host { resources, ..Host::default() }, ..Report::default() },
+        )
+    };
+    let hosts = [report("n1", Verdict::Passed), report("n3", Verdict::Fails)].into();
+    let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });
+    let overview = async |cluster: Cluster| {
+        Site::new(Readings { readiness: readiness.clone(), ..cluster.readings() }).get("/").await
+    };
+    assert_shows(row(&overview(site(2)).await, "site"), &["n1 ready", "n2 runs", "n3 not ready"]);
+
+    let mut broken = site(1);
+    (0..3).for_each(|node| broken.fail("server", node, "No disk"));
+    assert_shows(row(&overview(broken).await, "site"), &["runs in part"]);
+
+    assert_shows(
+        row(&overview(disabled()).await, "site"),
+        &["disabled on all nodes", "not ready: n3"],
+    );
+}
+
+fn disabled() -> Cluster {
+    let meta = parameter("site", "target-role", "Stopped").replace("instance_", "meta_");
+    Cluster { resources: site(0).resources.replace("</group>", &(meta + "</group>")), ..site(0) }
+}
+
+#[tokio::test]
+async fn a_failed_unit_has_its_last_lines_and_its_fail_count() {
+    let mut cluster = site(1);
+    let reason = format!("failed: exit-code; log: one | {AWKWARD} | {SECRET}");
+    (0..3).for_each(|node| cluster.fail("server", node, &reason));
+    cluster.attributes[0].1 = cluster.attributes[0].1.replace("INFINITY", "10");
+    let site = Site::new(cluster.readings());
+    for target in ["/", "/resource?id=site"] {
+        let html = site.get(target).await;
+        let lines = format!("<samp>one </samp><samp>{} </samp>", escaped(AWKWARD));
+        assert!(html.contains(&lines) && !html.contains(SECRET), "{html}");
+    }
+    assert_shows(&site.get("/").await, &["server (12)"]);
+}
+
+#[tokio::test]
+async fn the_state_of_a_resource_decides_its_one_main_action() {
+    let (mut failed, mut restricted) = (site(2), site(2));
+    failed.fail("server", 0, "No disk");
+    restricted.options = "<nvpair id='acl' name='enable-acl' value='true'/>".into();
+    restricted.acls = "<acl_role id='all'><acl_permission id='p' kind='write' xpath='/cib'/>\
+        </acl_role><acl_target id='ann'><role id='all'/></acl_target>"
+        .into();
+    for (cluster, id, expected) in [
+        (site(2), "site", "Move…"),
+        (site(2), "power", "Change…"),
+        (failed, "site", "Clean up and retry…"),
+        (disabled(), "site", "Start…"),
+        (restricted, "site", "Pin…"),
+    ] {
+        let html = Site::new(cluster.readings()).get(&url::resource(id)).await;
+        let main = between(&html, "id=\"actions\"", "<details");
+        assert_shows(main, &[expected]);
+        assert_eq!(main.matches("…</").count() - main.matches("Working…").count(), 1, "{main}");
+    }
+}
+
+/// Plans a form with force, because the tests' agent is not installed, and commits it.
+async fn commit(site: &Site, fields: &[(&str, &str)]) {
+    let (status, html) = site.post("/plan", &[fields, &[("force", "1")]].concat()).await;
+    assert_eq!(status, StatusCode::OK, "{fields:?}: {}", between(&html, "<main", "</main"));
+    let mut snapshots = site.state.subscribe();
+    let plan = field(&html, "plan");
+    crate::plans::commit(&site.state, &site.caller, plan, Duration::ZERO, None).await.unwrap();
+    snapshots.changed().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_resource_joins_changes_and_leaves_a_group() {
+    let site = Site::new(site(2).readings());
+    assert!(
+        site.get("/edit?resource=server").await.contains("/edit?form=group&amp;resource=server")
+    );
+    for (group, first, expected) in [
+        ("", "", "site: files"),
+        ("site", "", "site: files server"),
+        ("site", "1", "site: server files"),
+        ("new", "", "new: server, site: files"),
+        ("site", "", "site: files server"),
+    ] {
+        let form = [("form", "group"), ("resource", "server"), ("group", group), ("first", first)];
+        commit(&site, &form).await;
+        let snapshot = site.state.snapshot();
+        let groups = snapshot.model.resources.iter().filter(|it| !it.members.is_empty());
+        let mut groups =
+            Vec::from_iter(groups.map(|it| format!("{}: {}", it.id, it.members.join(" "))));
+        groups.sort();
+        assert_eq!(groups.join(", "), expected);
+        assert!(snapshot.readings.cib.as_ref().unwrap().to_text().contains(SECRET));
+    }
+    for (resource, group) in [("server", "files"), ("server", AWKWARD), ("site", "other")] {
+        let form = [("form", "group"), ("resource", resource), ("group", group)];
+        assert_eq!(site.post("/plan", &form).await.0, StatusCode::BAD_REQUEST, "{form:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_move_warns_of_an_address_that_stays_behind() {
+    let mut cluster = shop();
+    let agent = "class='ocf' provider='test' type='IPaddr2'";
+    cluster.resources += &format!("<primitive id='ip' {agent}/>");
+    cluster.record(1, "ip", agent, 0, "");
+    for (constraint, warns) in
+        [("", true), ("<rsc_colocation id='c' rsc='ip' with-rsc='web' score='INFINITY'/>", false)]
+    {
+        cluster.constraints = constraint.into();
+        let action = [("verb", "relocate"), ("subject", "web")];
+        let (status, html) = Site::new(cluster.readings()).post("/plan", &action).await;
+        assert_eq!(status, StatusCode::OK, "{html}");
+        assert_eq!(html.contains("The address ip stays on n2, without web."), warns, "{html}");
+    }
+}
