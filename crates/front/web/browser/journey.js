@@ -344,6 +344,27 @@ async function build(tab) {
   });
 }
 
+// The lab has no systemd. service.js adds a unit on machines that have it.
+async function addService(tab) {
+  const { page } = tab;
+  await tab.step('one form plans a service, and asks the nodes', async () => {
+    await tab.click('link', 'Now');
+    await tab.click('link', 'Add a service…');
+    await page.getByLabel(/^Name/).fill('shop');
+    await page.getByLabel(/^Address/).fill('192.168.100.101/24');
+    await page.getByLabel(/^Health check/).fill('true');
+    await tab.click('button', 'Preview…');
+    assert.equal(await page.locator('main h1:visible').innerText(), 'Add the service shop');
+    assert.equal(await page.locator('.readiness tr').count(), settings.nodes.length);
+  });
+  await tab.step('the service answers', async () => {
+    await tab.click('button', 'Commit');
+    await tab.shows('h1', 'Done.');
+    await tab.click('link', 'Now');
+    await tab.shows('tr:has(a:text-is("shop"))', 'answers');
+  });
+}
+
 async function useKeys(tab) {
   const { page } = tab;
   const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
@@ -461,6 +482,7 @@ async function main() {
     }
     await operate(live);
     await build(live);
+    await addService(plain);
     await useKeys(live);
     await cutPower(live, plain);
     await loseCluster(live, plain);

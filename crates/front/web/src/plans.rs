@@ -41,6 +41,14 @@ pub fn get(state: &AppState, caller: &Caller, id: &str) -> Result<Plan> {
     Ok(entry(state, caller, id)?.plan.clone())
 }
 
+/// What a plan was made from, until it is committed.
+pub fn proposal(state: &AppState, caller: &Caller, id: &str) -> Option<Arc<Proposal>> {
+    match &*state.plans().get(caller, id)?.progress.borrow() {
+        Progress::Open(proposal, _) => Some(proposal.clone()),
+        Progress::Committing | Progress::Committed(_) => None,
+    }
+}
+
 /// The current result of a plan's commit; `None` if it is not committed.
 pub fn result(state: &AppState, caller: &Caller, id: &str) -> Result<Option<Commit>> {
     Ok(match &*entry(state, caller, id)?.progress.borrow() {

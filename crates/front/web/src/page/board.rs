@@ -6,13 +6,15 @@ use std::collections::{BTreeMap, HashMap};
 use maud::{Markup, html};
 
 use super::url;
-use super::widgets::{Context, Icon, count, node_link, some_of};
+use super::widgets::{Context, Icon, count, last_test, node_link, some_of};
 use crate::model::{
     Instance, Node, NodeState, ReadyState, Resource, ResourceKind, ResourceRole, ResourceState,
 };
 
 /// With more rows than this, healthy resources are counted instead of listed.
 const ROWS_MAX: usize = 50;
+/// Replaces "runs" while a health check passes.
+const ANSWERS: &str = "answers";
 
 /// The state of a resource on one node.
 #[derive(Clone, Copy, PartialEq)]
@@ -65,6 +67,7 @@ impl Mark {
         let class = match self.icon {
             Icon::May => Some("unseen"),
             Icon::Failed | Icon::Warn => None,
+            _ if self.word == ANSWERS => Some("word checked"),
             _ => Some("word"),
         };
         html! {
@@ -100,6 +103,7 @@ fn instance_mark(resource: &Resource, instance: &Instance, is_past: bool) -> (Ic
         _ if !resource.managed => (Icon::Hold, "unmanaged"),
         (_, ResourceRole::Promoted) => (Icon::Promoted, tense("promoted", "was promoted")),
         _ if resource.promotable => (Icon::Unpromoted, tense("unpromoted", "ran")),
+        _ if resource.answers == Some(true) => (Icon::Run, tense(ANSWERS, "ran")),
         _ => (Icon::Run, tense("runs", "ran")),
     }
 }
@@ -309,8 +313,14 @@ fn table(context: Context<'_>, rows: &[Row<'_>]) -> Markup {
 
 fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
     let nodes = &context.model.nodes;
-    let name =
-        |resource: &Resource| heading(&url::resource(&resource.id), &resource.id, about(resource));
+    let name = |resource: &Resource| {
+        heading(
+            &url::resource(&resource.id),
+            &resource.id,
+            about(resource),
+            resource.last_test.map(|it| last_test(context, it)),
+        )
+    };
     match row {
         Row::Heading(text) => html! {
             tr.part role="row" { th role="rowheader" colspan=(nodes.len() + 1) { (text) } }
@@ -362,7 +372,7 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
             };
             html! {
                 tr.in-brief role="row" {
-                    (heading(&url::find(pattern), label, &about))
+                    (heading(&url::find(pattern), label, &about, None))
                     @for node in nodes {
                         td role="cell" {
                             @if let Some(count) = counts.get(node.name.as_str()) { span.mark.m-count { (count) } }
@@ -375,9 +385,12 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
     }
 }
 
-fn heading(href: &str, name: &str, about: &str) -> Markup {
+fn heading(href: &str, name: &str, about: &str, tested: Option<Markup>) -> Markup {
     html! {
-        th role="rowheader" scope="row" { a.row href=(href) { (name) } " " span.about.name { (about) } }
+        th role="rowheader" scope="row" {
+            a.row href=(href) { (name) } " " span.about.name { (about) }
+            @if let Some(tested) = tested { " " small.tested { (tested) } }
+        }
     }
 }
 

@@ -6,6 +6,7 @@ pub mod constraints;
 pub mod group;
 mod operations;
 pub mod search;
+pub mod service;
 pub mod settings;
 
 use maud::{Markup, html};
@@ -24,6 +25,7 @@ const SEEN: &str = "seen";
 
 status::words! {
     Form {
+        Service = "service",
         Agents = "agents",
         Add = "add",
         Settings = "settings",
@@ -54,6 +56,7 @@ pub fn links(context: Context<'_>, resource: Option<&str>, current: Option<Form>
     };
     let is_primitive = resource.kind == ResourceKind::Primitive;
     let forms = [
+        service::applies_to(resource).then_some((Some(Form::Service), "Service")),
         Some((None, if resource.agent.is_some() { "Parameters" } else { "As text" })),
         Some((
             Some(Form::Settings),

@@ -1,12 +1,13 @@
 //! The list of configuration changes, one change, and the result of a commit.
 
+use agents::exit_status::split_last_lines;
 use events::Event;
 use maud::{Markup, html};
 
 use super::action::Action;
 use super::build::Form;
 use super::layout::{Tab, View};
-use super::widgets::{Context, Weight, link_button, quote, sentence};
+use super::widgets::{Context, Weight, last_lines, link_button, quote, sentence};
 use super::{plan, time, timeline, url};
 use crate::auth::Role;
 use crate::model::{Change, ChangeNumber, Commit, Plan};
@@ -22,6 +23,7 @@ pub fn list(context: Context<'_>, changes: &[Change]) -> View {
             h1 { "Changes" }
             p.soft { "The changes of the configuration, made with any tool. The last 200 are shown." }
             div.buttons {
+                (context.weighted_edit_button(&Form::Service.url(&[]), "Add a service", Weight::Primary))
                 (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
                 (context.edit_button(&Form::Agents.url(&[("q", "stonith:")]), "Add a fence device"))
                 (context.edit_button(&Form::Constraints.url(&[]), "Constraints"))
@@ -109,7 +111,9 @@ pub fn one(context: Context<'_>, change: &Change, events: &[Event]) -> View {
 /// `events` are those since the commit.
 pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Event]) -> View {
     let title = match &commit.not_running[..] {
-        _ if commit.reverted => "The change was reverted, because it stopped a service.".to_owned(),
+        _ if commit.reverted => {
+            "The change was reverted, because a service did not run.".to_owned()
+        }
         _ if !commit.errors.is_empty() && commit.errors == plan.unmet => {
             "Committed, but without the intended effect.".to_owned()
         }
@@ -135,7 +139,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
                 }
             }
             @for error in &commit.errors { p.error { (sentence(error)) } }
-            @for it in &commit.reverted_because { div.reason { (it.resource) " did not run. " (it.why) } }
+            @for it in &commit.reverted_because { div.reason { (it.resource) " did not run. " @let (why, lines) = split_last_lines(&it.why); (why) (last_lines(&lines)) } }
             @for it in &commit.not_running {
                 div.reason {
                     (it.why) " " a href=(url::resource(&it.resource)) { "More about " (it.resource) }

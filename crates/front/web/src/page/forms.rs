@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use xml::Element;
 
 use super::action::{Action, Fields};
-use super::build::{self, Input, add, constraints, group, search, settings};
+use super::build::{self, Input, add, constraints, group, search, service, settings};
 use super::edit::{self, Rejected, Subject};
 use super::respond::{self, Port};
 use super::views::Views;
@@ -130,6 +130,7 @@ impl Request {
         let masked = self.masked().await?;
         let input = &self.input(&masked, error);
         let view = match form {
+            build::Form::Service => service::view(input)?,
             build::Form::Agents => search::view(input, &agents::installed().await?),
             build::Form::Add => add::view(input, &self.agent().await?),
             build::Form::Settings => settings::resource_view(input)?,
@@ -146,6 +147,7 @@ impl Request {
         let input = &self.input(&masked, None);
         let mut added = None;
         let operations = match form {
+            build::Form::Service => service::operations(input)?,
             build::Form::Add => add::operations(input, added.insert(self.agent().await?))?,
             build::Form::Settings => settings::resource_operations(input)?,
             build::Form::Group => group::operations(input)?,
@@ -210,7 +212,8 @@ impl Request {
         let model = self.state.visible(&self.caller).await?.model;
         let context =
             Context { model: &model, role: self.caller.role, now: Time::now(), is_denied: false };
-        let view = plan::view(context, plan, action, error, self.port.0);
+        let proposal = plans::proposal(&self.state, &self.caller, &plan.id);
+        let view = plan::view(context, plan, proposal.as_deref(), action, error, self.port.0);
         Ok(respond::fixed(status(error), &view, &self.caller, self.port))
     }
 

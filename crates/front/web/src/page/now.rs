@@ -10,8 +10,9 @@ use status::problems::Kind;
 
 use super::build::Form;
 use super::layout::{Tab, View};
-use super::widgets::{Context, Icon, count, resource_link, sentence, some_of};
+use super::widgets::{Context, Icon, Weight, count, resource_link, sentence, some_of};
 use super::{board, headline};
+use crate::auth::Role;
 use crate::model::{
     Change, Failure, FencingState, NodeFencing, NodeKind, NodeState, ResourceKind, Time,
 };
@@ -94,13 +95,15 @@ fn board(context: Context<'_>) -> Markup {
             (board::overview(context))
             @if !has_service && model.status.live {
                 div.empty {
-                    h2 { "No resource yet" }
-                    p { "A resource is something that the cluster runs, such as an address or a web server." }
+                    h2 { "No service yet" }
+                    p { "A service is an application that the cluster keeps running, such as nginx with its address." }
                     div.buttons {
+                        (context.weighted_edit_button(&Form::Service.url(&[]), "Add a service", Weight::Primary))
                         (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
-                        (context.edit_button("/edit", "Change the configuration"))
                     }
                 }
+            } @else if context.refusal(Role::Administer).is_none() {
+                div.buttons { (context.edit_button(&Form::Service.url(&[]), "Add a service")) }
             }
         }
     }

@@ -1,6 +1,7 @@
 //! The view of a plan: the configuration changes, the cluster's actions, and the expected result.
 
 use maud::{Markup, html};
+use plans::Proposal;
 
 use super::action::{Action, Fields};
 use super::build::group;
@@ -8,11 +9,11 @@ use super::layout::{self, Tab, View};
 use super::time;
 use super::widgets::{
     Context, Weight, checkbox, count, error_box, hidden_fields, link_button, numbered,
-    resource_link, sentence, some_of, working,
+    readiness_table, resource_link, sentence, some_of, working,
 };
 use crate::auth::Role;
 use crate::error::Error;
-use crate::model::{Location, NotRunning, Outcome, Plan, ResourceRole};
+use crate::model::{Location, NotRunning, Op, Outcome, Plan, ResourceRole};
 
 const LINES_MAX: usize = 200;
 /// The form field that requests a plan despite a refusal.
@@ -49,14 +50,18 @@ pub fn refused(context: Context<'_>, fields: &Fields, error: &Error) -> View {
 pub fn view(
     context: Context<'_>,
     plan: &Plan,
+    proposal: Option<&Proposal>,
     action: Option<&Action>,
     error: Option<&Error>,
     port: u16,
 ) -> View {
-    let title = match (action, &plan.objects[..]) {
-        (Some(action), _) => action.title(),
-        (None, [object]) => format!("Change {object}"),
-        (None, _) => "Change the configuration".into(),
+    let title = match (action, proposal.map(|it| &it.ops[..]), &plan.objects[..]) {
+        (Some(action), ..) => action.title(),
+        (_, Some([Op::Service { name, .. }]), _) if context.model.resource(name).is_none() => {
+            format!("Add the service {name}")
+        }
+        (_, Some([Op::Service { name, .. }]), _) | (.., [name]) => format!("Change {name}"),
+        _ => "Change the configuration".into(),
     };
     let danger = action.and_then(|action| Some((action.danger()?, &action.subject)));
     // The warning of a dangerous action is shown once, directly above the form.
@@ -73,6 +78,9 @@ pub fn view(
                     @if !plan.changes.is_empty() { h2 { "Configuration changes" } (diff(&plan.changes)) }
                     h2.then[!plan.changes.is_empty()] { "Actions of the cluster" }
                     (steps(&plan.steps))
+                    @if let Some(adoption) = proposal.and_then(|it| it.adoption.as_ref()) {
+                        h2.then { "Readiness" } (readiness_table(context, &adoption.nodes))
+                    }
                 }
                 section.sheet {
                     h2 { "Result" }
@@ -94,7 +102,9 @@ pub fn view(
                             @if let Some((_, node)) = &danger {
                                 label { "Type " (node) " to continue" input.mono name="sure" required autocomplete="off" autocapitalize="off" spellcheck="false"; }
                             }
-                            @if plan.undoable && action.is_none() {
+                            @if proposal.is_some_and(|it| it.trial.is_some()) {
+                                p { "If the service does not start, the cluster reverts the change." }
+                            } @else if plan.undoable && action.is_none() {
                                 (checkbox(REVERT, false, "Revert automatically if a service stops and this plan does not say so"))
                             }
                             @if let Some(error) = error { (error_box(error)) }

@@ -9,9 +9,11 @@ use scheduler::score;
 use status::problems::Subject;
 use xml::Element;
 
+use super::build::service;
 use super::layout::{Tab, View, is_outage};
 use super::widgets::{
-    Context, Icon, error_box, last_lines, node_link, quote, resource_link, sentence, some_of,
+    Context, Icon, error_box, last_lines, last_test, node_link, quote, readiness_table,
+    resource_link, sentence, some_of,
 };
 use super::{board, headline, time};
 use crate::error::Result;
@@ -81,6 +83,9 @@ fn state(context: Context<'_>, resource: &Resource) -> String {
         (.., Some(nodes)) => format!("{id} is promoted on {nodes}."),
         (_, Some(_), None) if resource.promotable => format!("{id} has no promoted instance."),
         (ResourceState::Degraded, ..) => format!("Only a part of {id} runs."),
+        (_, Some(nodes), _) if resource.answers == Some(true) => {
+            format!("{id} answers on {nodes}.")
+        }
         (_, Some(nodes), _) => format!("{id} runs on {nodes}."),
         _ if resource.wanted == ResourceRole::Stopped => format!("{id} is disabled."),
         _ if !context.model.status.live => format!("{id} does not run in this partition."),
@@ -112,6 +117,11 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Chang
                     }
                 } @else if let Some(since) = since {
                     p.lead.soft { "Since " (time::full(since)) "." }
+                }
+                @if let Some(test) = resource.last_test {
+                    p.soft { "Failover: " (last_test(context, test)) ", on " (time::full(test.at)) "." }
+                } @else if service::applies_to(resource) {
+                    p.soft { "Failover: not tested yet. " code { "quorate service test " (resource.id) } " tests it." }
                 }
                 @if let Some(description) = &resource.description { p.soft { (description) } }
             }
@@ -320,18 +330,7 @@ fn operations(context: Context<'_>, resource: &Resource, operations: &[Operation
 fn readiness(context: Context<'_>, resource: &Resource) -> Markup {
     html! {
         @if resource.readiness.is_empty() { p { "No node has published a check of it." } } @else {
-            table.rows { tbody {
-                @for it in &resource.readiness {
-                    tr {
-                        th scope="row" { (node_link(&it.node)) }
-                        td {
-                            (it.state.text())
-                            @if let Some(reason) = &it.reason { ": " (reason) }
-                            @if it.checked_at.is_some() { " " small.soft { (context.clock(it.checked_at)) } }
-                        }
-                    }
-                }
-            } }
+            (readiness_table(context, &resource.readiness))
         }
     }
 }

@@ -151,7 +151,7 @@ async fn old_facts_are_marked_as_old() {
 #[tokio::test]
 async fn empty_states_and_errors_say_what_to_do() {
     let site = Site::new(Cluster::of(&["n1"]).readings());
-    assert_shows(&site.get("/").await, &["No resource yet", "Add a resource…"]);
+    assert_shows(&site.get("/").await, &["No service yet", "Add a service…Add a resource…"]);
     assert_shows(&site.get("/changes").await, &["No change is recorded."]);
     assert_shows(&site.get("/timeline").await, &["No event is recorded."]);
     assert_shows(&site.get("/find?q=powr").await, &["Nothing matches", "Similar namespower"]);

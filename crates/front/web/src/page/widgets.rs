@@ -1,13 +1,14 @@
 //! The small parts that all views share.
 
 use maud::{Markup, Render, html};
+use status::last_test::{LastTest, TestResult};
 use status::problems::Kind;
 
 use super::action::Action;
 use super::{time, url};
 use crate::auth::Role;
 use crate::error::Error;
-use crate::model::{Model, Time};
+use crate::model::{Model, NodeReadiness, Time};
 
 /// What every view needs. It does not name the user, so that users with the same permissions can
 /// share a rendering.
@@ -187,6 +188,33 @@ pub fn last_lines(lines: &[&str]) -> Markup {
             span.lines { small { " Its last lines: " } @for line in lines { samp { (line) " " } } }
         }
     }
+}
+
+pub fn readiness_table(context: Context<'_>, nodes: &[NodeReadiness]) -> Markup {
+    html! {
+        table.rows.readiness { tbody {
+            @for it in nodes {
+                tr {
+                    th scope="row" { (node_link(&it.node)) }
+                    td {
+                        (it.state.text())
+                        @if let Some(reason) = &it.reason { ": " (reason) }
+                        @if it.checked_at.is_some() { " " small.soft { (context.clock(it.checked_at)) } }
+                    }
+                }
+            }
+        } }
+    }
+}
+
+/// The result and the age of a failover test.
+pub fn last_test(context: Context<'_>, test: LastTest) -> Markup {
+    let text = match test.result {
+        TestResult::Passed => "tested",
+        TestResult::Incomplete => "tested in part",
+        TestResult::Failed => "test failed",
+    };
+    html! { span.is-warn[test.result == TestResult::Failed] { (text) " " (context.elapsed(test.at)) " ago" } }
 }
 
 /// Formats a sentence: words with hyphens are kept on one line, and text in backticks becomes code.

@@ -69,6 +69,7 @@ pub fn view(input: &Input<'_>, installed: &[Installed]) -> View {
     let pattern = input.fields.get("q").unwrap_or_default();
     let found = find(installed, pattern);
     let content = html! {
+        p { "For a systemd unit with an address, " a href=(Form::Service.url(&[])) { "add a service" } " instead." }
         form method="get" action="/edit" {
             input type="hidden" name="form" value=(Form::Agents.word());
             div.fields {

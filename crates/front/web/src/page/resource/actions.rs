@@ -8,6 +8,7 @@ use xml::Element;
 use super::Extras;
 use crate::model::{Resource, ResourceKind, ResourceRole};
 use crate::page::action::{Action, Verb};
+use crate::page::build::{Form, service};
 use crate::page::widgets::{Context, Weight, link_button};
 use crate::page::{headline, url};
 
@@ -84,7 +85,10 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
         _ => [relocate, pin],
     };
     all.extend(early);
-    let form = url::of("/edit", "resource", id);
+    let form = match service::applies_to(resource) && !extras.is_restricted {
+        true => Form::Service.url(&[("resource", id)]),
+        false => url::of("/edit", "resource", id),
+    };
     all.push(Offer::new(Target::Form(form), "Change", "Edits its configuration and constraints."));
     if !resource.instances.is_empty() {
         all.push(offer(Verb::Restart, "Restart", "Stops it, and starts it again."));

@@ -1,6 +1,9 @@
 //! Tests what the page shows and offers for a service.
 
+use status::last_test::{self, LastTest, TestResult};
+
 use super::*;
+use crate::model::Time;
 
 /// The group `site` with `files` and `server`, of which the first `running` run on n2.
 fn site(running: usize) -> Cluster {
@@ -26,7 +29,7 @@ async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
     let report = |node: &str, verdict: Verdict| {
         let notes = [("files", Verdict::Passed), ("server", verdict)];
         let resources = notes.map(|(id, it)| (id.into(), vec![it.note("no user")])).into();
-        let at = crate::model::Time::now().s();
+        let at = Time::now().s();
         (
             node.into(),
             Report { at, found: Host { resources, ..Host::default() }, ..Report::default() },
@@ -145,4 +148,58 @@ async fn a_move_warns_of_an_address_that_stays_behind() {
         assert_eq!(status, StatusCode::OK, "{html}");
         assert_eq!(html.contains("The address ip stays on n2, without web."), warns, "{html}");
     }
+}
+
+#[tokio::test]
+async fn one_form_adds_a_service_and_changes_it() {
+    let site = Site::new(Cluster::of(&["n1", "n2"]).readings());
+    let command = format!("test {AWKWARD} x");
+    let parts = [
+        ("form", "service"),
+        ("units", "shop report.timer"),
+        ("addresses", "192.0.2.9/24 2001:db8::9/64"),
+        ("check", "http://:80/health"),
+        ("mount", "/dev/shop:/srv/shop:ext4"),
+        ("ready_command", &command),
+        ("files", "/etc/a b, /etc/c"),
+    ];
+    let new = [&[("id", "web")], &parts[..]].concat();
+    let (status, html) = site.post("/plan", &[&[("addresses", AWKWARD)], &new[..]].concat()).await;
+    assert!(status.is_client_error() && !html.contains("<i>"), "{html}");
+    assert_eq!(field(&html, "addresses"), escaped(AWKWARD));
+    commit(&site, &new).await;
+    assert_shows(&site.post("/plan", &new).await.1, &["The name web is in use."]);
+
+    let target = "/edit?form=service&resource=web";
+    assert!(site.get("/resource?id=web").await.contains(&escaped(target)));
+    let form = site.get(target).await;
+    parts.iter().for_each(|(name, value)| assert_eq!(field(&form, name), escaped(value)));
+    let same = [&[("resource", "web"), ("seen", field(&form, "seen"))], &parts[..]].concat();
+    assert_shows(&site.post("/plan", &same).await.1, &["Change web"]);
+    commit(&site, &[&[("check", "tcp://:81")], &same[..]].concat()).await;
+    let (status, html) = site.post("/plan", &same).await;
+    assert_eq!((status, field(&html, "check")), (StatusCode::CONFLICT, "tcp://:81"));
+    assert_eq!(site.try_get("/edit?form=service&resource=power").await.0, StatusCode::BAD_REQUEST);
+}
+
+#[tokio::test]
+async fn a_service_answers_only_by_its_check_and_shows_its_last_test() {
+    let mut cluster = site(2);
+    let html = Site::new(cluster.readings()).get("/resource?id=site").await;
+    assert_shows(&html, &["site runs on n2.", "not tested yet"]);
+
+    let at = Time::from_s(Time::now().s() - 3 * 86_400);
+    let test = LastTest { at, result: TestResult::Passed }.value();
+    let meta = parameter("site", last_test::ATTRIBUTE, &test).replace("instance_", "meta_");
+    let agent = "class='ocf' provider='quorate' type='HealthCheck'";
+    let end = format!("<primitive id='check' {agent}/>{meta}</group>");
+    cluster.resources = cluster.resources.replace("</group>", &end);
+    cluster.record(1, "check", agent, 0, "");
+    let (_, entry) = cluster.history.last_mut().unwrap();
+    *entry = entry.replace("start", "monitor").replace("interval='0'", "interval='5000'");
+    let site = Site::new(cluster.readings());
+    assert_shows(row(&site.get("/").await, "site"), &["tested 3 days ago", "n2 answers"]);
+    assert_shows(&site.get("/resource?id=site").await, &["site answers on n2.", "tested 3 days"]);
+    site.state.publish(Snapshot::new(Readings { source: Source::LastKnown, ..cluster.readings() }));
+    assert_shows(row(&site.get("/").await, "site"), &["n2 ran"]);
 }

@@ -1,0 +1,117 @@
+//! The form that adds a service, or changes its parts.
+
+use maud::html;
+use plans::service::Parts;
+use status::secrets::HIDDEN;
+use xml::Element;
+
+use super::{Form, Input};
+use crate::error::{Error, Result};
+use crate::model::{Op, Resource, ResourceKind};
+use crate::page::layout::View;
+
+/// Whether the form can change the resource.
+pub fn applies_to(resource: &Resource) -> bool {
+    resource.kind == ResourceKind::Group && resource.parent.is_none()
+}
+
+/// The name and the group of the service; `None` for a new one.
+fn edited<'a>(input: &Input<'a>) -> Result<Option<(&'a str, &'a Element)>> {
+    let Some(id) = input.fields.get("resource") else { return Ok(None) };
+    let group = input.resource(id)?;
+    match input.context.model.resource(id).is_some_and(applies_to) {
+        true => Ok(Some((id, group))),
+        false => Err(Error::invalid("resource", format!("{id} is not a group, or is cloned."))
+            .with_help("Open it, and choose Change.")),
+    }
+}
+
+pub fn view(input: &Input<'_>) -> Result<View> {
+    let (name, group) = edited(input)?.unzip();
+    let parts = group.map(Parts::within).unwrap_or_default();
+    let (units, addresses) = (parts.units.join(" "), parts.addresses.join(" "));
+    let files = parts.files.join(", ");
+    let usual = [
+        (
+            "Unit",
+            "units",
+            Some(&*units),
+            "A systemd unit or timer that is installed on all nodes, such as nginx. Several start in the given order.",
+        ),
+        (
+            "Address",
+            "addresses",
+            Some(&addresses),
+            "One or more unused IP addresses that move with the service, such as 10.0.0.100/24",
+        ),
+        (
+            "Health check",
+            "check",
+            parts.check.as_deref(),
+            "http://:80/health, https://:443/, tcp://:5432, or a command. Without a check, a hang is not noticed.",
+        ),
+    ];
+    let rare = [
+        (
+            "File system",
+            "mount",
+            parts.mount.as_deref(),
+            "DEVICE:FOLDER:TYPE, on a disk that all nodes can reach",
+        ),
+        (
+            "Readiness command",
+            "ready_command",
+            parts.ready_command.as_deref(),
+            "It must succeed on each node, such as nginx -t",
+        ),
+        (
+            "Equal files",
+            "files",
+            Some(&files),
+            "Files and folders that must be equal on all nodes, separated by commas",
+        ),
+    ];
+    let has_rare = rare.iter().any(|(_, name, current, _)| !input.value(name, *current).is_empty());
+    let field = |(label, name, current, hint)| input.text_field(label, name, current, hint);
+    let content = html! {
+        p {
+            "The parts of a service run on one node, and move together. Leave out those that you do not need. For other parts, "
+            a href=(Form::Agents.url(&[])) { "add a resource" } " to its group."
+        }
+        @if name.is_none() { (input.text_field("Name", "id", None, "Such as web")) }
+        @for it in usual { (field(it)) }
+        details open[has_rare] {
+            summary { "File system and readiness" }
+            div { @for it in rare { (field(it)) } }
+        }
+    };
+    let title = name.map_or("Add a service".into(), |name| format!("Change {name}"));
+    Ok(input.form(&title, &["resource"], group, &content))
+}
+
+pub fn operations(input: &Input<'_>) -> Result<Vec<Op>> {
+    let name = match edited(input)? {
+        Some((name, group)) => input.require_unchanged(group).map(|()| name)?,
+        // The operation would redefine a service that has this name.
+        None => input.new_id()?,
+    };
+    // Unlike a loaded definition, this operation would store the mask.
+    if let Some((field, _)) = input.fields.0.iter().find(|it| it.1.contains(HIDDEN)) {
+        let detail = format!("The field `{field:.100}` contains a masked secret.");
+        return Err(Error::invalid(field, detail).with_help("Enter its real value."));
+    }
+    let one = |name| input.fields.get(name).map(str::to_owned);
+    let several = |name, separators: &[char]| {
+        let all = input.fields.get(name).unwrap_or_default().split(separators).map(str::trim);
+        all.filter(|it| !it.is_empty()).map(str::to_owned).collect()
+    };
+    let parts = Parts {
+        units: several("units", &[' ', ',']),
+        addresses: several("addresses", &[' ', ',']),
+        mount: one("mount"),
+        check: one("check"),
+        ready_command: one("ready_command"),
+        files: several("files", &[',']),
+    };
+    Ok(vec![parts.operation(name)])
+}
