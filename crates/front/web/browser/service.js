@@ -48,6 +48,7 @@ const STEPS = {
     await click('link', 'Now');
     await shows(ROW, 'answers');
     await shows(`${ROW} .m-fine`, 'ready');
+    await shows('h1', 'Everything runs.');
     await hasLayout('overview');
   },
 

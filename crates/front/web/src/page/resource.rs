@@ -48,8 +48,8 @@ pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> V
         let sheets = [
             sheet("placement", "Placement", placement(context, resource, &extras.report)),
             sheet("readiness", "Readiness", readiness(context, resource)),
-            sheet("related", "Dependencies", related(context, resource, extras.constraints)),
             sheet("operations", "Operations", operations(context, resource, extras.operations)),
+            sheet("related", "Dependencies", related(context, resource, extras.constraints)),
             sheet("parameters", "Parameters", parameters(resource)),
         ];
         html! {

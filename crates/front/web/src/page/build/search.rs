@@ -33,7 +33,7 @@ const USUAL: [(&str, &str); 19] = [
 ];
 
 /// Why an agent is listed, the best reason first.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     /// With its position in [`USUAL`].
     Usual(usize),
@@ -61,7 +61,7 @@ fn rank(agent: &Installed, words: &str) -> Option<Rank> {
 fn find<'a>(installed: &'a [Installed], pattern: &str) -> Vec<&'a Installed> {
     let words = pattern.to_lowercase();
     let mut found = Vec::from_iter(installed.iter().filter_map(|it| Some((rank(it, &words)?, it))));
-    found.sort_by(|a, b| a.0.cmp(&b.0));
+    found.sort_by_key(|(rank, agent)| (*rank, agent.summary.is_empty()));
     found.into_iter().map(|(_, agent)| agent).collect()
 }
 
@@ -122,6 +122,6 @@ mod tests {
         assert_eq!(kinds("floating"), ["IPaddr2", "floating-ip", "short", "long"]);
         assert_eq!(kinds("ADDRESS x:"), ["short", "long"]);
         assert_eq!(kinds("postgres"), ["pgsql"]);
-        assert_eq!(kinds("")[..3], ["IPaddr2", "pgsql", "long"]);
+        assert_eq!(kinds("")[..3], ["IPaddr2", "pgsql", "short"]);
     }
 }
