@@ -9,14 +9,16 @@ pub mod search;
 pub mod service;
 pub mod settings;
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use maud::{Markup, html};
 use xml::Element;
 
 use super::action::Fields;
 use super::layout::{Tab, View};
 use super::plan::force_button;
+use super::url;
 use super::widgets::{Context, error_box, sentence, working};
-use super::{edit, url};
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{Op, ResourceKind};
 
@@ -161,15 +163,13 @@ impl<'a> Input<'a> {
 
     /// Rejects the form if another administrator has changed the object that it showed.
     fn require_unchanged(&self, object: &Element) -> Result<()> {
-        (self.fields.get(SEEN) == Some(&edit::digest(&object.to_text()))).then_some(()).ok_or_else(
-            || {
-                Error::new(
-                    ErrorKind::Conflict,
-                    "Another administrator changed this while you edited it.",
-                )
-                .with_help("The form now shows the current values. Repeat your change.")
-            },
-        )
+        (self.fields.get(SEEN) == Some(&digest(&object.to_text()))).then_some(()).ok_or_else(|| {
+            Error::new(
+                ErrorKind::Conflict,
+                "Another administrator changed this while you edited it.",
+            )
+            .with_help("The form now shows the current values. Repeat your change.")
+        })
     }
 
     fn page(&self, title: &str, content: &Markup) -> View {
@@ -190,7 +190,7 @@ impl<'a> Input<'a> {
         let form = html! {
             form method="post" action="/plan" {
                 @for name in ["form"].iter().chain(kept) { input type="hidden" name=(name) value=[self.fields.get(name)]; }
-                @if let Some(object) = edited { input type="hidden" name=(SEEN) value=(edit::digest(&object.to_text())); }
+                @if let Some(object) = edited { input type="hidden" name=(SEEN) value=(digest(&object.to_text())); }
                 div.fields {
                     @if let Some(error) = self.error { (error_box(error)) }
                     (content)
@@ -204,6 +204,14 @@ impl<'a> Input<'a> {
         };
         self.page(title, &form)
     }
+}
+
+/// A hash of the text that the form showed. It reveals a concurrent change by another
+/// administrator.
+pub fn digest(text: &str) -> String {
+    let mut hasher = DefaultHasher::new();
+    text.hash(&mut hasher);
+    format!("{:x}", hasher.finish())
 }
 
 /// Creates or replaces an object of a section. The cluster generates the missing ids.

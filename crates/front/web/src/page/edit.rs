@@ -1,14 +1,13 @@
 //! The forms that edit the configuration: a resource's parameters, or text for `crm configure`.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
 use maud::html;
 
 use super::action::Fields;
+use super::build::{self, digest};
 use super::layout::{Tab, View};
 use super::plan::force_button;
 use super::widgets::{Context, error_box, sentence, working};
-use super::{build, pairs, url};
+use super::{pairs, url};
 use crate::error::{Error, ErrorKind, Result};
 use crate::model::{Agent, Op, Resource, Section};
 use status::secrets::HIDDEN;
@@ -28,14 +27,6 @@ pub struct Subject<'a> {
 pub struct Rejected<'a> {
     pub fields: &'a Fields,
     pub error: &'a Error,
-}
-
-/// A hash of the text that the form showed. It reveals a concurrent change by another
-/// administrator.
-pub fn digest(text: &str) -> String {
-    let mut hasher = DefaultHasher::new();
-    text.hash(&mut hasher);
-    format!("{:x}", hasher.finish())
 }
 
 /// Whether the fields come from the text form rather than the parameter form.

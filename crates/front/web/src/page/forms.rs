@@ -158,7 +158,7 @@ impl Request {
             }
         };
         let mut plan = plans::plan(&self.state, &self.caller, operations, force).await?;
-        if let Some(agent) = &added {
+        if let Some(agent) = added.as_ref().filter(|_| add::is_single(input)) {
             plan.warnings.extend(group::added_alone(input, agent));
         }
         if let Some(agent) = added.filter(|_| self.fields.get(add::VALIDATE).is_some()) {

@@ -41,6 +41,11 @@ pub fn view(input: &Input<'_>, agent: &Agent) -> View {
     input.form(&format!("Add {}", agent.name), &["agent"], None, &content)
 }
 
+/// Whether the new resource has one instance.
+pub fn is_single(input: &Input<'_>) -> bool {
+    input.fields.get("instances").is_none_or(|it| it == Instances::One.word())
+}
+
 pub fn parameters(input: &Input<'_>) -> Values {
     pairs::edited(input.fields).filter_map(|(name, value)| Some((name, value?))).collect()
 }

@@ -122,9 +122,7 @@ const ADVICE: &str =
 /// The warning for a new resource without a group, if an address and an application are then apart.
 pub fn added_alone(input: &Input<'_>, agent: &Agent) -> Option<String> {
     let (model, fields) = (input.context.model, input.fields);
-    let is_single =
-        fields.get("instances").is_none_or(|it| it == super::add::Instances::One.word());
-    if fields.get("group").is_some() || !is_single || agent.name.starts_with("stonith:") {
+    if fields.get("group").is_some() || agent.name.starts_with("stonith:") {
         return None;
     }
     let other = match is_address_agent(&agent.name) {
