@@ -202,6 +202,8 @@ host_paths! {
     NOLOGIN = "/run/nologin";
     /// See [`NOLOGIN`].
     NOLOGIN_PERMANENT = "/etc/nologin";
+    /// The file systems that the host mounts at boot.
+    FSTAB = "/etc/fstab";
     /// The PAM service of `quorate web`, if the administrator has created one.
     WEB_PAM_SERVICE = "/etc/pam.d/quorate-web";
     /// The socket of the privileged part of `quorate web`.

@@ -15,7 +15,6 @@ use xml::Element;
 use crate::Seen;
 use crate::error::Result;
 use crate::jobs::{OVERDUE_S, Step, Watch, after};
-use crate::service::Parts;
 use crate::trial::Trial;
 
 /// Above systemd's default limit for a start.
@@ -50,8 +49,12 @@ impl Task {
     }
 
     fn is_needed(&self, cib: &Element) -> bool {
-        let all = cib.at(&["configuration", "resources"]).map(Parts::within).unwrap_or_default();
-        all.units.contains(&self.unit) != (self.action == Action::Restore)
+        let mut all =
+            cib.at(&["configuration", "resources"]).into_iter().flat_map(cib::document::primitives);
+        let has_unit = |it: &Element| {
+            !it.has("provider") && it.get("type").map(unit_name) == Some(unit_name(&self.unit))
+        };
+        all.any(has_unit) != (self.action == Action::Restore)
     }
 
     fn verb(&self) -> &'static str {

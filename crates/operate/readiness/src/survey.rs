@@ -63,7 +63,7 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let [was, mount] = [&old, &question.parts].map(|it| Mount::parse(it.mount.as_ref()?));
     for (table, effect) in [
         ("/proc/self/mounts", "is mounted; unmount it first"),
-        ("/etc/fstab", "is in /etc/fstab, and a second mount destroys data; remove it there"),
+        (&*base::paths::FSTAB, "is in fstab, and a second mount destroys data; remove it there"),
     ] {
         let text = String::from_utf8_lossy(&std::fs::read(table).unwrap_or_default()).into_owned();
         let used = mount.filter(|_| was != mount).and_then(|it| listed(&text, it, was));
