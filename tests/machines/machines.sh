@@ -115,8 +115,12 @@ machines_end() {
 
 has_booted() { [[ $(on "$1" systemctl is-system-running 2>/dev/null) = @(running|degraded) ]]; }
 
+# After a power cut, systemd-nspawn holds the machine's folder a little longer.
+is_on_or_free() { first_process "$1" || ! pgrep -f "^systemd-nspawn .*--directory=$MACHINES/$1/"; } >/dev/null
+
 power_on() {
     local name=$1
+    eventually is_on_or_free "$name" || return
     machine "$name" >>"$MACHINES/$name/console" 2>&1 </dev/null &
     eventually has_booted "$name" && return
     echo "$name did not boot:"
