@@ -13,7 +13,7 @@ install_command() { # HEADING
 install_packages() { # MACHINE PACKAGE…
     local package
     for package in "${@:2}"; do
-        grep -qE "\`$package\`|apt(-get)? install.* $package( |\$)" --exclude testing.md "$manual"/*.md ||
+        grep -qE "\`$package\`|apt(-get)? install.* $package( |\$)" "$manual"/*.md ||
             { echo "the manual does not name the package $package"; return 1; }
     done
     on "$1" apt-get install -y --autoremove "${@:2}"

@@ -24,7 +24,7 @@ const PAGES: &[(&str, &str)] = &[
     page!("reference.md"),
     page!("remote-nodes.md"),
     page!("locks.md"),
-    page!("testing.md"),
+    ("testing.md", include_str!("../../../testing.md")),
 ];
 
 /// Pages whose configuration commands must succeed, in order, on a copy of the CIB.
