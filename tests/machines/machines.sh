@@ -23,9 +23,9 @@ base=$here/../../target/machines/$SUITE
 # It has only systemd, so that it hides no missing dependency.
 SYSTEM=systemd,systemd-sysv
 # Packages that machines can install without a network.
-DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh pcs resource-agents fence-agents sbd
+DEBS=(corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils crmsh pcs resource-agents fence-agents sbd
     dbus iproute2 procps psmisc logrotate rpm postgresql keepalived nginx unattended-upgrades
-    resource-agents-paf redis-server)
+    resource-agents-paf redis-server augeas-tools)
 [ "$SUITE" = bookworm ] || DEBS+=(fence-agents-common fence-agents-sbd)
 
 machines_possible() {

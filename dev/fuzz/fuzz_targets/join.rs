@@ -18,7 +18,7 @@ fn plan(joiner: &JoinRequest, _: Role, from: IpAddr) -> Result<Plan, Rejection> 
     let here = LocalNode { addresses: &[Address { ip: HERE, netmask: MASK }], resolve: &|_| None };
     let conf = layout::with_node(old.as_bytes(), &here, joiner, from)
         .map_err(|error| Rejection::Refused(error.to_string()))?;
-    let files = Files { conf, ring_key: vec![1], remote_key: None, sbd: None, witness: None };
+    let files = Files { conf, ring_key: vec![1], ..Files::default() };
     Ok(Plan { old: old.into_bytes(), files })
 }
 

@@ -126,6 +126,14 @@ host_paths! {
     COROSYNC_EXIT = "/run/corosync.exit";
     /// On a node: the certificates of the cluster and of its witness.
     WITNESS_CREDENTIALS = "/etc/corosync/witness.json";
+    /// The NSS database with the certificates of `corosync-qdevice`.
+    QDEVICE_CERTIFICATES = "/etc/corosync/qdevice/net/nssdb";
+    /// The distribution's client of a quorum device.
+    QDEVICE_PROGRAM = "/usr/sbin/corosync-qdevice";
+    /// The running client of the quorum device holds a lock on this file.
+    QDEVICE_LOCK = "/run/corosync-qdevice/corosync-qdevice.pid";
+    /// Where that client answers `corosync-qdevice-tool`.
+    QDEVICE_SOCKET = "/run/corosync-qdevice/corosync-qdevice.sock";
     /// On the witness's host.
     WITNESS_STATE = "/var/lib/quorate-witness";
 

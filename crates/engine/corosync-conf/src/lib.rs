@@ -10,6 +10,7 @@
 
 pub mod accepted;
 pub mod cmap;
+pub mod device_client;
 pub mod dscp;
 pub mod file;
 pub mod fingerprint;

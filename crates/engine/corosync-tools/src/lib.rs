@@ -13,6 +13,7 @@ mod cmapctl;
 mod cpgtool;
 pub mod getopt;
 mod keygen;
+mod qdevice_tool;
 mod quorumtool;
 mod votes;
 mod xmlproc;
@@ -31,6 +32,8 @@ pub fn applets() -> Vec<Applet> {
         sbin("corosync-quorumtool", quorumtool::run),
         Applet { name: "corosync-blackbox", dir: "bin", run: blackbox::run },
         Applet { name: "corosync-xmlproc", dir: "bin", run: xmlproc::run },
+        // Its path belongs to the package corosync-qdevice; see `install::stand_ins`.
+        Applet { name: qdevice_tool::NAME, dir: "", run: qdevice_tool::run },
     ]
 }
 

@@ -177,6 +177,11 @@ impl Client {
         }
     }
 
+    /// Whether the witness has accepted the current connection.
+    pub fn is_connected(&self) -> bool {
+        matches!(self.link, Link::Ready { .. })
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }

@@ -13,6 +13,7 @@ use cib::settings::Values;
 use corosync_client::CsError;
 use corosync_client::measurements::{self, Measurements};
 use corosync_conf::cmap::Map;
+use corosync_conf::device_client::DeviceClient;
 use corosync_conf::host::Host as _;
 use corosync_conf::machine::Machine;
 use corosync_conf::totem;
@@ -36,7 +37,7 @@ pub(crate) fn facts(config: &Path) -> Facts {
         addresses: Machine.addresses(),
         clock_synchronised: sys::clock_synchronised(),
         is_virtual: is_virtual(),
-        is_own_witness: paths::WITNESS_CREDENTIALS.path().exists(),
+        is_own_witness: DeviceClient::current() == Some(DeviceClient::Ours),
         disks: disks(),
         firewall: firewall(),
         selinux: selinux(),

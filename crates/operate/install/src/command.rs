@@ -12,7 +12,7 @@ use crate::files::{self, below, with_path};
 use crate::machine::Machine;
 use crate::prefix::Prefix;
 use crate::settings::{self, Selection};
-use crate::{extras, program};
+use crate::{extras, program, stand_ins};
 
 /// The descriptions of `install` and `uninstall`.
 pub fn commands() -> [Command; 2] {
@@ -177,6 +177,9 @@ fn do_install(args: &Args, product: &Product) -> io::Result<()> {
         return Ok(());
     };
     let mut created = machine.make_account()?;
+    if prefix.is_default() {
+        created.extend(paths(&stand_ins::create(&root)?));
+    }
     // The folders come last, because they show a later run that this one was complete.
     created.extend(paths(&selection.create(&root, &entries)?));
     created.extend(machine.make_folders(&entries)?);
@@ -256,6 +259,9 @@ fn put_files(
 
 fn do_uninstall(args: &Args, product: &Product) -> io::Result<()> {
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
+    if args.no_files {
+        return stand_ins::remove(&root);
+    }
     let prefix = match &args.prefix {
         Some(prefix) => prefix.clone(),
         None => own_prefix(&root)?,
@@ -291,6 +297,9 @@ fn do_uninstall(args: &Args, product: &Product) -> io::Result<()> {
         }
         let files: Vec<PathBuf> = manifest.into_keys().collect();
         owners.extend(machine.owners(&files));
+    }
+    if prefix.is_default() {
+        stand_ins::remove(&root)?;
     }
     let done = files::remove(&root, &prefix)?;
     println!("{} files were removed from {}.", done.changed.len(), prefix.as_str());

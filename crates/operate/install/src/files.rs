@@ -207,7 +207,7 @@ pub(crate) fn write(path: &Path, text: &[u8], is_executable: bool) -> io::Result
         })
 }
 
-fn link(path: &Path, target: &Path) -> io::Result<()> {
+pub(crate) fn link(path: &Path, target: &Path) -> io::Result<()> {
     let temp = temp_path(path)?;
     symlink(target, &temp).and_then(|()| fs::rename(&temp, path)).map_err(with_path(path))
 }

@@ -6,6 +6,7 @@
 //! * [`files`]: writes those files under a root folder, records them, and removes them again.
 //! * `settings`: creates the default files in `/etc` at a first installation, among them the
 //!   [`remote_key`].
+//! * `stand_ins`: the files that pcs expects from the package `corosync-qdevice`.
 //! * [`machine`]: accounts, folders, systemd, and queries to the package manager.
 //! * [`command`]: `quorate install` and `quorate uninstall`.
 
@@ -20,6 +21,7 @@ mod extras;
 mod folders;
 mod program;
 mod settings;
+mod stand_ins;
 
 pub use command::{commands, install, uninstall};
 pub use contents::{Content, Entry, Product, contents};

@@ -3,6 +3,7 @@
 use base::paths::COROSYNC_CONF;
 use corosync_client::cmap::{self, Cmap};
 use corosync_conf::cmap::Map;
+use corosync_conf::device_client::DeviceClient;
 use corosync_conf::machine::{Machine, read_config};
 use corosync_conf::{fingerprint, totem};
 use status::readiness::Note;
@@ -29,13 +30,14 @@ pub(crate) fn check(units: &Units, is_remote: bool) -> Vec<Note> {
 }
 
 fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
-    let has_witness = base::paths::WITNESS_CREDENTIALS.path().exists();
+    let client = DeviceClient::current();
     // Pacemaker's unit starts corosync. Some administrators start it by hand on purpose.
     let needed = [
         ("pacemaker", !is_remote, Hint),
         ("pacemaker_remote", is_remote, Hint),
         ("sbd", pacemaker_client::sbd::pid().is_some(), Fails),
-        ("quorate-member", has_witness, Risk),
+        ("quorate-member", client == Some(DeviceClient::Ours), Risk),
+        ("corosync-qdevice", client == Some(DeviceClient::Qdevice), Hint),
     ];
     let mut found = Vec::new();
     for (name, _, verdict) in needed.into_iter().filter(|it| it.1) {

@@ -115,6 +115,7 @@ pub(crate) fn command() -> Command {
         cli::command("remove-on-request", "").hide(true).arg(operand("NODE", "").required(true)),
         cli::command("examine", "").hide(true),
         cli::command("door", "").hide(true),
+        cli::command("qdevice-condition", "").hide(true),
         cli::command("sbd-start", "").hide(true),
         cli::command("sbd-restart", "").hide(true).arg(operand("SETTINGS", "").required(true)),
     ];
@@ -287,6 +288,7 @@ fn perform(args: &Args) -> Result<(), Error> {
             if args.yes { Ok(()) } else { confirm("Have you verified all of this") }
         })
         .map(|done| println!("{done}")),
+        "qdevice-condition" => witness::qdevice::condition(),
         "sbd-start" => sbd::restart::before_start(),
         "sbd-restart" => sbd::restart::perform(first),
         "member" => member::daemon::run(&ThisHost),

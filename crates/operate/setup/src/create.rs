@@ -161,11 +161,11 @@ fn files(draft: &Draft) -> Result<Files, Error> {
         None => random(remote_key::SIZE)?,
     };
     let files = Files {
-        witness: None,
         conf: draft.conf.as_bytes().to_vec(),
         ring_key: random(key::SIZE)?,
         remote_key: Some(remote_key),
         sbd: draft.sbd.clone(),
+        ..Files::default()
     };
     machine::check(&files)?;
     Ok(files)

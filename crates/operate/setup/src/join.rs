@@ -13,6 +13,7 @@ use crate::join_listener::PORT;
 use crate::message::{
     self, Address, Files, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Request, Role,
 };
+use crate::witness::qdevice;
 use crate::{machine, remote, tls};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -129,6 +130,7 @@ pub fn join(
         name: machine::name(),
         addresses: found.iter().chain(&all).map(Address::from).collect(),
         links: named.iter().map(|link| link.ip).collect(),
+        sets_up_qdevice: true,
     };
     let (mut conn, files) = request_admission(host, code, role, joiner, progress)?;
     if role == Role::Node {
@@ -235,7 +237,7 @@ fn request_admission(
 /// Checks that this host can run in the given role with the offered files.
 fn check(role: Role, files: &Files) -> Result<(), Error> {
     match role {
-        Role::Node => machine::check(files),
+        Role::Node => machine::check(files).and_then(|()| qdevice::check_join(files)),
         Role::Remote if files.remote_key.is_none() => {
             Err("it sent no Pacemaker Remote key; check /etc/pacemaker/authkey on its nodes".into())
         }

@@ -277,6 +277,13 @@ fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejectio
 
 fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, Error> {
     let files = machine::files()?;
+    if files.qdevice.is_some() && !joiner.sets_up_qdevice {
+        return Err(
+            "the cluster uses corosync-qdevice, which the joining host's release does not \
+                    set up. Update Quorate there; nothing was changed"
+                .into(),
+        );
+    }
     let addresses: Vec<Address> = machine::addresses().iter().map(Address::from).collect();
     let resolve = |name: &str| Machine.resolve(name).first().copied();
     let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };

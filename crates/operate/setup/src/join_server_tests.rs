@@ -22,17 +22,12 @@ fn join_request(name: &str, secret: [u8; 8]) -> Request {
         name: name.into(),
         addresses: vec![],
         links: vec![],
+        sets_up_qdevice: true,
     })
 }
 
 fn files() -> Files {
-    Files {
-        conf: b"with it".to_vec(),
-        ring_key: vec![1],
-        remote_key: None,
-        sbd: None,
-        witness: None,
-    }
+    Files { conf: b"with it".to_vec(), ring_key: vec![1], ..Files::default() }
 }
 
 fn send(server: &mut JoinServer, conn: ConnectionId, request: Request, now: Time) -> Vec<Output> {

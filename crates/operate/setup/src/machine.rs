@@ -11,6 +11,7 @@ use std::time::Duration;
 use admin::source::CibLocation;
 use base::os_error::with_remedy;
 use base::paths::{REMOTE_KEY, WITNESS_CREDENTIALS};
+use corosync_conf::device_client::DeviceClient;
 use corosync_conf::host::{Host as _, LocalAddress};
 use corosync_conf::machine::Machine;
 use corosync_conf::parse::Accounts as _;
@@ -27,7 +28,8 @@ use crate::interfaces;
 use crate::layout::{self, LayoutError};
 use crate::message::Files;
 use crate::unfinished::{self, Marker, State};
-use crate::{sbd, units, witness};
+use crate::witness::qdevice;
+use crate::{sbd, units};
 
 /// The client name that the cluster records for our requests.
 pub(crate) const TOOL: &str = "quorate";
@@ -150,7 +152,7 @@ fn read(path: &str) -> Result<Vec<u8>, Error> {
 /// A remote node only needs the Pacemaker Remote key.
 pub(crate) fn files_for_remote() -> Result<Files, Error> {
     let remote_key = Some(read(&REMOTE_KEY)?);
-    Ok(Files { conf: Vec::new(), ring_key: Vec::new(), remote_key, sbd: None, witness: None })
+    Ok(Files { remote_key, ..Files::default() })
 }
 
 /// Reads the files that a new node needs.
@@ -164,8 +166,12 @@ pub(crate) fn files() -> Result<Files, Error> {
     let path = key::path_in(&conf);
     // An unencrypted ring has no key.
     let ring_key = if Path::new(&path).exists() { read(&path)? } else { Vec::new() };
-    let witness = witness::is_ours().then(|| read(&WITNESS_CREDENTIALS)).transpose()?;
-    Ok(Files { conf, ring_key, remote_key, sbd, witness })
+    let (witness, qdevice) = match DeviceClient::of(&conf) {
+        Some(DeviceClient::Ours) => (Some(read(&WITNESS_CREDENTIALS)?), None),
+        Some(DeviceClient::Qdevice) => (None, Some(qdevice::read_certificates()?)),
+        None => (None, None),
+    };
+    Ok(Files { conf, ring_key, remote_key, sbd, witness, qdevice })
 }
 
 fn back_up_cib() -> Result<CibBackup, Error> {
@@ -184,7 +190,10 @@ fn stage(files: &Files) -> Result<FileTransaction, Error> {
         new_files.push(NewFile::new(&key, &files.ring_key, 0o400));
     }
     new_files.extend(files.sbd.iter().flat_map(|text| sbd::restart::files(text, &files.conf)));
-    new_files.extend(files.witness.as_deref().map(witness_file));
+    // An empty file replaces the credentials of this host's previous cluster.
+    let emptied = WITNESS_CREDENTIALS.path().exists().then_some(&[][..]);
+    new_files.extend(files.witness.as_deref().or(emptied).map(witness_file));
+    new_files.extend(files.qdevice.iter().flat_map(qdevice::new_files));
     if let Some(key) = &files.remote_key {
         new_files.extend(remote_key_files(REMOTE_KEY.path(), key));
     }
@@ -346,6 +355,7 @@ pub(crate) fn erase() -> Result<(), Error> {
     remove_file(&file::PATH)?;
     remove_file(&key)?;
     remove_file(&WITNESS_CREDENTIALS)?;
+    qdevice::remove_certificates()?;
     remove_remote_key()?;
     member::daemon::forget_jobs()
 }

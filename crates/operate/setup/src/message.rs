@@ -12,12 +12,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
+use crate::witness::qdevice::Certificates;
 
 /// The version of the join protocol.
 pub const PROTOCOL: u32 = 1;
 /// Size limit in bytes. It is small because requests are read before authentication.
 pub const REQUEST_MAX: usize = 16 << 10;
-/// Size limit in bytes, enough for a configuration and two keys.
+/// Size limit in bytes, enough for a configuration, two keys and an NSS database.
 pub const REPLY_MAX: usize = 1 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -42,6 +43,9 @@ pub struct JoinRequest {
     pub addresses: Vec<Address>,
     /// One address per link if `--link` was used, otherwise empty.
     pub links: Vec<IpAddr>,
+    /// Releases up to 0.3.0 would ignore [`Files::qdevice`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sets_up_qdevice: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -71,7 +75,7 @@ pub enum Request {
 }
 
 /// The contents of the files that a node needs.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Files {
     /// `corosync.conf`.
     pub conf: Vec<u8>,
@@ -85,6 +89,9 @@ pub struct Files {
     /// The credentials for the witness, if the cluster has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Vec<u8>>,
+    /// The certificates of `corosync-qdevice`, if that is the client of the quorum device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub qdevice: Option<Certificates>,
 }
 
 impl std::fmt::Debug for Files {

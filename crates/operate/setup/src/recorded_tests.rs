@@ -27,6 +27,7 @@ fn join_requests() {
         name: "m2".into(),
         addresses: vec![Address { ip: [10, 0, 0, 2].into(), netmask: [255, 0, 0, 0].into() }],
         links: vec!["fd00::2".parse().unwrap()],
+        sets_up_qdevice: false,
     };
     let body = concat!(
         r#"{"protocol":1,"secret":[1,2,3,4,5,6,7,8],"name":"m2","#,
@@ -42,13 +43,8 @@ fn join_requests() {
 
 #[test]
 fn join_replies() {
-    let files = Files {
-        conf: vec![1],
-        ring_key: vec![2],
-        remote_key: Some(vec![3]),
-        sbd: None,
-        witness: None,
-    };
+    let files =
+        Files { conf: vec![1], ring_key: vec![2], remote_key: Some(vec![3]), ..Files::default() };
     let recorded = r#"{"take":{"conf":[1],"ring_key":[2],"remote_key":[3],"sbd":null}}"#;
     assert_json(&Reply::Offer(files), recorded);
     assert_json(&Reply::Start, r#""start""#);

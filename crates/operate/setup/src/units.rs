@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use corosync_conf::device_client::DeviceClient;
 use member::Error;
 use programs::Program;
 
@@ -11,6 +12,8 @@ const TIMEOUT: Duration = Duration::from_secs(3600);
 pub(crate) const MEMBER: &str = "quorate-member.service";
 /// The join server.
 pub(crate) const JOIN: &str = "quorate-join.service";
+/// The distribution's client of a quorum device.
+const QDEVICE: &str = "corosync-qdevice.service";
 /// A node's services, in start order.
 pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.service"];
 
@@ -36,14 +39,20 @@ pub(crate) fn is_active(unit: &str) -> bool {
 
 /// Enables and starts all services.
 pub(crate) fn start() -> Result<(), Error> {
-    systemctl(&[&["enable", "--quiet"], &ALL[..]].concat())?;
+    let mut all = ALL.to_vec();
+    if DeviceClient::current() == Some(DeviceClient::Qdevice) {
+        all.insert(1, QDEVICE);
+    }
+    systemctl(&[&["enable", "--quiet"], &all[..]].concat())?;
     // Clear systemd's start rate limit after earlier failures.
-    let _ = systemctl(&[&["reset-failed"], &ALL[..]].concat());
-    ALL.iter().try_for_each(|unit| systemctl(&["start", unit]))
+    let _ = systemctl(&[&["reset-failed"], &all[..]].concat());
+    all.iter().try_for_each(|unit| systemctl(&["start", unit]))
 }
 
 /// Stops Pacemaker and disables all services. Corosync keeps running.
 pub(crate) fn stop() -> Result<(), Error> {
     systemctl(&["stop", "pacemaker.service"])?;
+    // It would start corosync at boot. Not every host has this unit.
+    let _ = systemctl(&["disable", "--quiet", QDEVICE]);
     systemctl(&["disable", "--quiet", "pacemaker.service", "corosync.service", MEMBER])
 }

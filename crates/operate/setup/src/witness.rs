@@ -2,13 +2,16 @@
 //!
 //! On the witness's host, `command` is `quorate witness` and `daemon` is the service. On the nodes,
 //! [`add`] and [`remove`] change the cluster, and `voter` is the client, which runs in
-//! `quorate-member`.
+//! `quorate-member`. `control` is what that client shares with the distribution's, and `qdevice`
+//! sets the latter up.
 
 mod change;
 pub(crate) mod command;
+mod control;
 mod daemon;
 mod force;
 mod heuristics;
+pub(crate) mod qdevice;
 mod revision;
 mod settings;
 mod stream;

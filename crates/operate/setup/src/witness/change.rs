@@ -186,15 +186,13 @@ fn check_removal(conf: &[u8]) -> Result<(), Error> {
 
 /// Removes the quorum device from a running cluster.
 pub fn remove() -> Result<String, Error> {
-    let was_ours = is_ours();
     jobs::run(|cluster| {
         check_removal(&cluster.conf)?;
         let new = without_witness(&cluster.conf).map_err(Error::refused)?;
         Ok(recipes::no_witness(cluster.start(), new))
     })?;
     let nodes = nodes::from_conf(&file::read()?)?;
-    let limit = if was_ours { TIMEOUT } else { Duration::ZERO };
-    Ok(match await_flag(&nodes, FLAG_QDEVICE_REGISTERED, false, limit) {
+    Ok(match await_flag(&nodes, FLAG_QDEVICE_REGISTERED, false, TIMEOUT) {
         None => "the cluster has no witness any more".into(),
         Some(names) => format!(
             "the witness's vote no longer counts, but a client still runs on {names}; run \

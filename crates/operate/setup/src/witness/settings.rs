@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use base::paths::WITNESS_CREDENTIALS;
+use corosync_conf::device_client::DeviceClient;
 use serde::{Deserialize, Serialize};
 
 use crate::code::Fingerprint;
 use crate::tls::Identity;
 
-/// The file that all nodes of a cluster share. Without it, the quorum device is
-/// `corosync-qdevice`'s.
+/// The file that all nodes of a cluster share.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Credentials {
     /// The witness's certificate, and the cluster's. `None` without TLS.
@@ -21,5 +20,5 @@ pub(super) type Nodes = (BTreeMap<u32, String>, Option<u64>);
 
 /// Whether `quorate-member` is the client of the quorum device on this node.
 pub fn is_ours() -> bool {
-    WITNESS_CREDENTIALS.path().exists()
+    DeviceClient::current() == Some(DeviceClient::Ours)
 }

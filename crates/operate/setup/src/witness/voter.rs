@@ -2,7 +2,7 @@
 //! the disk, a name server or Pacemaker.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use base::{NodeId, Time};
 use corosync_client::cmap::{Cmap, Value};
 use corosync_client::votequorum::{Event, Votequorum};
 use corosync_client::{CsError, RingId, TRACK_CHANGES, TRACK_CURRENT, retry};
+use corosync_conf::device_client::DeviceClient;
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 use qb::mainloop::now;
@@ -21,6 +22,7 @@ use witness::client::{Client, Input, Memory, Output, Settings, Tests};
 use witness::conf::{Device, last};
 use witness::wire::{Heuristics, Node, Ring, Tls};
 
+use super::control::{Control, Status};
 use super::heuristics;
 use super::revision::Watcher;
 use super::settings::{Credentials, Nodes};
@@ -48,8 +50,18 @@ impl Wanted {
     }
 }
 
+/// What the files ask of this client.
+#[derive(Clone, PartialEq, Eq)]
+enum Duty {
+    Vote(Box<Wanted>),
+    /// End as soon as the engine has no quorum device either.
+    Finish,
+    /// End at once: the device is `corosync-qdevice`'s.
+    Leave,
+}
+
 enum Update {
-    Settings(Option<Box<Wanted>>),
+    Settings(Duty),
     Force(Vec<u32>),
 }
 
@@ -62,19 +74,19 @@ pub(crate) struct Voter {
     thread: Option<(JoinHandle<()>, Sender<Update>)>,
     voting: Voting,
     has_mixed_votes: Arc<AtomicBool>,
-    known: Option<Result<Option<Wanted>, String>>,
+    known: Option<Result<Duty, String>>,
 }
 
 impl Voter {
     /// Whether the engine has the vote of the witness that the files name.
     pub fn has_vote(&self) -> bool {
-        let Some(Ok(Some(wanted))) = &self.known else { return false };
+        let Some(Ok(Duty::Vote(wanted))) = &self.known else { return false };
         self.voting.lock().is_ok_and(|it| it.as_ref() == Some(wanted))
     }
 
     /// Whether the files name a witness whose vote the engine does not have.
     pub fn lacks_vote(&self) -> bool {
-        matches!(self.known, Some(Ok(Some(_)))) && !self.has_vote()
+        matches!(self.known, Some(Ok(Duty::Vote(_)))) && !self.has_vote()
     }
 
     pub fn force(&self, members: Vec<u32>) {
@@ -91,9 +103,9 @@ impl Voter {
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
             self.known = None;
         }
-        let read = read_wanted(changing);
+        let read = read_duty(changing);
         // A new witness takes a connection as proof that this node has left the old one.
-        if let (Some(Ok(Some(old))), Ok(Some(new))) = (&self.known, &read)
+        if let (Some(Ok(Duty::Vote(old))), Ok(Duty::Vote(new))) = (&self.known, &read)
             && !is_final
             && old.witness() != new.witness()
         {
@@ -105,20 +117,18 @@ impl Voter {
         match (read, &self.thread) {
             (Err(why), _) => eprintln!("cannot read the settings of the witness: {why}"),
             // If the thread has just ended, the next call starts another.
-            (Ok(wanted), Some((_, sender))) => {
-                drop(sender.send(Update::Settings(wanted.map(Box::new))))
-            }
-            (Ok(Some(wanted)), None) => {
+            (Ok(duty), Some((_, sender))) => drop(sender.send(Update::Settings(duty))),
+            (Ok(duty @ Duty::Vote(_)), None) => {
                 let ((sender, updates), voting) = (channel(), self.voting.clone());
                 let has_mixed_votes = self.has_mixed_votes.clone();
                 let thread = std::thread::spawn(move || {
-                    if let Err(error) = run(wanted, &updates, &voting, &has_mixed_votes) {
+                    if let Err(error) = run(duty, &updates, &voting, &has_mixed_votes) {
                         eprintln!("cannot pass the witness's vote to corosync: {error}");
                     }
                 });
                 self.thread = Some((thread, sender));
             }
-            (Ok(None), None) => {}
+            (Ok(Duty::Finish | Duty::Leave), None) => {}
         }
     }
 }
@@ -129,50 +139,81 @@ static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
     is_used.then(sbd::settings_path)
 });
 
-fn read_wanted(changing: Option<&[u8]>) -> Result<Option<Wanted>, String> {
+fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
+    // A job may remove the credentials while the engine still counts on the vote.
+    let end = if changing.is_some() { Duty::Finish } else { Duty::Leave };
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(end),
+        Ok(bytes) if bytes.is_empty() => return Ok(end),
+        read => read,
     };
-    let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let text = file::read()?;
     let text = changing.unwrap_or(&text);
+    if DeviceClient::of(text) == Some(DeviceClient::Qdevice) {
+        return Ok(end);
+    }
+    let credentials = credentials.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+    let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let conf = Conf::parse(text).map_err(|error| error.to_string())?;
     let names = member::nodes::from_conf(text)?.into_iter().map(|it| (it.id.0, it.name));
     let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
     let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
     let watchdog_s = settings.map_or(0, |it| sbd::Settings::read(&it).reset_s());
-    Ok(Device::read(&conf, watchdog_s)?.map(|device| Wanted { device, credentials, nodes }))
+    let vote = |device| Duty::Vote(Box::new(Wanted { device, credentials, nodes }));
+    Ok(Device::read(&conf, watchdog_s)?.map_or(Duty::Finish, vote))
+}
+
+/// Waits while `corosync-qdevice` runs. Returns `None` if our client is no longer needed.
+fn take_control(duty: &mut Duty, updates: &Receiver<Update>) -> Result<Option<Control>, CsError> {
+    let publish = |why: &str| Cmap::connect()?.set(TROUBLE_KEY, &Value::Str(why.into()));
+    let mut is_reported = false;
+    while matches!(duty, Duty::Vote(_)) {
+        if let Ok(control) = Control::take() {
+            return Ok(Some(control));
+        }
+        if !is_reported {
+            let why = "corosync-qdevice runs instead of Quorate's client; stop it";
+            eprintln!("{why}");
+            is_reported = publish(why).is_ok();
+        }
+        match updates.recv_timeout(IDLE_INTERVAL) {
+            Ok(Update::Settings(next)) => *duty = next,
+            Ok(Update::Force(_)) | Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => break,
+        }
+    }
+    publish("").map(|()| None)
 }
 
 fn run(
-    first: Wanted,
+    mut duty: Duty,
     updates: &Receiver<Update>,
     voting: &Voting,
     has_mixed_votes: &AtomicBool,
 ) -> Result<(), CsError> {
-    let mut wanted = Some(first);
-    while let Some(current) = wanted.clone() {
-        let mut session = Session::start(current)?;
+    let Some(control) = take_control(&mut duty, updates)? else { return Ok(()) };
+    while let Duty::Vote(current) = duty.clone() {
+        let mut session = Session::start(*current)?;
         loop {
             session.handle(Input::MixedVotes(has_mixed_votes.load(Ordering::Relaxed)))?;
-            session.step()?;
+            session.step(&control)?;
+            control.serve(|| session.status());
             if let Ok(mut voting) = voting.lock() {
                 *voting = session.has_vote.then(|| session.wanted.clone());
             }
             for update in updates.try_iter() {
                 match update {
-                    Update::Settings(next) => wanted = next.map(|it| *it),
+                    Update::Settings(next) => duty = next,
                     Update::Force(members) => session.handle(Input::Force(members))?,
                 }
             }
-            if session.is_replaced_by(wanted.as_ref())? {
+            if session.is_replaced_by(&duty)? {
                 break;
             }
         }
         // Like a restart of the client: a ring that forms meanwhile waits for the vote.
-        if wanted.as_ref().is_some_and(|it| it.witness() == session.wanted.witness()) {
+        if matches!(&duty, Duty::Vote(next) if next.witness() == session.wanted.witness()) {
             continue;
         }
         patiently(|| session.engine.qdevice_unregister(NAME))?;
@@ -200,7 +241,8 @@ struct Session {
     client: Client,
     engine: Votequorum,
     cmap: Cmap,
-    members: usize,
+    node: u32,
+    membership: Option<(Ring, Vec<u32>)>,
     has_vote: bool,
     revision: Watcher,
     stream: Option<Stream>,
@@ -226,7 +268,8 @@ impl Session {
             wanted,
             engine,
             cmap,
-            members: 0,
+            node,
+            membership: None,
             has_vote: false,
             revision: Watcher::start(),
             stream: None,
@@ -244,26 +287,42 @@ impl Session {
         self.handle(Input::Configuration(nodes.keys().copied().collect(), *version))
     }
 
-    /// A new session may be without the vote for a moment, so it waits until no node is missing. The
-    /// last session ends only after the engine has stopped counting on the vote.
-    fn is_replaced_by(&mut self, next: Option<&Wanted>) -> Result<bool, CsError> {
-        let Some(next) = next else {
-            return Ok(self.cmap.get_str("quorum.device.model") == Ok(None));
+    /// A new session may be without the vote for a moment, so it waits until no node is missing.
+    fn is_replaced_by(&mut self, duty: &Duty) -> Result<bool, CsError> {
+        let next = match duty {
+            Duty::Vote(next) => &**next,
+            Duty::Finish => return Ok(self.cmap.get_str("quorum.device.model") == Ok(None)),
+            Duty::Leave => return Ok(true),
         };
         if next.nodes != self.wanted.nodes {
             self.wanted.nodes = next.nodes.clone();
             self.report_nodes()?;
         }
-        Ok(*next != self.wanted && self.members >= next.nodes.0.len())
+        let members = self.membership.as_ref().map_or(0, |it| it.1.len());
+        Ok(*next != self.wanted && members >= next.nodes.0.len())
     }
 
-    fn step(&mut self) -> Result<(), CsError> {
+    fn status(&self) -> Status {
+        Status {
+            device: self.wanted.device.clone(),
+            node: self.node,
+            configured: self.wanted.nodes.0.keys().copied().collect(),
+            membership: self.membership.clone(),
+            has_tls: self.wanted.credentials.tls.is_some(),
+            is_connected: self.client.is_connected(),
+            has_vote: self.has_vote,
+            trouble: self.trouble.clone(),
+        }
+    }
+
+    fn step(&mut self, control: &Control) -> Result<(), CsError> {
         while let Some(event) = self.engine.dispatch()? {
             match event {
                 Event::NodeList { ring, nodes, .. } => {
-                    self.members = nodes.len();
                     let ring = Ring { node: ring.node.0, seq: ring.seq };
-                    self.handle(Input::Membership(ring, nodes.iter().map(|id| id.0).collect()))?;
+                    let members = Vec::from_iter(nodes.iter().map(|id| id.0));
+                    self.membership = Some((ring, members.clone()));
+                    self.handle(Input::Membership(ring, members))?;
                 }
                 Event::Quorum { quorate, nodes, .. } => {
                     // The id 0 is the device itself.
@@ -295,6 +354,7 @@ impl Session {
             self.client.next_deadline().map_or(interval, |at| at.since(now()).min(interval));
         let mut fds = vec![PollFd::from_borrowed_fd(self.engine.fd(), PollFlags::IN)];
         fds.extend(self.stream.as_ref().map(Stream::poll_fd));
+        fds.extend(control.poll_fd());
         stream::wait(&mut fds, Some(limit));
         Ok(())
     }
