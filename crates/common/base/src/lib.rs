@@ -5,11 +5,13 @@
 
 pub mod applet;
 pub mod dates;
+pub mod distribution;
 mod exec_status;
 pub mod exit;
 pub mod interval;
 pub mod json;
 pub mod limits;
+pub mod listen;
 pub mod log;
 pub mod node_id;
 pub mod options;

@@ -83,6 +83,8 @@ macro_rules! host_paths {
 host_paths! {
     /// The host name. Read only if the root is relocated.
     HOST_NAME = "/etc/hostname";
+    /// The name and version of the distribution.
+    OS_RELEASE = "/etc/os-release";
     /// Names and addresses of hosts.
     HOSTS = "/etc/hosts";
     /// Run-time files, lost at reboot.
@@ -106,6 +108,8 @@ host_paths! {
     COROSYNC_CONF = "/etc/corosync/corosync.conf";
     /// On Proxmox VE, the original of Corosync's configuration.
     PROXMOX_CONF = "/etc/pve/corosync.conf";
+    /// The installed engine, ours or the distribution's.
+    COROSYNC_PROGRAM = "/usr/sbin/corosync";
     /// It is missing if only the engine is installed.
     PACEMAKERD = "/usr/sbin/pacemakerd";
     /// The key that the ring's nodes share.

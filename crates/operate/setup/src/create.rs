@@ -101,47 +101,8 @@ fn host_findings() -> Vec<Problem> {
             advice,
         ));
     }
-    found.extend(firewall());
+    found.extend(crate::firewall::of_node());
     found
-}
-
-/// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
-fn firewall() -> Option<Problem> {
-    let limit = std::time::Duration::from_secs(60);
-    let run = |program: &str, words: &[&str]| {
-        let output = programs::Program::new(program).args(words).output(limit).ok()?;
-        Some((output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned()))
-    };
-    let succeeds =
-        |program, words: &[&str]| run(program, words).is_some_and(|(success, _)| success);
-    let is_open = || {
-        let tcp = format!("--query-port={PORT}/tcp");
-        succeeds("firewall-cmd", &["--query-service=high-availability"])
-            && succeeds("firewall-cmd", &[&tcp])
-    };
-    if succeeds("firewall-cmd", &["--state"]) && !is_open() {
-        return Some(Problem::warning(
-            Kind::Firewall,
-            "firewalld blocks cluster traffic",
-            format!(
-                "firewall-cmd --permanent --add-service=high-availability --add-port={PORT}/tcp && \
-                 firewall-cmd --reload"
-            ),
-        ));
-    }
-    let ufw = run("ufw", &["status"]).map(|(_, text)| text).unwrap_or_default();
-    let mut words = ufw.lines().next().unwrap_or("").split_whitespace();
-    let is_active = words.next_back() == Some("active");
-    let has_rule = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
-    (is_active && !has_rule).then(|| {
-        // Each of knet's eight links has its own UDP port.
-        let last = PORT + 7;
-        Problem::warning(
-            Kind::Firewall,
-            "ufw blocks cluster traffic",
-            format!("ufw allow {PORT}/tcp && ufw allow {PORT}:{last}/udp"),
-        )
-    })
 }
 
 /// Generates the first node's keys and validates its files. Keeps a Pacemaker Remote key that

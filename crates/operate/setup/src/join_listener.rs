@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Shutdown, TcpListener, TcpStream};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -57,9 +57,7 @@ struct JoinListener {
 /// Serves until the join code has expired or is invalidated.
 pub(crate) fn run() -> Result<(), Error> {
     let (config, fingerprint) = tls::server()?;
-    let any: [IpAddr; 2] = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];
-    let any = any.map(|ip| SocketAddr::new(ip, PORT));
-    let listener = TcpListener::bind(&any[..]).map_err(|error| {
+    let listener = base::listen::everywhere(PORT).map_err(|error| {
         format!(
             "cannot listen on TCP port {PORT}: {error}. Stop the program that `ss -tlnp` shows on \
              that port, then run `quorate cluster code`"

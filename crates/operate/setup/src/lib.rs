@@ -19,6 +19,7 @@ mod command;
 pub mod create;
 mod existing;
 pub mod fence;
+mod firewall;
 pub mod health;
 mod host;
 pub mod imported;

@@ -5,7 +5,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::ops::ControlFlow::{Break, Continue};
 use std::process::{Child, Stdio};
 use std::time::Duration;
@@ -13,7 +13,6 @@ use std::time::Duration;
 use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
 use pacemaker_client::account;
 use programs::wait;
-use rustix::net::{self, AddressFamily, SocketFlags, SocketType, sockopt};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::service;
@@ -25,7 +24,6 @@ pub const SERVICE: &str = "auth-service";
 /// An argument of that subcommand: exit when standard input closes, that is, with the parent.
 pub const AS_CHILD: &str = "child";
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(60);
-const BACKLOG: i32 = 512;
 /// The limit on open files. It exceeds the connection limits of the TLS and metrics ports together.
 const FILES_WANTED: u64 = 4096;
 
@@ -109,17 +107,8 @@ fn raise_file_limit() {
 
 fn bind(address: &Address) -> Result<TcpListener, String> {
     let (bound, shown) = match *address {
-        Address::One(address) => (listen(address, true), address.to_string()),
-        Address::All(port) => {
-            let bound = match listen((Ipv6Addr::UNSPECIFIED, port).into(), false) {
-                // The host has no IPv6.
-                Err(rustix::io::Errno::AFNOSUPPORT | rustix::io::Errno::ADDRNOTAVAIL) => {
-                    listen((Ipv4Addr::UNSPECIFIED, port).into(), false)
-                }
-                bound => bound,
-            };
-            (bound, format!("port {port}"))
-        }
+        Address::One(address) => (base::listen::at(address, true), address.to_string()),
+        Address::All(port) => (base::listen::everywhere(port), format!("port {port}")),
     };
     bound.map_err(|error| {
         format!(
@@ -128,16 +117,4 @@ fn bind(address: &Address) -> Result<TcpListener, String> {
              such as Hawk or ha_cluster_exporter"
         )
     })
-}
-
-fn listen(address: SocketAddr, is_only_ipv6: bool) -> rustix::io::Result<TcpListener> {
-    let family = if address.is_ipv6() { AddressFamily::INET6 } else { AddressFamily::INET };
-    let socket = net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
-    sockopt::set_socket_reuseaddr(&socket, true)?;
-    if address.is_ipv6() {
-        sockopt::set_ipv6_v6only(&socket, is_only_ipv6)?;
-    }
-    net::bind(&socket, &address)?;
-    net::listen(&socket, BACKLOG)?;
-    Ok(socket.into())
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Read, Write};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -201,8 +201,7 @@ fn stop(pidfile: &Path) -> i32 {
 fn serve(ip: Option<IpAddr>, port: u16, pidfile: &Path) -> io::Result<()> {
     let listener = match ip {
         Some(ip) => TcpListener::bind((ip, port))?,
-        None => TcpListener::bind((Ipv6Addr::UNSPECIFIED, port))
-            .or_else(|_| TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)))?,
+        None => base::listen::everywhere(port)?,
     };
     let host = paths::host_name();
     let page = Params::of_operation()

@@ -11,7 +11,7 @@ use pacemaker_client::remote::channel::Channel;
 use pacemaker_client::remote::gnutls::{Session, Side};
 use pacemaker_client::remote::link::{Link, LinkError};
 use qb::mainloop::{Interest, Loop, Token};
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use socket2::SockRef;
 use xml::Element;
 
 use super::options::Options;
@@ -22,8 +22,6 @@ const FIRST_CLIENT_ID: u64 = 1 << 48;
 const REGISTER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit on connections that have not registered yet.
 const UNREGISTERED_MAX: usize = 32;
-/// The backlog for listen(2).
-const BACKLOG: i32 = 10;
 /// Delay before accepting again after running out of descriptors.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -73,26 +71,14 @@ fn listen(options: &Options) -> io::Result<TcpListener> {
     addresses.sort_by_key(SocketAddr::is_ipv4);
     let mut why = io::Error::from(io::ErrorKind::AddrNotAvailable);
     for address in addresses {
-        match listen_at(address) {
-            Ok(listener) => return Ok(listener),
+        match base::listen::at(address, false) {
+            Ok(listener) => return listener.set_nonblocking(true).map(|()| listener),
             // Do not fall back to another address: some cluster nodes might not reach it.
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
             Err(error) => why = error,
         }
     }
     Err(why)
-}
-
-fn listen_at(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    if address.is_ipv6() {
-        socket.set_only_v6(false)?;
-    }
-    socket.set_reuse_address(true)?;
-    socket.set_nonblocking(true)?;
-    socket.bind(&address.into())?;
-    socket.listen(BACKLOG)?;
-    Ok(socket.into())
 }
 
 impl ControllerConnections {

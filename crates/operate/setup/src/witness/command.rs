@@ -98,6 +98,9 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
                 "    quorate cluster add-witness {address} {}{option}\n",
                 code.as_deref().unwrap_or("--no-tls")
             );
+            if let Some(problem) = crate::firewall::of_witness(port) {
+                eprintln!("warning: {}. Run: {}", problem.text, problem.help);
+            }
         }
         Reply::Status(all) if parsed.has("json") => {
             println!("{}", serde_json::json!({ "clusters": all }));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener};
+use std::net::{IpAddr, TcpListener};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::PathBuf;
@@ -148,8 +148,7 @@ pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
     let lock = File::open(WITNESS_STATE.path()).map_err(in_folder)?;
     lock.try_lock().map_err(|_| "a witness is already running on this host")?;
     let state = State::open()?;
-    let listener = TcpListener::bind((Ipv6Addr::UNSPECIFIED, port))
-        .or_else(|_| TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)))
+    let listener = base::listen::everywhere(port)
         .and_then(|listener| listener.set_nonblocking(true).map(|()| listener))
         .map_err(|error| format!("cannot listen on TCP port {port}: {}", with_remedy(&error)))?;
     // An earlier run may have left it.
