@@ -14,13 +14,15 @@ use status::coverage::{Known, coverage};
 use crate::captured::{self, Output};
 use crate::outcome::Outcome;
 use crate::shell::{Options, Shell};
-use crate::{conf_file, console, nodes};
+use crate::{conf_file, console};
 
 const DEFAULT_FOLDER: &str = "/srv/clusterfs";
 /// Each node that mounts needs a journal. Spare ones let nodes join later.
 const JOURNALS_MIN: usize = 4;
-/// If these fail on a node, the locks that it holds block the others.
-const MONITOR: &str = "op monitor interval=30s timeout=90s on-fail=fence";
+/// If these fail on a node, the locks that it holds block the others. The timeouts cover the advice
+/// of all four agents: a slow unmount must not get the node fenced.
+const OPERATIONS: &str =
+    "op monitor interval=30s timeout=90s on-fail=fence op start timeout=90s op stop timeout=100s";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -49,6 +51,22 @@ impl Kind {
             Kind::Gfs2 => 32,
             Kind::Ocfs2 => 16,
         }
+    }
+
+    fn check_cluster_name(self, name: &str) -> Result<(), String> {
+        let (kind, max) = (self.name(), self.cluster_name_max());
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
+        let need = if name.is_empty() || name.len() > max {
+            format!("at most {max} characters")
+        } else if self == Kind::Gfs2 && !name.chars().all(is_plain) {
+            "only letters, digits, - and _".into()
+        } else {
+            return Ok(());
+        };
+        Err(format!(
+            "{kind} needs a cluster name of {need}; run `crm cluster rename NAME`, and restart the \
+             cluster"
+        ))
     }
 }
 
@@ -129,13 +147,8 @@ impl Wanted {
         // The lock manager compares the file system's name of the cluster with the engine's.
         let name = Cmap::connect().and_then(|mut cmap| cmap.get_str("totem.cluster_name"));
         let name = name.map_err(|_| format!("Cluster is inactive - can't run {kind} stage"))?;
-        let max = self.kind.cluster_name_max();
-        let name = name.filter(|name| name.len() <= max).ok_or_else(|| {
-            format!(
-                "{kind} needs a cluster name of at most {max} characters; run `crm cluster rename \
-                 NAME`, and restart the cluster"
-            )
-        })?;
+        let name = name.unwrap_or_default();
+        self.kind.check_cluster_name(&name)?;
         self.check_host(&[])?;
         let cluster = open(location)?;
         check_fencing(&cluster)?;
@@ -155,7 +168,7 @@ impl Wanted {
             members = format!("{id}-lvmactivate");
             lines.push(format!(
                 "primitive {members} ocf:heartbeat:LVM-activate params vgname={id}-vg \
-                 vg_access_mode=lvmlockd activation_mode=shared {MONITOR}"
+                 vg_access_mode=lvmlockd activation_mode=shared {OPERATIONS}"
             ));
         }
         let listed = corosync_conf::text::Conf::parse(&conf_file::read()?);
@@ -171,7 +184,7 @@ impl Wanted {
             "property no-quorum-policy=freeze".to_owned(),
             format!(
                 "primitive {id}-clusterfs ocf:heartbeat:Filesystem params device={device} \
-                 directory={folder} fstype={kind} {MONITOR}"
+                 directory={folder} fstype={kind} {OPERATIONS}"
             ),
             format!("group {id}-group {members} {id}-clusterfs"),
             format!("clone {id}-clone {id}-group meta interleave=true"),
@@ -231,7 +244,7 @@ fn lock_manager(
         return check_started(location, member).map(|()| clone);
     }
     let mut lines = vec![
-        format!("primitive {id} {agent} {MONITOR}"),
+        format!("primitive {id} {agent} {OPERATIONS}"),
         format!("clone {id}-clone {id} meta interleave=true"),
         format!("location {id}-on-cluster-nodes {id}-clone rule -inf: #kind ne cluster"),
     ];
@@ -283,6 +296,21 @@ fn run(line: &str) -> Result<(), String> {
     let mut words = line.split(' ');
     let program = words.next().unwrap_or_default();
     let output = Output::of(Program::new(program).args(words).output(captured::LONG_TIMEOUT));
-    let failure = || format!("`{line}` failed: {}", nodes::describe_failure(&output));
+    let failure =
+        || format!("`{line}` failed with status {}: {}", output.status, output.stderr.trim());
     output.is_ok().then_some(()).ok_or_else(failure)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cluster_name_is_checked_before_mkfs() {
+        assert_eq!(Kind::Gfs2.check_cluster_name("prod_a-1"), Ok(()));
+        assert!(Kind::Gfs2.check_cluster_name("prod.a").unwrap_err().contains("only letters"));
+        assert!(
+            Kind::Ocfs2.check_cluster_name(&"a".repeat(17)).unwrap_err().contains("at most 16")
+        );
+    }
 }
