@@ -10,6 +10,7 @@
 use std::fmt::Display;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// How long a test may wait for anything. It is reached only if the test fails.
@@ -56,11 +57,17 @@ pub fn standard_paths(test: impl FnOnce()) {
     if std::env::var_os("QUORATE_ROOT").is_none() {
         return test();
     }
-    let output = std::process::Command::new(std::env::current_exe().expect("it has an executable"))
-        .args(["--exact", std::thread::current().name().expect("a test names its thread")])
-        .env_remove("QUORATE_ROOT")
-        .output()
-        .expect("the test starts");
+    run_again(|command| command.env_remove("QUORATE_ROOT"));
+}
+
+/// Runs the calling test in a new process, for example with another environment.
+///
+/// # Panics
+/// The test fails.
+pub fn run_again(prepare: impl FnOnce(&mut Command) -> &mut Command) {
+    let mut command = Command::new(std::env::current_exe().expect("it has an executable"));
+    command.args(["--exact", std::thread::current().name().expect("a test names its thread")]);
+    let output = prepare(&mut command).output().expect("the test starts");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && text.contains(" 1 passed"), "{text}");
 }

@@ -27,6 +27,19 @@ pub fn empty(epoch: u32) -> Element {
         .with_child(Element::new("status"))
 }
 
+/// Gives an [`empty`] document the resource default of RHEL 9 and SLES 15 SP4. The set has the id
+/// that `crm` edits.
+pub fn add_default_stickiness(document: &mut Element) {
+    let pair = Element::new("nvpair")
+        .with("id", "rsc-options-resource-stickiness")
+        .with("name", "resource-stickiness")
+        .with("value", "1");
+    let set = Element::new("meta_attributes").with("id", "rsc-options").with_child(pair);
+    if let Some(configuration) = document.at_mut(&["configuration"]) {
+        configuration.push(Element::new("rsc_defaults").with_child(set));
+    }
+}
+
 /// The element names from the root to a section: empty for the whole document, `None` for an
 /// unknown section.
 pub fn section_path(section: &str) -> Option<&'static [&'static str]> {

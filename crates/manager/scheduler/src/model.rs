@@ -40,6 +40,15 @@ impl Role {
         }
     }
 
+    /// The name in a status. Before Pacemaker 2.1, two roles had other names.
+    pub fn shown(self, has_old_names: bool) -> &'static str {
+        match self {
+            Role::Unpromoted if has_old_names => "Slave",
+            Role::Promoted if has_old_names => "Master",
+            _ => self.name(),
+        }
+    }
+
     /// Parses a role, including the legacy names.
     pub fn parse(text: &str) -> Option<Role> {
         let is = |word: &str| text.eq_ignore_ascii_case(word);

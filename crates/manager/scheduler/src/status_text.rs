@@ -94,11 +94,20 @@ pub struct Style {
     pub detail: bool,
     /// Show descriptions. With `v3`, that of a resource on several nodes is always shown.
     pub description: bool,
+    /// See [`Role::shown`].
+    pub old_role_names: bool,
 }
 
 impl Default for Style {
     fn default() -> Style {
-        Style { inactive: true, pending: true, v3: false, detail: false, description: false }
+        Style {
+            inactive: true,
+            pending: true,
+            v3: false,
+            detail: false,
+            description: false,
+            old_role_names: false,
+        }
     }
 }
 
@@ -389,12 +398,12 @@ impl Cluster {
         if r.failed {
             out.push_str(" FAILED");
             if r.orig_role > Role::Unpromoted {
-                let _ = write!(out, " {}", r.orig_role.name());
+                let _ = write!(out, " {}", r.orig_role.shown(style.old_role_names));
             }
         } else if let Some(pending) = pending {
             let _ = write!(out, " {pending}");
         } else {
-            let _ = write!(out, " {}", role.name());
+            let _ = write!(out, " {}", role.shown(style.old_role_names));
         }
         let shown = if r.active.len() > 1 && count > 1 { None } else { node };
         if let Some(node) = shown {
@@ -625,18 +634,20 @@ impl Cluster {
         let listed = promoted.len() + started.len();
         let r = &self.rscs[clone];
         let mut lists: Vec<(String, Vec<String>)> = Vec::new();
+        let (promoted_title, unpromoted_title) =
+            if style.old_role_names { ("Masters", "Slaves") } else { ("Promoted", "Unpromoted") };
         if !promoted.is_empty() {
-            lists.push(("Promoted".to_owned(), names(&promoted)));
+            lists.push((promoted_title.to_owned(), names(&promoted)));
         }
         if !started.is_empty() {
             let title = if !r.promotable {
-                "Started"
+                "Started".to_owned()
             } else if self.instances_target(clone) == Some(Role::Unpromoted) {
-                "Unpromoted (target-role)"
+                format!("{unpromoted_title} (target-role)")
             } else {
-                "Unpromoted"
+                unpromoted_title.to_owned()
             };
-            lists.push((title.to_owned(), names(&started)));
+            lists.push((title, names(&started)));
         }
         if style.inactive && !r.unique && !style.detail {
             let clone_max = usize::try_from(r.clone.clone_max).unwrap_or(0);

@@ -203,7 +203,13 @@ pub struct Place {
 
 impl Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.node, if self.promoted { " Promoted" } else { "" })
+        let has_old_names = base::distribution::Distribution::current().has_old_role_names();
+        match self.promoted {
+            true => {
+                write!(f, "{} {}", self.node, Role::Promoted.shown(has_old_names))
+            }
+            false => write!(f, "{}", self.node),
+        }
     }
 }
 

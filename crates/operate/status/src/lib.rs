@@ -214,6 +214,7 @@ impl View {
             v3: self.wording() == Wording::Newest,
             detail: show.detail,
             description: show.description || show.detail,
+            old_role_names: base::distribution::Distribution::current().has_old_role_names(),
         }
     }
 

@@ -163,7 +163,7 @@ impl View {
         let mut element = Element::new("resource")
             .with("id", self.sched.printable_id(rsc))
             .with("resource_agent", self.agent_text(rsc))
-            .with("role", role.name());
+            .with("role", role.shown(self.style(show).old_role_names));
         if let Some(role) = r.meta.get("target-role") {
             element.set("target_role", role.as_str());
         }

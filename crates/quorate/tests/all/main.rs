@@ -9,6 +9,7 @@ mod cli_cases;
 mod completions;
 mod crm;
 mod crm_report;
+mod distributions;
 mod help;
 mod import;
 mod insight;

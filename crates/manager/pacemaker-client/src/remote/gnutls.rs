@@ -100,11 +100,18 @@ impl Session {
             Session { f, handle, unsent: false, stream, _credentials: Rc::clone(credentials) };
         let priorities = credentials.priorities()?;
         let fd = session.stream.as_raw_fd();
-        // SAFETY: the handle is valid. The priority string is NUL-terminated and only read during
+        // SAFETY: the handle is valid. Each priority string is NUL-terminated and only read during
         // the call, and a null error position is allowed. The credentials match their type. The
         // session keeps both the credentials and the descriptor alive.
         unsafe {
-            check(f, (f.priority)(handle, priorities.as_ptr(), ptr::null_mut()))?;
+            let mut status = 0;
+            for text in &priorities {
+                status = (f.priority)(handle, text.as_ptr(), ptr::null_mut());
+                if status >= 0 {
+                    break;
+                }
+            }
+            check(f, status)?;
             for each in [Some(credentials), credentials.other.as_ref()].into_iter().flatten() {
                 check(f, (f.credentials_set)(handle, each.type_number(), each.handle))?;
             }

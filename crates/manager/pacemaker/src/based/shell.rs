@@ -165,7 +165,7 @@ impl CachedSize {
 fn run(args: &Args) -> io::Result<i32> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let store = Store::new(&args.directory, account::daemon_ids());
-    let loaded = store.load().map_err(|error| {
+    let mut loaded = store.load().map_err(|error| {
         let text = format!(
             "cannot use {}: {error}; this daemon needs write access to the file, its signature and \
              their directory",
@@ -185,7 +185,12 @@ fn run(args: &Args) -> io::Result<i32> {
              configuration with `crm configure show`",
             path.display()
         ),
-        Source::Nothing => base::warning!("Continuing with an empty configuration."),
+        Source::Nothing => {
+            base::warning!("Continuing with an empty configuration.");
+            if base::distribution::Distribution::current().has_default_stickiness() {
+                cib::document::add_default_stickiness(&mut loaded.document);
+            }
+        }
     }
     let cluster = if args.stand_alone {
         None

@@ -41,7 +41,7 @@ pub const VARIABLES: [HelpEntry; 13] = [
         "PCMK_remote_schema_directory",
         "directory for schemas downloaded from the cluster (default: /var/lib/pacemaker/schemas)",
     ),
-    ("PCMK_tls_priorities", "GnuTLS priority string (default: NORMAL)"),
+    ("PCMK_tls_priorities", "GnuTLS priority string (default: @SYSTEM, or NORMAL)"),
     ("PCMK_dh_min_bits", "minimum size of the Diffie-Hellman prime, in bits"),
     (
         "PCMK_remote_pid1",

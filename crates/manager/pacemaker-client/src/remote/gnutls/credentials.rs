@@ -221,13 +221,14 @@ impl Credentials {
         self.kind == Kind::Certificate
     }
 
-    /// The priority string: `PCMK_tls_priorities` or `NORMAL`, plus the key exchanges for this
-    /// kind.
-    pub(super) fn priorities(&self) -> io::Result<CString> {
-        let base = std::env::var("PCMK_tls_priorities").ok().filter(|text| !text.is_empty());
-        let base = base.as_deref().unwrap_or("NORMAL");
+    /// The priority strings to try, each with the key exchanges for this kind: `PCMK_tls_priorities`,
+    /// or else the host's policy. GnuTLS rejects `@SYSTEM` on a host without one.
+    pub(super) fn priorities(&self) -> io::Result<Vec<CString>> {
+        let chosen = std::env::var("PCMK_tls_priorities").ok().filter(|text| !text.is_empty());
+        let bases = chosen.as_deref().map_or(vec!["@SYSTEM", "NORMAL"], |it| vec![it]);
         let other = self.other.as_ref().map_or("", |other| other.key_exchange());
-        CString::new(format!("{base}{}{other}", self.key_exchange())).map_err(io::Error::other)
+        let with_keys = |base| CString::new(format!("{base}{}{other}", self.key_exchange()));
+        bases.into_iter().map(with_keys).collect::<Result<_, _>>().map_err(io::Error::other)
     }
 
     fn key_exchange(&self) -> &'static str {

@@ -41,6 +41,33 @@ fn anonymous() -> (Session, Session) {
     (client, server)
 }
 
+/// GnuTLS reads the policy when it is loaded.
+#[test]
+fn the_policy_of_the_host_applies() {
+    const VARIABLE: &str = "GNUTLS_SYSTEM_PRIORITY_FILE";
+    if !needs::check(available().is_ok(), "GnuTLS") {
+        return;
+    }
+    let Some(file) = std::env::var_os(VARIABLE) else {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, priorities) in
+            [("usable", "NORMAL"), ("unusable", "NORMAL:-CIPHER-ALL:+NULL:-MAC-ALL:+AEAD")]
+        {
+            let file = folder.path().join(name);
+            std::fs::write(&file, format!("[priorities]\nSYSTEM = {priorities}\n")).unwrap();
+            needs::run_again(|command| command.env(VARIABLE, &file));
+        }
+        return;
+    };
+    let connect = || {
+        let (client, server) = pair();
+        let mut client = Session::new(Side::Client, client, &Credentials::anonymous_client()?)?;
+        let mut server = Session::new(Side::Server, server, &Credentials::anonymous_server(0)?)?;
+        run_handshake(&mut client, &mut server)
+    };
+    assert_eq!(connect().is_ok(), std::path::Path::new(&file).ends_with("usable"));
+}
+
 #[test]
 fn partial_writes_lose_no_data() {
     if !needs::check(available().is_ok(), "GnuTLS") {
