@@ -39,6 +39,9 @@ END
     ipmi_sim -n -c "$folder/lan.conf" -f "$folder/bmc.emu" -s "$folder" </dev/null >"$folder/ipmi.log" 2>&1 &
 }
 
+# The root disk of a new installation, for a machine that is off.
+new_disk() { qemu-img create -q -f qcow2 -F raw -b "$VMS_IMAGE/disk" "$vms/$1/root"; }
+
 vms_begin() {
     local n
     vms=$1
@@ -48,7 +51,7 @@ vms_begin() {
         truncate -s 512M "$vms/shared" && truncate -s 8M "$vms/sbd" || return
     for n in $(seq "$2"); do
         mkdir "$vms/v$n" &&
-            qemu-img create -q -f qcow2 -F raw -b "$VMS_IMAGE/disk" "$vms/v$n/root" &&
+            new_disk "v$n" &&
             truncate -s 128M "$vms/v$n/own" &&
             ip tuntap add "v$n" mode tap && ip link set "v$n" master lan up &&
             ipmi_controller "$n" && power "v$n" set power 1 || return
