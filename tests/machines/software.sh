@@ -41,6 +41,9 @@ back_to_debian() { # MACHINE
     rm "$MACHINES/$1/root/etc/apt/sources.list.d/quorate.list" && follow_manual "$1" 'Back to'
 }
 
+is_ours() { says "$1" Quorate sh -c "$2 --version || $2 -v"; } # MACHINE COMMAND
+is_debians() { on "$1" test -x "/usr/sbin/$2" && ! is_ours "$@"; }
+
 install_executable() { # MACHINE QUORATE
     follow_manual "$1" 'Without packages' && install -m 755 "$2" "$MACHINES/$1/root/root/quorate" &&
         on "$1" /root/quorate install

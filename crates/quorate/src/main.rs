@@ -18,6 +18,7 @@ const PRODUCT: install::Product = install::Product {
     share: pages::installed,
     manual: pages::MANUAL,
     can_join: doctor::can_join,
+    agents_in_use: doctor::agents_in_use,
 };
 
 fn applets() -> Vec<Applet> {

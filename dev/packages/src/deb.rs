@@ -56,8 +56,7 @@ fn release_file(index: &str) -> String {
     )
 }
 
-/// Only the executable depends on the architecture. Even so, a package is `all` only if Debian's
-/// package of that name is.
+/// A package is `all` only if Debian's package of that name is.
 fn architecture(package: &Package, release: &Release) -> &'static str {
     match package.name {
         "pacemaker-common" | "pacemaker-resource-agents" | "crmsh" => "all",
@@ -173,7 +172,10 @@ fn archive(
     let shlibs = shlibs(files);
     if !shlibs.is_empty() {
         control.file("shlibs", shlibs.as_bytes(), false)?;
-        control.file("triggers", b"activate-noawait ldconfig\n", false)?;
+        // After the removal of corosync-qdevice, `postinst` restores our stand-ins for its files.
+        let triggers =
+            "activate-noawait ldconfig\ninterest-noawait /usr/sbin/corosync-qdevice-tool\n";
+        control.file("triggers", triggers.as_bytes(), false)?;
     }
     for (name, script) in [
         ("preinst", scripts::before_install(package, &defaults)),

@@ -11,6 +11,8 @@ use crate::scripts;
 use crate::table::{PACKAGES, PROGRAM, Package, RPMS, Rpm};
 use crate::tree::{Content, File, required_glibc};
 
+const AGENTS: &str = "/usr/lib/ocf/resource.d/pacemaker/";
+
 /// Writes the packages to `folder` and returns their file names.
 pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
@@ -57,8 +59,9 @@ fn build(rpm: &Rpm, tree: &[File], release: &Release) -> Result<rpm::Package, rp
         builder
             .requires(Dependency::script_post("/usr/sbin/useradd"))
             .requires(Dependency::script_post("/usr/sbin/groupadd"))
-            .recommends(Dependency::any(crate::table::TESTS))
-            .recommends(Dependency::any("(/usr/sbin/semanage if selinux-policy)"));
+            .recommends(Dependency::any(crate::table::TESTS));
+    } else {
+        builder.requires(Dependency::script_pre(PROGRAM));
     }
     if rpm.name == "pacemaker" {
         // `dlm_stonith` loads a library of this package at run time.
@@ -127,6 +130,13 @@ fn add_files(
         }
         paths.push("/usr/share/licenses/quorate/".into());
     }
+    if rpm.has(AGENTS) {
+        let name = install::RPM_AGENT;
+        builder.with_symlink(FileOptions::symlink(
+            format!("{AGENTS}{name}"),
+            format!("../heartbeat/{name}"),
+        ))?;
+    }
     for folder in own_folders(&paths) {
         builder.with_dir_entry(FileOptions::dir(folder).permissions(0o755))?;
     }
@@ -135,8 +145,18 @@ fn add_files(
 
 /// The folders above these files that a system without cluster packages does not have.
 fn own_folders(paths: &[String]) -> BTreeSet<&str> {
-    const OURS: [&str; 8] =
-        ["corosync", "crm", "needrestart", "ocf", "openais", "pacemaker", "quorate", "snmp"];
+    const OURS: [&str; 10] = [
+        "augeas",
+        "corosync",
+        "corosync-qdevice.service.d",
+        "crm",
+        "needrestart",
+        "ocf",
+        "openais",
+        "pacemaker",
+        "quorate",
+        "snmp",
+    ];
     let all = paths.iter().flat_map(|path| path.match_indices('/').map(|(end, _)| &path[..end]));
     all.filter(|folder| folder.split('/').any(|name| OURS.contains(&name))).collect()
 }
@@ -147,16 +167,22 @@ fn add_scripts(builder: &mut PackageBuilder, rpm: &Rpm, parts: &[&Package]) {
     // that Quorate can join the cluster. Only one prints the result.
     let check = scripts::can_join();
     if rpm.name == PROGRAM {
-        let (prepare, disable) = (scripts::prepare(&[]), scripts::DISABLE_OPTIONAL);
+        let (prepare, disable) = (scripts::prepare(&[]), scripts::UNINSTALL);
         builder
             .pre_install_script(shell(format!("{check}: >{TRANSACTION_MARKER} || :\n")))
-            .post_install_script(shell(format!("{LABEL}/sbin/ldconfig\n{prepare}")))
+            .post_install_script(shell(format!("{UNLABEL}/sbin/ldconfig\n{prepare}")))
             .pre_uninstall_script(shell(format!("[ $1 -eq 0 ] || exit 0\n{disable}\n")))
-            .post_uninstall_script(shell(format!("/sbin/ldconfig\n{UNLABEL}")))
+            .post_uninstall_script(shell("/sbin/ldconfig\n".into()))
+            // Restores our stand-ins for the files of that package.
+            .trigger_postun("corosync-qdevice", None, shell(prepare.clone()))
             .post_trans_script(shell(format!("{RESTORE_SETTINGS}{prepare}")));
         return;
     }
-    builder.pre_install_script(shell(format!("exec >/dev/null 2>&1\n{check}")));
+    let mut check = format!("(\n{check}) >/dev/null 2>&1 || exit 1\n");
+    if rpm.name != crate::table::TESTS {
+        check += &format!("if [ $1 -gt 1 ]; then\n    {}fi\n", scripts::CAN_TAKE_OVER);
+    }
+    builder.pre_install_script(shell(check));
     let services = parts.iter().filter_map(|part| part.service.as_ref());
     let units: Vec<String> = services.map(|service| format!("{}.service", service.name)).collect();
     if !units.is_empty() {
@@ -190,22 +216,11 @@ if [ -e /run/quorate-swap ]; then
 fi
 ";
 
-/// Gives the executable the SELinux type of the cluster's daemons. sbd, booth and dlm_controld may
-/// connect only to daemons of that type. An existing rule for the file is kept.
-/// The label from `chcon` lasts only until the files are labelled again.
-const LABEL: &str = "\
-if command -v semanage >/dev/null; then
-    semanage fcontext -l -C 2>/dev/null | grep -q '^/usr/bin/quorate ' ||
-        semanage fcontext -a -t cluster_exec_t /usr/bin/quorate || :
-    restorecon /usr/bin/quorate || :
-elif selinuxenabled 2>/dev/null; then
-    chcon -t cluster_exec_t /usr/bin/quorate || :
-fi
-";
-
+/// Removes the SELinux rule of releases up to 0.3.0, which breaks our own services. The policy has
+/// rules for the daemons' paths.
 const UNLABEL: &str = "\
-if [ $1 -eq 0 ] && command -v semanage >/dev/null; then
-    semanage fcontext -d /usr/bin/quorate 2>/dev/null || :
+if [ $1 -gt 1 ] && semanage fcontext -d /usr/bin/quorate 2>/dev/null; then
+    restorecon /usr/bin/quorate || :
 fi
 ";
 
@@ -253,18 +268,16 @@ mod tests {
 
     /// Shell functions stand in for SELinux's commands.
     #[test]
-    fn the_executable_is_labelled_with_the_commands_that_exist() {
-        let run = |functions: &str| {
-            let print = "restorecon() { echo restorecon; }; chcon() { echo chcon $2; }; \
-                         grep() { read -r _; }; PATH=/no";
-            let script = format!("{print}\n{functions}\n{LABEL}");
-            let ran = Command::new("sh").args(["-e", "-c", &script]).output().unwrap();
+    fn an_update_removes_the_label_of_earlier_releases() {
+        let run = |functions: &str, count: &str| {
+            let script = format!("restorecon() {{ echo $1; }}; PATH=/no\n{functions}\n{UNLABEL}");
+            let ran =
+                Command::new("sh").args(["-e", "-c", &script, "post", count]).output().unwrap();
             assert!(ran.status.success() && ran.stderr.is_empty(), "{ran:?}");
             String::from_utf8(ran.stdout).unwrap()
         };
-        assert_eq!(run(""), "");
-        assert_eq!(run("selinuxenabled() { :; }"), "chcon cluster_exec_t\n");
-        assert_eq!(run("semanage() { [ $2 = -l ] || echo $4; }"), "cluster_exec_t\nrestorecon\n");
-        assert_eq!(run("semanage() { echo a rule; }"), "restorecon\n");
+        assert_eq!(run("", "2"), "");
+        assert_eq!(run("semanage() { echo $2; }", "1"), "");
+        assert_eq!(run("semanage() { echo $2; }", "2"), "-d\n/usr/bin/quorate\n");
     }
 }

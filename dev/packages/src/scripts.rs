@@ -4,7 +4,7 @@
 use cib::FeatureSet;
 
 use crate::conffiles;
-use crate::table::{PROGRAM, Package};
+use crate::table::{PROGRAM, Package, TESTS};
 
 /// If the package is not installed yet, `preinst` creates the file with this path plus `-SERVICE`.
 /// `postinst` cannot otherwise distinguish an update from an installation after a removal.
@@ -45,6 +45,10 @@ fi
     )
 }
 
+/// Ends a script if our engine or agents could not take over. The package `quorate` replaces nothing,
+/// and is installed first. Its earlier releases lack the option, and exit with 64.
+pub const CAN_TAKE_OVER: &str = "quorate install --check >/dev/null || [ $? = 64 ] || exit 1\n";
+
 /// The command that creates the user, the folders, and those of `settings` that are missing.
 pub fn prepare(settings: &[&str]) -> String {
     format!("quorate install --no-files --settings={}\n", settings.join(","))
@@ -52,7 +56,14 @@ pub fn prepare(settings: &[&str]) -> String {
 
 /// `preinst`. `defaults` has the path and text of each conffile.
 pub fn before_install(package: &Package, defaults: &[(&str, String)]) -> Option<String> {
-    let mut text = if package.name == PROGRAM { can_join() } else { String::new() };
+    // dpkg continues with the other packages after one has refused, so each of them checks.
+    let mut text = match package.name {
+        PROGRAM => can_join(),
+        TESTS => String::new(),
+        _ => format!(
+            "if [ \"$1\" = upgrade ] && dpkg --compare-versions \"$2\" lt 1:0; then\n    {CAN_TAKE_OVER}fi\n"
+        ),
+    };
     if let Some(service) = &package.service {
         let name = service.name;
         text += &format!("if [ \"$1\" = install ]; then : >{FIRST_INSTALL_MARKER}-{name}; fi\n");
@@ -92,8 +103,12 @@ pub fn after_install(package: &Package) -> Option<String> {
                  echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
                  echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n";
     }
+    let triggered = match package.name {
+        PROGRAM => format!("if [ \"$1\" = triggered ]; then\n    {}fi\n", prepare(&[])),
+        _ => String::new(),
+    };
     Some(format!(
-        "#!/bin/sh\nset -e\n[ \"$1\" = configure ] || exit 0\n{}if {is_first}; then\n{first}else\n    \
+        "#!/bin/sh\nset -e\n{triggered}[ \"$1\" = configure ] || exit 0\n{}if {is_first}; then\n{first}else\n    \
          # Recreate the empty folders that were removed with the previous package.\n    \
          {}fi\n{last}",
         conffiles::restore(package),
@@ -101,16 +116,14 @@ pub fn after_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// Stops and disables the optional services when the executable is removed. Only administrators
-/// enable them; no package does.
-pub const DISABLE_OPTIONAL: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";
+/// Before the executable is removed: removes the stand-ins for `corosync-qdevice`, and disables the
+/// optional services. Only administrators enable those; no package does.
+pub const UNINSTALL: &str = "quorate uninstall --no-files || :\nif [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";
 
 /// `prerm`.
 pub fn before_removal(package: &Package) -> Option<String> {
     if package.name == PROGRAM {
-        return Some(format!(
-            "#!/bin/sh\nset -e\n[ \"$1\" = remove ] || exit 0\n{DISABLE_OPTIONAL}\n"
-        ));
+        return Some(format!("#!/bin/sh\nset -e\n[ \"$1\" = remove ] || exit 0\n{UNINSTALL}\n"));
     }
     let name = package.service.as_ref()?.name;
     Some(format!(

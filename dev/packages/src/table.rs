@@ -66,6 +66,7 @@ pub static PACKAGES: &[Package] = &[
         summary: "executable behind all commands and daemons of the cluster",
         files: &[
             "/usr/bin/quorate",
+            "/usr/libexec/quorate/*",
             "/usr/bin/quorate-alert-*",
             "/usr/sbin/quorate-ais",
             "/usr/share/bash-completion/completions/quorate",
@@ -124,6 +125,7 @@ pub static PACKAGES: &[Package] = &[
             "/usr/sbin/corosync*",
             "/usr/bin/corosync*",
             "/usr/lib/systemd/system/corosync.service",
+            "/usr/share/augeas/*",
             "/usr/share/man/man5/corosync*",
             "/usr/share/man/man5/votequorum.5.gz",
             "/usr/share/man/man7/cmap_keys.7.gz",
@@ -390,6 +392,8 @@ mod tests {
     fn files_are_where_debian_has_them() {
         for (path, name) in [
             ("/usr/bin/quorate", "quorate"),
+            ("/usr/libexec/quorate/quorate", "quorate"),
+            ("/usr/lib/systemd/system/corosync-qdevice.service.d/quorate.conf", "quorate"),
             ("/usr/sbin/corosync", "corosync"),
             ("/usr/sbin/corosync-notifyd", "corosync-notifyd"),
             ("/usr/bin/corosync-vqsim", "corosync-vqsim"),

@@ -10,6 +10,14 @@ use std::process::Command;
 const RUNNING: &str = "/proc/self/exe";
 const DEFAULT: &str = "/usr/bin/quorate";
 
+/// The executable under its own name, below the prefix. It also runs our own services and agents.
+pub const MAIN: &str = "bin/quorate";
+/// The daemons' copies of the executable. SELinux gives a file its domain by its path, and `pidof`
+/// and `start-stop-daemon` select all processes that run a file.
+pub const DAEMONS: [&str; 3] = ["sbin/corosync", "sbin/pacemakerd", "sbin/pacemaker-remoted"];
+/// The copy for upstream's commands, so that `killall /usr/sbin/crm_mon` reaches no daemon.
+pub const COMMANDS: &str = "libexec/quorate/quorate";
+
 /// A command that runs the applet `name`, in the release of this process.
 pub fn command(name: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(RUNNING);
@@ -26,11 +34,20 @@ pub fn name_process(name: &str) {
     }
 }
 
-/// Where the executable is installed, for other programs that start it. After an update, that file
-/// is the new release.
+/// Where the executable is installed under its own name, for other programs that start it. After an
+/// update, that file is the new release.
 pub fn path() -> PathBuf {
     let link = fs::read_link(RUNNING).unwrap_or_else(|_| DEFAULT.into());
-    replaced(&link).unwrap_or(&link).to_owned()
+    main_file(replaced(&link).unwrap_or(&link))
+}
+
+/// [`MAIN`] in the installation that has this copy. Any other file stays as it is.
+pub fn main_file(file: &Path) -> PathBuf {
+    let prefix = |copy: &&str| {
+        file.ancestors().nth(Path::new(copy).components().count()).filter(|_| file.ends_with(copy))
+    };
+    let found = DAEMONS.iter().chain([&COMMANDS]).find_map(prefix);
+    found.map_or_else(|| file.to_owned(), |prefix| prefix.join(MAIN))
 }
 
 /// The path of a process's executable, if the kernel has marked its file as replaced.
@@ -39,12 +56,13 @@ fn replaced(link: &Path) -> Option<&Path> {
     Some(Path::new(OsStr::from_bytes(path)))
 }
 
-/// The processes that still run a file which `installed`, or a link to it, has replaced. Only root
+/// The processes that still run a file which `installed`, a copy or a link has replaced. Only root
 /// sees those of other users.
 pub fn outdated_processes(installed: &Path) -> Vec<u32> {
     let is_outdated = |pid: &u32| {
         let link = fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
-        replaced(&link).is_some_and(|it| it.canonicalize().is_ok_and(|it| it == installed))
+        replaced(&link)
+            .is_some_and(|it| it.canonicalize().is_ok_and(|it| main_file(&it) == installed))
     };
     let all = fs::read_dir("/proc").into_iter().flatten().flatten();
     all.filter_map(|it| it.file_name().to_str()?.parse().ok()).filter(is_outdated).collect()
@@ -59,5 +77,13 @@ mod tests {
         assert_eq!(replaced(Path::new("/opt/a b (deleted)")), Some(Path::new("/opt/a b")));
         assert_eq!(replaced(Path::new("/opt/a b")), None);
         assert!(path().is_file() && outdated_processes(&path()).is_empty());
+    }
+
+    #[test]
+    fn each_copy_leads_to_the_main_file() {
+        for copy in DAEMONS.iter().chain([&COMMANDS, &MAIN]) {
+            assert_eq!(main_file(&Path::new("/opt/q").join(copy)), Path::new("/opt/q/bin/quorate"));
+        }
+        assert_eq!(main_file(Path::new("/a/debug/quorate")), Path::new("/a/debug/quorate"));
     }
 }

@@ -45,8 +45,8 @@ pub struct Facts {
     /// Whether the client of the quorum device is Quorate's.
     pub is_own_witness: bool,
     pub disks: Vec<Disk>,
-    /// `None` unless SELinux is enforcing.
-    pub selinux: Option<SelinuxLabel>,
+    /// Empty unless SELinux is enforcing.
+    pub selinux: Vec<SelinuxLabel>,
     /// The result of loading the library of `dlm_stonith`; `None` without that program.
     pub dlm_library: Option<Result<(), String>>,
     /// Firewall rules that may drop the ring's packets.
@@ -80,10 +80,12 @@ pub enum StartBlocker {
     Port { address: IpAddr, port: u16 },
 }
 
-/// The SELinux label of the executable.
+/// The SELinux label of a copy of the executable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SelinuxLabel {
     pub program: String,
+    /// Whether it is one of [`base::program::DAEMONS`].
+    pub is_daemon: bool,
     /// Such as `system_u:object_r:bin_t:s0`. Empty if the file has none.
     pub context: String,
 }

@@ -4,9 +4,10 @@
 //! node.
 
 use crate::checks::{needs_key, ring_addresses, ring_port};
-use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, StartBlocker};
+use crate::facts::{Cluster, Disk, Engine, Facts, KeyFile, Options, SelinuxLabel, StartBlocker};
 use crate::sys;
 use admin::source::{CibLocation, OpenMode};
+use base::program::{DAEMONS, MAIN};
 use base::{NodeId, paths};
 use cib::fencing::watchdog::Sbd;
 use cib::settings::Values;
@@ -93,13 +94,23 @@ fn local_sbd(corosync_runs: bool) -> Sbd {
     }
 }
 
-fn selinux() -> Option<crate::facts::SelinuxLabel> {
-    std::fs::read("/sys/fs/selinux/enforce").ok().filter(|mode| mode.starts_with(b"1"))?;
-    let program = base::program::path();
-    let mut label = [0; 256];
-    let length = rustix::fs::getxattr(&program, "security.selinux", &mut label[..]).unwrap_or(0);
-    let context = String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned();
-    Some(crate::facts::SelinuxLabel { program: program.display().to_string(), context })
+fn selinux() -> Vec<SelinuxLabel> {
+    if !std::fs::read("/sys/fs/selinux/enforce").is_ok_and(|mode| mode.starts_with(b"1")) {
+        return Vec::new();
+    }
+    let main = base::program::path();
+    let label = |file: &str| {
+        let program = main.ancestors().nth(2)?.join(file);
+        let mut label = [0; 256];
+        let length =
+            rustix::fs::getxattr(&program, "security.selinux", &mut label[..]).unwrap_or(0);
+        program.exists().then(|| SelinuxLabel {
+            program: program.display().to_string(),
+            is_daemon: DAEMONS.contains(&file),
+            context: String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned(),
+        })
+    };
+    DAEMONS.into_iter().chain([MAIN]).filter_map(label).collect()
 }
 
 /// Only x86 has the CPU flag `hypervisor`. On other architectures, this runs `systemd-detect-virt`.

@@ -20,6 +20,7 @@ pub mod packet;
 mod probe;
 #[cfg(test)]
 mod recorded_tests;
+mod replaced_engine;
 pub mod report;
 pub mod session;
 mod sys;
@@ -70,9 +71,18 @@ pub fn dlm_can_fence() -> Result<(), String> {
 /// has no valid feature set, or has an old one while the cluster is not running here.
 pub fn can_join() -> Result<Option<String>, String> {
     use checks::version::{Compatibility, compatibility};
+    replaced_engine::check()?;
     match gather::local_cluster().as_ref().map(compatibility) {
         Some(Compatibility::Compatible(what)) => Ok(Some(what)),
         Some(Compatibility::Incompatible { what, advice }) => Err(format!("{what}; {advice}")),
         Some(Compatibility::Unknown) | None => Ok(None),
     }
+}
+
+/// The agents of the provider `pacemaker` in the local host's CIB.
+pub fn agents_in_use() -> Vec<String> {
+    let Some(cluster) = gather::local_cluster() else { return Vec::new() };
+    let all = cluster.cib.at(&["configuration"]).into_iter().flat_map(|it| it.descendants());
+    let ours = all.filter(|it| it.get("provider") == Some("pacemaker"));
+    ours.filter_map(|it| it.get("type")).map(str::to_owned).collect()
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
 
-use crate::contents::{Content, Entry, Product, contents};
+use crate::contents::{Content, Entry, Product, contents, with_one_copy};
 use crate::files::{self, below, with_path};
 use crate::machine::Machine;
 use crate::prefix::Prefix;
@@ -46,6 +46,9 @@ pub fn commands() -> [Command; 2] {
             "FILE,...",
             "for packages: create only these settings if they are missing",
         ),
+        flag("check", ' ', "only check that this release can take over this node"),
+        // For the lab, whose trees are in memory.
+        flag("one-copy", ' ', "").hide(true),
     ];
     let install = cli::command("install", "install Quorate on this host").before_help(
         "\
@@ -63,6 +66,9 @@ updates the installation. The C libraries are installed if `make` has built them
     [install.args(&place).args(more), uninstall.args(place).args(hidden)]
 }
 
+/// SLES has this agent of the provider `heartbeat` under `pacemaker`, too. Our RPM packages link to it.
+pub const RPM_AGENT: &str = "NodeUtilization";
+
 const NEED_COROSYNC_CONF: [&str; 3] = ["corosync", "corosync-notifyd", "pacemaker"];
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -72,6 +78,8 @@ struct Args {
     enable: Vec<String>,
     now: bool,
     no_files: bool,
+    check: bool,
+    one_copy: bool,
     settings: Option<Vec<PathBuf>>,
 }
 
@@ -82,10 +90,15 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
         enable: parsed.values("enable").map(str::to_owned).collect(),
         now: parsed.has("now"),
         no_files: parsed.has("no-files"),
+        check: parsed.has("check"),
+        one_copy: parsed.has("one-copy"),
         settings: parsed.value("settings").map(|list| {
             list.split(',').filter(|path| !path.is_empty()).map(PathBuf::from).collect()
         }),
     };
+    if args.check && args.root != Path::new("/") {
+        return Err("--check examines the running host, and cannot be combined with --root".into());
+    }
     if args.now && args.enable.is_empty() {
         return Err("--now requires --enable SERVICE".into());
     }
@@ -130,6 +143,12 @@ fn do_install(args: &Args, product: &Product) -> io::Result<()> {
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
     let prefix = args.prefix.clone().unwrap_or_default();
     let mut entries = contents(&prefix, product);
+    if args.check {
+        return check(&entries, product);
+    }
+    if args.one_copy {
+        entries = with_one_copy(&prefix, entries);
+    }
     if !args.no_files {
         entries.extend(extras::entries(&root, &prefix)?);
     }
@@ -154,11 +173,7 @@ fn do_install(args: &Args, product: &Product) -> io::Result<()> {
     }
     // Replace nothing if the node would be unable to rejoin its cluster with this release.
     if !args.no_files && machine.as_ref().is_some_and(Machine::is_this_host) {
-        match (product.can_join)() {
-            Ok(None) => {}
-            Ok(Some(text)) => println!("{text}"),
-            Err(reason) => return Err(io::Error::other(format!("{reason}. Nothing was replaced"))),
-        }
+        (product.can_join)().map_err(refusal)?.iter().for_each(|text| println!("{text}"));
     }
     let enable: Vec<&str> = args.enable.iter().map(|name| unit_of(name)).collect();
     let selection = Selection::new(&root, &prefix, &entries, args.settings.as_deref(), &enable)?;
@@ -214,6 +229,35 @@ fn do_install(args: &Args, product: &Product) -> io::Result<()> {
     Ok(())
 }
 
+fn refusal(reason: String) -> io::Error {
+    io::Error::other(format!("{reason}. Nothing was replaced"))
+}
+
+/// `install --check`. Unlike `install`, a package also removes the files of the one that it replaces.
+fn check(entries: &[Entry], product: &Product) -> io::Result<()> {
+    let Some(machine) = Machine::at(Path::new("/")) else { return Ok(()) };
+    require_root(&machine)?;
+    let confirmation = (product.can_join)().map_err(refusal)?;
+    let is_lost = |name: &String| {
+        let path = Path::new("/usr/lib/ocf/resource.d/pacemaker").join(name);
+        let is_shipped =
+            entries.iter().any(|it| it.path == path) || name == RPM_AGENT && machine.uses_rpm();
+        !is_shipped
+            && machine.owners(&[path]).iter().any(|package| package.starts_with("pacemaker"))
+    };
+    if let Some(name) = (product.agents_in_use)().into_iter().find(is_lost) {
+        return Err(refusal(format!(
+            "the cluster uses the agent ocf:pacemaker:{name}, which Quorate's packages would remove. \
+             Copy it to another provider's folder on all nodes, and change the resources first"
+        )));
+    }
+    println!(
+        "{}",
+        confirmation.as_deref().unwrap_or("This node has no cluster that Quorate could not join.")
+    );
+    Ok(())
+}
+
 fn put_files(
     root: &Path,
     prefix: &Prefix,
@@ -228,6 +272,7 @@ fn put_files(
     let owners = machine.map(|machine| machine.owners(&replaced)).unwrap_or_default();
     let running = machine.map(|m| m.running(&["corosync", "pacemaker"])).unwrap_or_default();
     let done = files::put(root, prefix, entries, &program::source()?)?;
+    machine.iter().for_each(|it| it.relabel(&done.changed));
     println!(
         "Quorate {} is in {}: {} files written, {} were as they should be.",
         env!("CARGO_PKG_VERSION"),

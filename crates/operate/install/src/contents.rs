@@ -4,13 +4,14 @@ use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use base::Applet;
+use base::program::{COMMANDS, DAEMONS, MAIN};
 
 use crate::prefix::Prefix;
 
 /// What the executable offers. The caller knows that; this crate only installs it.
 #[derive(Clone, Copy, Debug)]
 pub struct Product {
-    /// The commands, each of which is installed as a symbolic link.
+    /// The commands, each of which is installed as a copy of the executable or a link to one.
     pub applets: fn() -> Vec<Applet>,
     /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
     /// text.
@@ -20,6 +21,8 @@ pub struct Product {
     pub manual: &'static [(&'static str, &'static [u8])],
     /// Checks that this release can join the host's cluster. May return a confirmation to print.
     pub can_join: fn() -> Result<Option<String>, String>,
+    /// The agents of the provider `pacemaker` that the host's cluster uses.
+    pub agents_in_use: fn() -> Vec<String>,
 }
 
 /// One file of an installation.
@@ -32,7 +35,7 @@ pub struct Entry {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// The executable.
+    /// A copy of the executable.
     Program,
     /// A symbolic link to the executable or a library. It is relative, so the tree can be moved.
     Link(PathBuf),
@@ -52,12 +55,14 @@ const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
 /// Lists all files in installation order: the executable comes before the links to it.
 pub fn contents(prefix: &Prefix, product: &Product) -> Vec<Entry> {
-    let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
+    let copies = [MAIN, COMMANDS].into_iter().chain(DAEMONS).map(|file| prefix.path(file));
+    let mut all = Vec::from_iter(copies.map(|path| Entry { path, content: Content::Program }));
     for applet in (product.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
         let path = prefix.path(&format!("{}/{}", applet.dir, applet.name));
-        let folder = path.parent().unwrap_or(Path::new("/"));
-        let content = Content::Link(relative(folder, &prefix.program()));
-        all.push(Entry { path, content });
+        let file = prefix.path(file_of(applet));
+        if path != file {
+            all.push(link(path, &file));
+        }
     }
     for (path, text) in (product.share)() {
         let content = Content::File { text: Cow::Owned(text.into_bytes()), is_executable: false };
@@ -81,6 +86,33 @@ pub fn contents(prefix: &Prefix, product: &Product) -> Vec<Entry> {
         });
     }
     all
+}
+
+/// The copy of the executable that runs an applet.
+fn file_of(applet: &Applet) -> &'static str {
+    let [corosync, pacemakerd, remoted] = DAEMONS;
+    match (applet.dir, applet.name) {
+        (_, "corosync") => corosync,
+        ("lib/pacemaker", _) | (_, "pacemakerd") => pacemakerd,
+        (_, "pacemaker-remoted" | "pacemaker_remoted") => remoted,
+        ("bin" | "sbin", name) if !name.starts_with("quorate") => COMMANDS,
+        _ => MAIN,
+    }
+}
+
+fn link(path: PathBuf, file: &Path) -> Entry {
+    let content = Content::Link(relative(path.parent().unwrap_or(Path::new("/")), file));
+    Entry { path, content }
+}
+
+/// Replaces the copies of the executable with links.
+pub(crate) fn with_one_copy(prefix: &Prefix, entries: Vec<Entry>) -> Vec<Entry> {
+    let program = prefix.program();
+    let replace = |entry: Entry| match entry.content {
+        Content::Program if entry.path != program => link(entry.path, &program),
+        _ => entry,
+    };
+    entries.into_iter().map(replace).collect()
 }
 
 /// Rewrites program paths for a non-default prefix. Also sets `PATH` in units, because agents run
@@ -117,13 +149,21 @@ mod tests {
     fn sample_entries(prefix: &str) -> Vec<Entry> {
         let product = Product {
             applets: || {
-                [("corosync", "sbin"), ("IPaddr", "lib/ocf/resource.d/quorate"), ("demo", "")]
-                    .map(|(name, dir)| Applet { name, dir, run: |_| 0 })
-                    .to_vec()
+                [
+                    ("corosync", "sbin"),
+                    ("crm_mon", "sbin"),
+                    ("quorate-ais", "sbin"),
+                    ("pacemaker-based", "lib/pacemaker"),
+                    ("IPaddr", "lib/ocf/resource.d/quorate"),
+                    ("demo", ""),
+                ]
+                .map(|(name, dir)| Applet { name, dir, run: |_| 0 })
+                .to_vec()
             },
             share: || vec![("man/man8/crm_mon.8".into(), ".TH".into())],
             manual: &[("docs/fencing.md", b"# Fencing")],
             can_join: || Ok(None),
+            agents_in_use: Vec::new,
         };
         contents(&Prefix::parse(prefix).unwrap(), &product)
     }
@@ -136,14 +176,29 @@ mod tests {
     #[test]
     fn links_lead_to_the_program_from_every_folder() {
         let all = sample_entries("/usr");
-        assert_eq!(at(&all, "/usr/sbin/corosync"), &Content::Link("../bin/quorate".into()));
+        assert_eq!(at(&all, "/usr/sbin/quorate-ais"), &Content::Link("../bin/quorate".into()));
         let agent = "/usr/lib/ocf/resource.d/quorate/IPaddr";
         assert_eq!(at(&all, agent), &Content::Link("../../../../bin/quorate".into()));
         let all = sample_entries("/opt/quorate");
-        assert_eq!(at(&all, "/opt/quorate/sbin/corosync"), &Content::Link("../bin/quorate".into()));
+        assert_eq!(
+            at(&all, "/opt/quorate/sbin/quorate-ais"),
+            &Content::Link("../bin/quorate".into())
+        );
         let away = "../../../../../opt/quorate/bin/quorate";
         assert_eq!(at(&all, agent), &Content::Link(away.into()));
         assert!(!all.iter().any(|entry| entry.path.ends_with("demo")));
+    }
+
+    #[test]
+    fn no_daemon_shares_its_file_with_a_command() {
+        let all = sample_entries("/usr");
+        let link = |target: &str| Content::Link(target.into());
+        assert_eq!(at(&all, "/usr/sbin/corosync"), &Content::Program);
+        assert_eq!(at(&all, "/usr/lib/pacemaker/pacemaker-based"), &link("../../sbin/pacemakerd"));
+        assert_eq!(at(&all, "/usr/sbin/crm_mon"), &link("../libexec/quorate/quorate"));
+        let all = with_one_copy(&Prefix::default(), all);
+        assert_eq!(at(&all, "/usr/sbin/corosync"), &link("../bin/quorate"));
+        assert_eq!(at(&all, "/usr/bin/quorate"), &Content::Program);
     }
 
     #[test]

@@ -66,6 +66,7 @@ pub fn conflicting_files(
 pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> io::Result<Outcome> {
     let previous = read_manifest(root, prefix)?;
     let program = fs::read(program).map_err(with_path(program))?;
+    let program_digest = digest(&program);
     let mut outcome = Outcome::default();
     let mut manifest = Manifest::new();
     for entry in entries {
@@ -74,7 +75,7 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
         let (wanted, is_executable) = match &entry.content {
             Content::Settings(_) => continue,
             Content::Link(target) => (link_digest(target), false),
-            Content::Program => (digest(&program), true),
+            Content::Program => (program_digest.clone(), true),
             Content::File { text, is_executable } => (digest(text), *is_executable),
         };
         // With a non-default prefix, some files still go to standard locations. Keep a file that

@@ -23,7 +23,7 @@ mod program;
 mod settings;
 mod stand_ins;
 
-pub use command::{commands, install, uninstall};
+pub use command::{RPM_AGENT, commands, install, uninstall};
 pub use contents::{Content, Entry, Product, contents};
 pub use extras::DEV_PROGRAM;
 pub use prefix::Prefix;

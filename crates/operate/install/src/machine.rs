@@ -7,6 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use base::distribution::Distribution;
 use nix::unistd::{Group, User};
 use programs::Program;
 
@@ -75,22 +76,33 @@ impl Machine {
         Ok(created)
     }
 
-    fn os_release(&self) -> String {
+    fn distribution(&self) -> Distribution {
         let read = |path| fs::read_to_string(below(&self.root, Path::new(path))).ok();
-        read("/etc/os-release").or_else(|| read("/usr/lib/os-release")).unwrap_or_default()
+        let release = read("/etc/os-release").or_else(|| read("/usr/lib/os-release"));
+        Distribution::parse(&release.unwrap_or_default())
+    }
+
+    /// A new file has the SELinux type of its folder, but the daemons need that of their paths. The
+    /// doctor reports a failure.
+    pub(crate) fn relabel(&self, files: &[PathBuf]) {
+        if self.is_this_host() && Path::new("/sys/fs/selinux/enforce").exists() && !files.is_empty()
+        {
+            let _ = Program::new("restorecon").args(files).output(TOOL_TIMEOUT);
+        }
     }
 
     /// Whether the distribution's packages are RPM packages.
     pub(crate) fn uses_rpm(&self) -> bool {
         let has = |path| below(&self.root, Path::new(path)).exists();
         let has_database = has("/var/lib/rpm") || has("/usr/lib/sysimage/rpm");
-        reserved_id(&self.os_release()).is_some() || has_database && !has("/var/lib/dpkg/status")
+        self.distribution() != Distribution::Other || has_database && !has("/var/lib/dpkg/status")
     }
 
     /// Creates the groups and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
     pub(crate) fn make_account(&self) -> io::Result<Vec<String>> {
         let (has_group, has_user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
-        let id = reserved_id(&self.os_release()).unwrap_or("");
+        // The reserved id keeps the owner of shared files the same on all nodes.
+        let id = &self.distribution().account_id().map(|id| id.to_string()).unwrap_or_default();
         let mut created = Vec::new();
         if !has_group {
             self.run_with_id(
@@ -264,24 +276,6 @@ impl Machine {
     }
 }
 
-/// The id that the distribution reserves for the cluster's user and group, given its `os-release`.
-/// Using it keeps the ownership of shared files consistent across nodes.
-fn reserved_id(release: &str) -> Option<&'static str> {
-    let of = |key: &str| release.lines().find_map(|line| line.strip_prefix(key)).unwrap_or("");
-    let names = format!("{} {}", of("ID="), of("ID_LIKE="));
-    let is_like = |wanted: &[&str]| {
-        let mut words = names.split(|c: char| !c.is_ascii_alphanumeric());
-        words.any(|word| wanted.contains(&word))
-    };
-    if is_like(&["suse", "opensuse", "sles"]) {
-        Some("90")
-    } else if is_like(&["fedora", "rhel", "centos"]) {
-        Some("189")
-    } else {
-        None
-    }
-}
-
 /// Parses the package names from a line of `dpkg-query --search`: `NAME, NAME:ARCH: /path`. Lines
 /// about diversions yield none.
 fn packages_in(line: &str) -> Vec<&str> {
@@ -325,20 +319,6 @@ mod tests {
         assert_eq!(packages_in("a:amd64, b: /usr/lib/x"), ["a", "b"]);
         assert!(packages_in("diversion by x from: /usr/sbin/y").is_empty());
         assert!(packages_in("file /usr/bin/x is not owned by any package").is_empty());
-    }
-
-    #[test]
-    fn distributions_with_rpm_reserve_ids() {
-        for (release, id) in [
-            ("NAME=\"SLES\"\nID=\"sles\"\nID_LIKE=\"suse\"\n", Some("90")),
-            ("ID=\"opensuse-leap\"\nID_LIKE=\"suse opensuse\"\n", Some("90")),
-            ("ID=\"rocky\"\nID_LIKE=\"rhel centos fedora\"\n", Some("189")),
-            ("ID=fedora\n", Some("189")),
-            ("ID=ubuntu\nID_LIKE=debian\n", None),
-            ("", None),
-        ] {
-            assert_eq!(reserved_id(release), id, "{release}");
-        }
     }
 
     #[test]

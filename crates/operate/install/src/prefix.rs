@@ -55,7 +55,7 @@ impl Prefix {
 
     /// The path of the executable.
     pub fn program(&self) -> PathBuf {
-        self.path("bin/quorate")
+        self.path(base::program::MAIN)
     }
 
     /// Where to install a file whose default path is `/usr/FILE`.

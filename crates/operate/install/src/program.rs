@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 const IN_PROC: &str = "/proc/self/exe";
 
-/// The path of the executable, without symbolic links.
+/// The path of the executable under its own name, without symbolic links.
 pub(crate) fn path() -> io::Result<PathBuf> {
-    fs::read_link(IN_PROC).or_else(|error| {
+    let file = fs::read_link(IN_PROC).or_else(|error| {
         let name = PathBuf::from(env::args_os().next().unwrap_or_default());
         let folders = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
         search(&name, folders).ok_or_else(|| {
@@ -18,7 +18,8 @@ pub(crate) fn path() -> io::Result<PathBuf> {
                 format!("{IN_PROC}: {error}; mount /proc, or run quorate by its full path"),
             )
         })
-    })
+    })?;
+    Ok(base::program::main_file(&file))
 }
 
 /// A path from which the executable can be read. The one in `/proc` also works after the file has

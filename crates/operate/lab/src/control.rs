@@ -61,7 +61,7 @@ fn fresh_tree() -> io::Result<PathBuf> {
     };
     fs::create_dir_all(&place)?;
     let mut install = Command::new(product()?);
-    install.arg0("quorate").arg("install");
+    install.arg0("quorate").args(["install", "--one-copy"]);
     let status = install.arg("--root").arg(&place).stdout(Stdio::null()).status()?;
     if !status.success() {
         return Err(io::Error::other(format!("cannot install the hosts' files: {status}")));

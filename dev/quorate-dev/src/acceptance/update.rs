@@ -19,12 +19,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.lab.reset(1, &conf)?;
     runner.lab.power_on(1)?;
     let install = format!(
-        "mkdir -p {PREFIX}/bin {PREFIX}/libexec && cd {PREFIX} && cp /usr/bin/quorate bin && \
-         cp -a /usr/lib/pacemaker libexec && ln -s quorate bin/pacemakerd"
+        "mkdir -p {PREFIX}/bin {PREFIX}/sbin {PREFIX}/libexec && cd {PREFIX} && \
+         cp /usr/sbin/pacemakerd sbin && ln sbin/pacemakerd bin/quorate && cp -a /usr/lib/pacemaker libexec"
     );
     must(&runner.lab, 1, &install)?;
     runner.lab.start_engine(1)?;
-    let pacemakerd = format!("{PREFIX}/bin/pacemakerd");
+    let pacemakerd = format!("{PREFIX}/sbin/pacemakerd");
     let hardened = ["setpriv", "--bounding-set", "-fowner", &pacemakerd, "-f"];
     runner.lab.start(1, &hardened, "/var/log/pacemakerd.out")?;
     runner
@@ -40,7 +40,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .lacks(&["update"])
         .check();
 
-    must(&runner.lab, 1, &format!("cd {PREFIX}/bin && cp quorate new && mv new quorate"))?;
+    must(&runner.lab, 1, &format!("cd {PREFIX}/sbin && cp pacemakerd new && mv new pacemakerd"))?;
     for command in ["status", "doctor"] {
         runner
             .step(
