@@ -49,7 +49,7 @@ fn quorate() -> String {
     page.section("Files")
         .item(
             "/usr/share/doc/quorate",
-            "the manual: README.md lists its pages. Messages name them as docs/PAGE.md",
+            "the manual: docs/contents.md lists its pages. Messages name them as docs/PAGE.md",
         )
         .finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
 }

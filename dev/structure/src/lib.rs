@@ -2,8 +2,11 @@
 #![cfg(test)]
 
 mod circles;
+#[path = "../../../crates/quorate/build/embedded.rs"]
+mod embedded;
 mod history;
 mod impls;
+mod kinds;
 mod layers;
 mod limits;
 mod manual;

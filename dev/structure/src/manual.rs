@@ -1,9 +1,29 @@
-//! Checks that links and messages lead to pages and sections that exist.
+//! Checks the manual's length, and that links and messages lead to pages and sections that exist.
 
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
-use crate::repository;
+use crate::{embedded, repository};
+
+/// The most words that the README and `docs` may have together, without the generated pages.
+const WORDS_MAX: usize = 44_000;
+
+/// Each page that is wholly generated from the code, and the file whose test keeps it current.
+const GENERATED: [(&str, &str); 3] = [
+    ("docs/api-reference.md", "crates/front/web/src/api/tests/manual.rs"),
+    ("docs/commands.md", "crates/quorate/src/pages.rs"),
+    ("docs/kinds.md", "dev/structure/src/kinds.rs"),
+];
+
+/// The files of an installation's manual.
+fn installed() -> Vec<PathBuf> {
+    let names = embedded::names(repository()).unwrap();
+    names.iter().map(|name| repository().join(name)).collect()
+}
+
+fn installed_pages() -> impl Iterator<Item = PathBuf> {
+    installed().into_iter().filter(|file| file.extension().is_some_and(|it| it == "md"))
+}
 
 pub(crate) fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
@@ -41,6 +61,7 @@ fn exists(from: &Path, link: &str) -> bool {
 fn links_lead_to_sections() {
     let top = ["README", "CHANGELOG", "SECURITY", "ARCHITECTURE", "CONTRIBUTING"];
     let mut pages = files(&repository().join("docs"), "md");
+    pages.extend(["dev/testing.md", "spec/differences.md"].map(|name| repository().join(name)));
     pages.extend(top.map(|name| repository().join(format!("{name}.md"))));
     let mut broken = Vec::new();
     for page in pages {
@@ -52,12 +73,51 @@ fn links_lead_to_sections() {
 }
 
 #[test]
-fn the_readme_links_to_every_page() {
-    let readme = read_to_string(repository().join("README.md")).unwrap();
-    for page in files(&repository().join("docs"), "md") {
-        let name = page.strip_prefix(repository()).unwrap().to_str().unwrap();
-        assert!(links(&readme).any(|link| link == name), "add {name} to README.md");
+fn installed_links_lead_to_installed_files() {
+    let installed = Vec::from_iter(installed().iter().map(|it| it.canonicalize().unwrap()));
+    let mut dead = Vec::new();
+    for page in installed_pages() {
+        let text = read_to_string(&page).unwrap();
+        for name in links(&text).filter_map(|it| it.split('#').next()).filter(|it| !it.is_empty()) {
+            if !page.with_file_name(name).canonicalize().is_ok_and(|it| installed.contains(&it)) {
+                dead.push(format!("{}: {name}", page.display()));
+            }
+        }
     }
+    assert!(dead.is_empty(), "not installed; name the path without a link:\n{}", dead.join("\n"));
+}
+
+/// `dev/book` builds the site from the entries of this list.
+#[test]
+fn the_table_of_contents_has_every_page_once() {
+    let contents = repository().join("docs/contents.md");
+    let text = read_to_string(&contents).unwrap();
+    let entries = text.lines().filter(|line| line.starts_with("- ["));
+    let path = |link| contents.with_file_name(link).canonicalize().unwrap();
+    let listed = Vec::from_iter(entries.filter_map(|line| links(line).next()).map(path));
+    for page in installed_pages().filter(|it| *it != contents) {
+        let count = listed.iter().filter(|it| **it == page.canonicalize().unwrap()).count();
+        assert_eq!(count, 1, "docs/contents.md must list {} once", page.display());
+    }
+}
+
+/// Counts as `wc -w` does.
+#[test]
+fn the_manual_is_short() {
+    let mut pages = files(&repository().join("docs"), "md");
+    pages.push(repository().join("README.md"));
+    for (page, test) in GENERATED {
+        let source = read_to_string(repository().join(test)).unwrap();
+        assert!(source.contains(&format!("{page} is outdated")), "{test} does not check {page}");
+        pages.retain(|it| *it != repository().join(page));
+    }
+    let count = |page: &PathBuf| read_to_string(page).unwrap().split_whitespace().count();
+    let words: usize = pages.iter().map(count).sum();
+    assert!(
+        words <= WORDS_MAX,
+        "the manual has {words} words, and the limit is {WORDS_MAX}. Remove repetition, or move \
+         internals to spec/ or a crate's README"
+    );
 }
 
 #[test]

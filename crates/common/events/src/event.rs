@@ -49,8 +49,10 @@ impl TryFrom<String> for At {
 }
 
 /// Something that happened in the cluster.
+// `docs/kinds.md` is generated from this type, `EventData` and their comments.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Event {
+    /// Unique in the cluster. Ids sort as text in causal order.
     pub id: EventId,
     /// The time on the clock of the node that recorded the event. Sort by `id`, not by this.
     pub at: At,
@@ -58,7 +60,8 @@ pub struct Event {
     pub node: String,
     #[serde(flatten)]
     pub data: EventData,
-    /// The event that caused this one.
+    /// The event that caused this one. For a decision, it is the latest change, failure, fencing
+    /// or change of membership in the minute before, unless the cluster has already reacted to it.
     pub because: Option<EventId>,
     /// A human-readable description in one sentence.
     pub text: String,
@@ -131,7 +134,8 @@ pub enum EventData {
     Dc {},
     /// A link from the event's node to `peer` went up or down.
     Link { peer: String, link: u8, up: bool },
-    /// The engine of the event's node has evidence of why `peer` stays out of the ring.
+    /// The engine of the event's node has evidence of why `peer` stays out of the ring. Each
+    /// cause is recorded once in 10 minutes.
     Obstacle { peer: String, cause: String },
     /// The engine of the event's node has exited or failed to start, for the reason in `says`.
     EngineExit { status: i32, says: Option<String> },
@@ -147,7 +151,8 @@ pub enum EventData {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         ran: Vec<Ran>,
     },
-    /// An operation of a resource ended on the event's node.
+    /// An operation of a resource ended on the event's node. Recurring monitors and probes are
+    /// recorded only if they fail.
     Action {
         resource: String,
         task: String,
@@ -244,11 +249,12 @@ pub enum EventData {
         /// systemd's result for the unit, if it adds something, such as `oom-kill`.
         result: Option<String>,
     },
-    /// The engine of the event's node runs again, after it was not scheduled for `for_s`.
+    /// The engine of the event's node runs again, after it was not scheduled for `for_s`, which is
+    /// at least 80 % of the token timeout.
     Paused { for_s: f64 },
     /// The controller of the event's node is a member, but has sent nothing for up to `for_s`.
     Unresponsive { for_s: f64 },
-    /// That controller sends again.
+    /// The controller of the event's node sends again.
     Responsive {},
     /// The scheduler found a resource that may run only once running on all of `nodes`.
     RanTwice { resource: String, nodes: Vec<String> },
@@ -256,7 +262,7 @@ pub enum EventData {
     Cleanup { resources: Vec<String> },
     /// A partition with quorum has done all that it can do.
     Settled {
-        /// For each node, the services that it provides. See [`Provision`].
+        /// For each node, the services that it provides.
         running: BTreeMap<String, Vec<String>>,
         /// The services that should run, but do not.
         down: Vec<String>,

@@ -11,7 +11,7 @@
 //! | wait for new events | [`Journal::follow`] |
 //! | add an event | [`append`]; in a daemon, [`submit`] |
 //!
-//! `docs/reference.md` describes the format and the limits.
+//! `spec/journal.md` describes the format, and `docs/reference.md` the limits.
 
 mod causes;
 mod event;

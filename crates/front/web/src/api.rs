@@ -1,4 +1,4 @@
-//! The routes below `/api`. `docs/api.md` describes them.
+//! The routes below `/api`. `docs/api.md` has their rules; `docs/api-reference.md` is generated.
 
 mod changes;
 mod cluster;

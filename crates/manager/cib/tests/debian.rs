@@ -1,6 +1,6 @@
 //! Compares digests, validation, patches and upgrades with Debian's Pacemaker 2.1.5, on 100
 //! documents from the conformance cases and random mutations of them. Intentional differences are
-//! listed in `docs/differences-pacemaker.md`.
+//! listed in `docs/differences-pacemaker.md` and `spec/differences.md`.
 //!
 //! The tests need Debian's commands in `/usr/sbin` or `$QUORATE_DEBIAN`, so they run only from
 //! `.ci/steps` or with `cargo test -p cib --test debian -- --ignored`. `QUORATE_DOCUMENTS` sets the

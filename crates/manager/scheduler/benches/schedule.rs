@@ -1,4 +1,4 @@
-//! Benchmarks the scheduler at the sizes in `docs/performance.md`: `cargo bench -p scheduler`.
+//! Benchmarks the scheduler on large clusters: `cargo bench -p scheduler`.
 //!
 //! `cargo bench -p scheduler -- 1000x16` measures one size only (resources × nodes).
 

@@ -41,6 +41,7 @@ pub enum Op {
         resource: String,
     },
     /// Without `to`, moves the resource away from its node. `role` is `started` or `promoted`.
+    /// The constraint expires at `until`.
     Move {
         resource: String,
         to: Option<String>,
@@ -69,14 +70,17 @@ pub enum Op {
         resource: Option<String>,
         node: Option<String>,
     },
+    /// `reason` is stored as the node attribute `standby-reason`.
     Standby {
         node: String,
         reason: Option<String>,
     },
+    /// Ends the node's standby.
     Online {
         node: String,
     },
     /// Takes the turn for planned work and puts the node in standby, if the cluster can do without it.
+    /// It is refused while another node has the turn.
     Drain {
         node: String,
     },
@@ -84,20 +88,23 @@ pub enum Op {
     Undrain {
         node: String,
     },
+    /// `reason` is stored as the node attribute `maintenance-reason`.
     Maintenance {
         node: String,
         reason: Option<String>,
     },
+    /// Ends the node's maintenance.
     Ready {
         node: String,
     },
-    /// `sure` must repeat the node's name.
+    /// `sure` must repeat the node's name. The default `action` is `reboot`.
     Fence {
         node: String,
         sure: String,
         action: Option<FenceAction>,
     },
-    /// Declares that a lost node is powered off. `sure` must repeat its name.
+    /// Declares that a lost or offline node, which is not in the ring, is powered off. `sure` must
+    /// repeat its name.
     ConfirmOff {
         node: String,
         sure: String,
@@ -159,6 +166,7 @@ pub enum Op {
         #[serde(default)]
         files: Vec<String>,
     },
+    /// Reverts the change with this number of `quorate changes`, such as 43, `"1.7"` or `"43+1"`.
     Undo {
         change: ChangeNumber,
     },

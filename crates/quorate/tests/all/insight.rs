@@ -21,11 +21,11 @@ fn quorate(words: &str, input: &Path) -> Output {
 /// Command, golden file, exit status, and whether `docs/explain.md` shows the output.
 const GOLDENS: &[(&str, &str, i32, bool)] = &[
     ("explain web", "explain-web.txt", 0, true),
-    ("explain vip --on beta", "explain-vip-on-beta.txt", 0, true),
+    ("explain vip --on beta", "explain-vip-on-beta.txt", 0, false),
     ("explain report", "explain-report.txt", 0, false),
     ("explain db-clone", "explain-db-clone.txt", 0, false),
-    ("explain alpha", "explain-alpha.txt", 0, true),
-    ("explain web_start_0", "explain-web-start.txt", 0, true),
+    ("explain alpha", "explain-alpha.txt", 0, false),
+    ("explain web_start_0", "explain-web-start.txt", 0, false),
     ("explain --json report", "explain-report.json", 0, false),
     ("whatif --node-fail alpha", "whatif-fail-alpha.txt", 0, true),
     ("whatif --standby gamma --standby beta", "whatif-standby.txt", 1, false),

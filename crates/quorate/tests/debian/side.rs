@@ -130,17 +130,18 @@ impl Sides {
         }
     }
 
-    /// Fails if a difference is unexplained or its reason is not in `docs/differences-*.md`. Also
+    /// Fails if a difference is unexplained or its reason is in no page of differences. Also
     /// fails unless `least` command lines ran and Debian's commands rejected `least_refused`.
     pub fn finish(self, least: usize, least_refused: usize) {
         let Sides { ran, refused, wrong, explained, .. } = self;
         println!("{ran} command lines, {refused} refused; explained: {explained:?}");
         let docs = concat!(
             include_str!("../../../../docs/differences-corosync.md"),
-            include_str!("../../../../docs/differences-pacemaker.md")
+            include_str!("../../../../docs/differences-pacemaker.md"),
+            include_str!("../../../../spec/differences.md")
         );
         for reason in explained.keys() {
-            assert!(docs.contains(reason), "docs/differences-*.md does not mention: {reason}");
+            assert!(docs.contains(reason), "no page of differences mentions: {reason}");
         }
         let all = std::env::var_os("QUORATE_SHOW").is_some();
         let shown = if all { wrong.len() } else { 10 };

@@ -1,5 +1,5 @@
 //! `quorate bench cib`: times CIB operations and commands against Debian's build of Pacemaker, and
-//! prints the Markdown tables for `docs/performance.md`.
+//! prints Markdown tables.
 //!
 //! Our commands run as `quorate NAME …` and Debian's from `/usr/sbin`, alternating on the same
 //! files. The best round is reported, to filter out other load on the machine. Debian's library

@@ -1,5 +1,5 @@
 //! `quorate bench tools`: compares the startup cost of each command with Debian's and prints a
-//! Markdown table (see `docs/performance.md`).
+//! Markdown table.
 //!
 //! Running `--version` measures only loading, linking and argument parsing. The sides alternate,
 //! and the best round is reported.

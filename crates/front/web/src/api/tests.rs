@@ -2,4 +2,5 @@
 
 mod changing;
 mod fixture;
+mod manual;
 mod reading;

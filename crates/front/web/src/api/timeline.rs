@@ -33,8 +33,7 @@ struct Event {
     at: Time,
     /// The node where it happened.
     node: String,
-    /// node, quorum, dc, link, decision, action, fencing, resource, change, problem, problem_over
-    /// or alert.
+    /// Such as `node`, `action` or `fencing`. The manual lists all kinds with their members.
     kind: String,
     /// The id of the event that caused it.
     because: Option<String>,

@@ -75,18 +75,21 @@ macro_rules! kinds {
     };
 }
 
+// `docs/kinds.md` is generated from these rows and their comments.
 kinds! {
     /// The cluster does not run on the local node.
     ClusterDown = "cluster_down",
-    /// Two machines send as the same node.
+    /// Two machines send as the same node, with the transport `knet`. The second is not kept out.
     NodeIdConflict = "node_id_conflict" in "ring",
     /// The local partition has no quorum.
     NoQuorum = "no_quorum" in "ring",
     /// A node is unclean and not fenced yet.
     NodeLost = "node_lost",
+    /// A daemon of the local node does not respond.
     DaemonDown = "daemon_down",
+    /// The partition has no DC.
     NoDc = "no_dc",
-    /// The DC is a member, but does not respond.
+    /// A node is a member, but its controller does not respond.
     NodeUnresponsive = "node_unresponsive",
     /// Fencing is enabled without a fence device, so no resource starts.
     NoFenceDevice = "no_fence_device" in "fencing",
@@ -102,14 +105,19 @@ kinds! {
     ActionRepeats = "action_repeats",
     /// Fencing is enabled, but nothing would fence a node now.
     NodeNotFenceable = "node_not_fenceable" in "fencing",
-    /// The configured fencing fails in a split, or makes Pacemaker exit.
+    /// The configured fencing fails in a split, reports success without fencing, or makes Pacemaker exit.
     FencingUnsafe = "fencing_unsafe" in "fencing",
     /// A node cannot write the CIB to its disk.
     CibNotSaved = "cib_not_saved",
+    /// A write to a node's disk does not end.
     DiskHangs = "disk_hangs",
+    /// A node's engine pauses repeatedly.
     NodePausing = "node_pausing",
+    /// A link loses packets.
     LinkLossy = "link_lossy",
+    /// A link fails repeatedly.
     LinkFlapping = "link_flapping",
+    /// A link delays packets.
     LinkSlow = "link_slow",
     /// A link drops large packets without an error.
     PathMtu = "path_mtu",
@@ -117,14 +125,17 @@ kinds! {
     PlannedWorkStuck = "planned_work_stuck",
     /// A node has the turn for planned work.
     PlannedWork = "planned_work",
+    /// A node is down, but not unclean.
     NodeOffline = "node_offline",
-    /// Like `NodeOffline`, in a cluster without Pacemaker.
+    /// A node is not in the ring, in a cluster without Pacemaker.
     NodeAbsent = "node_absent",
     /// A member does not have the vote of the quorum device.
     WitnessLost = "witness_lost",
     /// The loss of one more vote ends quorum.
     QuorumAtRisk = "quorum_at_risk",
+    /// The resource of a fence device does not run.
     FenceDeviceDown = "fence_device_down",
+    /// A link from the local node is down.
     LinkDown = "link_down" in "ring",
     /// A resource runs, but has failures that were not cleaned up.
     ResourceFailed = "resource_failed",
@@ -132,31 +143,42 @@ kinds! {
     FenceDeviceUnusable = "fence_device_unusable" in "readiness",
     /// A node lacks something that a resource needs.
     NotReady = "not_ready" in "readiness",
-    /// A resource works, but can do harm: its unit is enabled at boot, or its address is in use.
+    /// A resource works, but can do harm: its unit is enabled at boot or has longer timeouts, or
+    /// its address is in use or has a wide netmask.
     ResourceUnsafe = "resource_unsafe" in "readiness",
+    /// A node would not join the cluster after a reboot.
     WouldNotRejoin = "would_not_rejoin" in "readiness",
     /// A resource stays down if a certain node fails.
     NodeLossNotSurvived = "node_loss_not_survived",
     /// A join replaced a node's configuration by a different one that was not newer.
     ConfigurationDiscarded = "configuration_discarded",
+    /// The configuration has an error.
     ConfigurationError = "configuration_error",
     /// An update has replaced the executable of local daemons that still run.
     RestartPending = "restart_pending",
     /// The whole cluster is in maintenance mode, or all resources are stopped by an option.
     Maintenance = "maintenance" in "fencing",
+    /// A node is in maintenance mode.
     NodeMaintenance = "node_maintenance",
+    /// A node is in standby.
     NodeStandby = "node_standby",
+    /// The cluster does not manage a resource.
     ResourceUnmanaged = "resource_unmanaged",
+    /// `stonith-enabled` is `false`.
     FencingDisabled = "fencing_disabled" in "fencing",
 
     // Hints: see `is_hint`.
-    /// Every partition would run the resources after a split.
+    /// `no-quorum-policy=ignore` with more than two nodes: each partition would run the resources.
     QuorumIgnored = "quorum_ignored" in "fencing",
-    /// A device reports success without having seen that the power is off.
+    /// A device can report success while the node runs: it has `method=cycle`, or only a query as
+    /// its action.
     FencingUnconfirmed = "fencing_unconfirmed" in "fencing",
     /// A node lacks a mount folder, or does not start the cluster at boot.
     NotPrepared = "not_prepared" in "readiness",
+    /// A resource, or one role of a promotable clone, has no recurring monitor. Fence devices,
+    /// `Notify`, and `Script` without `status` need none.
     NoMonitor = "no_monitor",
+    /// A location constraint names a node that does not exist.
     UnknownNode = "unknown_node",
 
     // The checks of a change.
