@@ -61,7 +61,9 @@ fn build(rpm: &Rpm, tree: &[File], release: &Release) -> Result<rpm::Package, rp
             .requires(Dependency::script_post("/usr/sbin/groupadd"))
             .recommends(Dependency::any(crate::table::TESTS));
     } else {
-        builder.requires(Dependency::script_pre(PROGRAM));
+        let mut first = Dependency::eq(PROGRAM, release.full_name());
+        first.flags |= rpm::DependencyFlags::SCRIPT_PRE;
+        builder.requires(first);
     }
     if rpm.name == "pacemaker" {
         // `dlm_stonith` loads a library of this package at run time.
@@ -180,7 +182,7 @@ fn add_scripts(builder: &mut PackageBuilder, rpm: &Rpm, parts: &[&Package]) {
     }
     let mut check = format!("(\n{check}) >/dev/null 2>&1 || exit 1\n");
     if rpm.name != crate::table::TESTS {
-        check += &format!("if [ $1 -gt 1 ]; then\n    {}fi\n", scripts::CAN_TAKE_OVER);
+        check += &format!("if [ $1 -gt 1 ]; then {} || exit 1; fi\n", scripts::CAN_TAKE_OVER);
     }
     builder.pre_install_script(shell(check));
     let services = parts.iter().filter_map(|part| part.service.as_ref());

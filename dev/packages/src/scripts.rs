@@ -4,7 +4,7 @@
 use cib::FeatureSet;
 
 use crate::conffiles;
-use crate::table::{PROGRAM, Package, TESTS};
+use crate::table::{PROGRAM, Package};
 
 /// If the package is not installed yet, `preinst` creates the file with this path plus `-SERVICE`.
 /// `postinst` cannot otherwise distinguish an update from an installation after a removal.
@@ -45,9 +45,9 @@ fi
     )
 }
 
-/// Ends a script if our engine or agents could not take over. The package `quorate` replaces nothing,
-/// and is installed first. Its earlier releases lack the option, and exit with 64.
-pub const CAN_TAKE_OVER: &str = "quorate install --check >/dev/null || [ $? = 64 ] || exit 1\n";
+/// Fails if our engine or agents could not take over. It needs the package `quorate`, which replaces
+/// nothing and is installed first.
+pub const CAN_TAKE_OVER: &str = "quorate install --check >/dev/null";
 
 /// The command that creates the user, the folders, and those of `settings` that are missing.
 pub fn prepare(settings: &[&str]) -> String {
@@ -56,14 +56,7 @@ pub fn prepare(settings: &[&str]) -> String {
 
 /// `preinst`. `defaults` has the path and text of each conffile.
 pub fn before_install(package: &Package, defaults: &[(&str, String)]) -> Option<String> {
-    // dpkg continues with the other packages after one has refused, so each of them checks.
-    let mut text = match package.name {
-        PROGRAM => can_join(),
-        TESTS => String::new(),
-        _ => format!(
-            "if [ \"$1\" = upgrade ] && dpkg --compare-versions \"$2\" lt 1:0; then\n    {CAN_TAKE_OVER}fi\n"
-        ),
-    };
+    let mut text = if package.name == PROGRAM { can_join() } else { String::new() };
     if let Some(service) = &package.service {
         let name = service.name;
         text += &format!("if [ \"$1\" = install ]; then : >{FIRST_INSTALL_MARKER}-{name}; fi\n");
@@ -103,12 +96,21 @@ pub fn after_install(package: &Package) -> Option<String> {
                  echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
                  echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n";
     }
-    let triggered = match package.name {
-        PROGRAM => format!("if [ \"$1\" = triggered ]; then\n    {}fi\n", prepare(&[])),
-        _ => String::new(),
+    // dpkg unpacks no other package until this one is configured. A refusal in their `preinst`
+    // would make Debian's scripts restart the cluster.
+    let (triggered, check) = match package.name {
+        PROGRAM => (
+            format!("if [ \"$1\" = triggered ]; then\n    {}fi\n", prepare(&[])),
+            format!(
+                "if ! {CAN_TAKE_OVER}; then\n    \
+                 echo 'Then repeat the installation, or give up with: apt remove quorate' >&2\n    \
+                 exit 1\nfi\n"
+            ),
+        ),
+        _ => Default::default(),
     };
     Some(format!(
-        "#!/bin/sh\nset -e\n{triggered}[ \"$1\" = configure ] || exit 0\n{}if {is_first}; then\n{first}else\n    \
+        "#!/bin/sh\nset -e\n{triggered}[ \"$1\" = configure ] || exit 0\n{}{check}if {is_first}; then\n{first}else\n    \
          # Recreate the empty folders that were removed with the previous package.\n    \
          {}fi\n{last}",
         conffiles::restore(package),
