@@ -33,6 +33,7 @@ const CERT_REQUIRE: c_int = 2;
 const SHUT_WR: c_int = 1;
 const E_AGAIN: c_int = -28;
 const E_WARNING_ALERT: c_int = -16;
+const E_INVALID_REQUEST: c_int = -50;
 const E_INTERRUPTED: c_int = -52;
 const E_PREMATURE_TERMINATION: c_int = -110;
 
@@ -107,7 +108,8 @@ impl Session {
             let mut status = 0;
             for text in &priorities {
                 status = (f.priority)(handle, text.as_ptr(), ptr::null_mut());
-                if status >= 0 {
+                // A policy that permits nothing has another error, and must not be bypassed.
+                if status != E_INVALID_REQUEST {
                     break;
                 }
             }
