@@ -4,6 +4,7 @@
 //! A message is a 4-byte big-endian length followed by JSON. Unknown fields are ignored, so later
 //! releases can add some. The `rename` attributes keep the names that released versions use.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
 
@@ -12,7 +13,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
-use crate::witness::qdevice::Certificates;
 
 /// The version of the join protocol.
 pub const PROTOCOL: u32 = 1;
@@ -73,6 +73,9 @@ pub enum Request {
     /// The host failed to start, for this reason, and has rolled back.
     Failed(String),
 }
+
+/// The files of an NSS database, by name. All nodes of a cluster share them.
+pub type Certificates = BTreeMap<String, Vec<u8>>;
 
 /// The contents of the files that a node needs.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -1,6 +1,5 @@
 //! Sets up the distribution's `corosync-qdevice` on a joining host, and decides whether its unit runs.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::ops::ControlFlow::{Break, Continue};
@@ -16,12 +15,11 @@ use member::Error;
 use member::files::{self, NewFile};
 use witness::conf::{is_configured, last};
 
-use super::change::TIMEOUT;
 use super::control;
-use crate::message::Files;
+use crate::message::{Certificates, Files};
 
-/// The files of the NSS database, by name. All nodes of a cluster share them.
-pub type Certificates = BTreeMap<String, Vec<u8>>;
+/// How long our client may take to notice that it must end.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Those of NSS's two formats, and the password and certificates that upstream keeps next to them.
 const FILES: [&str; 9] = [
@@ -63,7 +61,7 @@ pub(crate) fn remove_certificates() -> Result<(), Error> {
 }
 
 /// Whether a node with these files needs `corosync-qdevice`.
-pub(crate) fn is_needed_by(files: &Files) -> bool {
+fn is_needed_by(files: &Files) -> bool {
     files.witness.is_none() && is_configured(&files.conf)
 }
 
