@@ -1,6 +1,9 @@
 //! Creates a one-node cluster (`quorate cluster create`) and issues join codes.
 
 use std::net::{IpAddr, TcpListener};
+use std::ops::ControlFlow::{Break, Continue};
+use std::path::Path;
+use std::time::Duration;
 
 use base::paths::REMOTE_KEY;
 use corosync_conf::key;
@@ -11,7 +14,9 @@ use member::Error;
 use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::existing::{self, Conflict};
+use crate::join::QUEUE_TIMEOUT;
 use crate::join_listener::{CODE_FILE, PENDING_FILE, PORT};
+use crate::join_lock::{self, JoinLock};
 use crate::layout::{self, LayoutError, Transport};
 use crate::machine;
 use crate::message::Files;
@@ -107,7 +112,7 @@ fn host_findings() -> Vec<Problem> {
 
 /// Warns if firewalld or ufw blocks the cluster's ports, with the command that opens them.
 fn firewall() -> Option<Problem> {
-    let limit = std::time::Duration::from_secs(60);
+    let limit = Duration::from_secs(60);
     let run = |program: &str, words: &[&str]| {
         let output = programs::Program::new(program).args(words).output(limit).ok()?;
         Some((output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned()))
@@ -190,7 +195,32 @@ pub fn is_running() -> bool {
     units::is_active("corosync.service") || units::is_active("pacemaker.service")
 }
 
-/// Restarts the join server and returns its join code. This invalidates earlier codes.
+/// Waits for the end of a join that is in progress. `pending` names its host.
+fn wait_for_join(lock: &Path, pending: &Path, limit: Duration) -> Result<JoinLock, Error> {
+    let mut announced = None;
+    let attempt = || match JoinLock::take(lock).transpose() {
+        Some(result) => Break(result),
+        None => {
+            let name = std::fs::read_to_string(pending).ok();
+            if let Some(name) = name.as_ref().filter(|_| name != announced) {
+                eprintln!("{} is joining; waiting for it", base::text::escape_for_terminal(name));
+            }
+            announced.clone_from(&name);
+            Continue(name.unwrap_or_else(|| "another host".into()))
+        }
+    };
+    let taken = programs::wait::until(limit, Duration::from_secs(1), attempt).map_err(|name| {
+        format!(
+            "cannot create a join code while {name} is joining. Wait until it has joined; it then \
+             prints the next code"
+        )
+    })?;
+    Ok(taken
+        .map_err(|error| format!("cannot lock {}: {error}; run this as root", lock.display()))?)
+}
+
+/// Restarts the join server and returns its join code. This invalidates earlier codes. It waits
+/// while a host is joining through this node.
 pub fn new_code() -> Result<String, Error> {
     if !units::is_active("corosync.service") {
         return Err(
@@ -199,13 +229,7 @@ pub fn new_code() -> Result<String, Error> {
                 .into(),
         );
     }
-    if let Ok(name) = std::fs::read_to_string(&PENDING_FILE) {
-        return Err(format!(
-            "cannot create a join code while {name} is joining. Wait until it has joined; it then \
-             prints the next code"
-        )
-        .into());
-    }
+    let _lock = wait_for_join(&join_lock::path(), PENDING_FILE.path(), QUEUE_TIMEOUT)?;
     units::systemctl(&["stop", units::JOIN])?;
     TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {
         format!(
@@ -232,4 +256,25 @@ pub fn own_address() -> String {
     let words = nodes.into_iter().flatten().flat_map(|node| node.addresses);
     let mut found = words.filter(|(_, word)| own.iter().any(|a| a.ip.to_string() == *word));
     found.next().map_or_else(machine::name, |(_, word)| word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_code_waits_for_the_end_of_a_join() {
+        let folder = tempfile::tempdir().unwrap();
+        let (lock, pending) = (folder.path().join("lock"), folder.path().join("pending"));
+        let join = JoinLock::take(&lock).unwrap().unwrap();
+        std::fs::write(&pending, "m2").unwrap();
+        let error = wait_for_join(&lock, &pending, Duration::ZERO).unwrap_err().to_string();
+        assert!(error.starts_with("cannot create a join code while m2 is joining"), "{error}");
+        std::thread::scope(|scope| {
+            let waiting = scope.spawn(|| wait_for_join(&lock, &pending, QUEUE_TIMEOUT));
+            drop(join);
+            let _held = waiting.join().unwrap().unwrap();
+            assert!(JoinLock::take(&lock).unwrap().is_none());
+        });
+    }
 }

@@ -19,15 +19,27 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Long enough for all nodes to update `corosync.conf`.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long to wait while other hosts are joining.
-const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
+pub(crate) const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long to retry while the server is at its connection limit. The server drops idle connections
 /// sooner than this.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
+/// How often in a row a new code is fetched because no join server listens. A restart explains
+/// that only for a second; a firewall does so every time.
+const REFUSALS_MAX: u32 = 5;
+
+/// A node's address, and a join code that the node has created.
+pub type Invitation = (String, JoinCode);
+/// Fetches a new invitation.
+pub type Invite<'a> = &'a dyn Fn() -> Result<Invitation, Error>;
 
 enum CallError {
     /// The named host closed the connection without replying.
     Closed(String),
+    /// The host refused the connection. This and the next variant hold the message.
+    NoServer(String),
+    /// The join server has another certificate than the code, as after a restart.
+    OtherServer(String),
     Other(String),
 }
 
@@ -38,7 +50,8 @@ impl From<CallError> for Error {
                 "{host} closed the connection; check `systemctl status quorate-join` there. Then \
                  create a new code (`quorate cluster code`) and join again"
             ),
-            CallError::Other(reason) => reason,
+            CallError::NoServer(reason) => return Error::Refused(reason),
+            CallError::OtherServer(reason) | CallError::Other(reason) => reason,
         })
     }
 }
@@ -49,10 +62,12 @@ struct Connection {
 }
 
 impl Connection {
-    fn open(host: &str, code: &JoinCode) -> Result<Connection, Error> {
+    /// The inner error is one that a new code may fix.
+    fn open(host: &str, code: &JoinCode) -> Result<Result<Connection, CallError>, Error> {
         let found = (host.trim_matches(['[', ']']), PORT).to_socket_addrs();
         let mut reason =
             format!("{host} cannot be resolved; specify the node's IP address instead");
+        let mut is_refused = false;
         for address in
             found.map_err(|error| format!("cannot resolve {host}: {error}; use its IP address"))?
         {
@@ -64,9 +79,10 @@ impl Connection {
                     let connection = ClientConnection::new(config, tls::name())
                         .map_err(|error| format!("{host}: {error}"))?;
                     let stream = StreamOwned::new(connection, socket);
-                    return Ok(Connection { stream, host: host.to_owned() });
+                    return Ok(Ok(Connection { stream, host: host.to_owned() }));
                 }
                 Err(error) => {
+                    is_refused = error.kind() == ErrorKind::ConnectionRefused;
                     reason = format!(
                         "no join server is listening at {address} ({error}). Codes expire after \
                          ten minutes: create a new one there with `quorate cluster code`. Also \
@@ -75,7 +91,7 @@ impl Connection {
                 }
             }
         }
-        Err(reason.into())
+        if is_refused { Ok(Err(CallError::NoServer(reason))) } else { Err(reason.into()) }
     }
 
     fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
@@ -92,7 +108,7 @@ impl Connection {
                     "the join code does not match the certificate of {host}. Check the \
                          address, and use the latest code from that node"
                 );
-                return CallError::Other(text);
+                return CallError::OtherServer(text);
             }
             match error.kind() {
                 ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
@@ -119,6 +135,27 @@ pub fn join(
     links: &[String],
     progress: &dyn Fn(&str),
 ) -> Result<String, Error> {
+    join_with((host.to_owned(), *code), None, role, links, progress)
+}
+
+/// Like [`join`] for a full node, but fetches the code itself. It fetches another one if a host
+/// that joins at the same time has replaced the code.
+pub fn join_invited(
+    invite: Invite<'_>,
+    links: &[String],
+    progress: &dyn Fn(&str),
+) -> Result<String, Error> {
+    join_with(invite()?, Some(invite), Role::Node, links, progress)
+}
+
+fn join_with(
+    invitation: Invitation,
+    invite: Option<Invite<'_>>,
+    role: Role,
+    links: &[String],
+    progress: &dyn Fn(&str),
+) -> Result<String, Error> {
+    let (host, code) = &invitation.clone();
     // Validate the link addresses before contacting the cluster.
     let found = machine::links(links, false).map_err(Error::refused)?;
     let named = if links.is_empty() { &[][..] } else { &found[..] };
@@ -130,7 +167,7 @@ pub fn join(
         addresses: found.iter().chain(&all).map(Address::from).collect(),
         links: named.iter().map(|link| link.ip).collect(),
     };
-    let (mut conn, files) = request_admission(host, code, role, joiner, progress)?;
+    let (mut conn, files) = request_admission(invitation, invite, role, joiner, progress)?;
     if role == Role::Node {
         progress("this host was added on all nodes; starting cluster services");
     }
@@ -179,26 +216,42 @@ pub fn join(
 
 /// Runs the protocol up to [`Reply::Start`], retrying while other hosts are joining.
 fn request_admission(
-    host: &str,
-    code: &JoinCode,
+    mut invitation: Invitation,
+    invite: Option<Invite<'_>>,
     role: Role,
     joiner: JoinRequest,
     progress: &dyn Fn(&str),
 ) -> Result<(Connection, Files), Error> {
     let start = Instant::now();
-    let request = match role {
-        Role::Node => Request::Join(joiner),
-        Role::Remote => Request::JoinRemote(joiner),
-    };
-    let attempt = || {
-        let mut conn = Connection::open(host, code)?;
-        let mut reply = match conn.call(&request) {
+    let host = &invitation.0.clone();
+    let (mut is_replaced, mut refusals) = (false, 0);
+    let mut attempt = || {
+        if let Some(invite) = invite.filter(|_| std::mem::take(&mut is_replaced)) {
+            invitation = invite()?;
+        }
+        let joiner = JoinRequest { secret: invitation.1.secret, ..joiner.clone() };
+        let request = match role {
+            Role::Node => Request::Join(joiner),
+            Role::Remote => Request::JoinRemote(joiner),
+        };
+        let first = Connection::open(&invitation.0, &invitation.1)?
+            .and_then(|mut conn| Ok((conn.call(&request)?, conn)));
+        refusals = if matches!(first, Err(CallError::NoServer(_))) { refusals + 1 } else { 0 };
+        let (mut reply, mut conn) = match first {
+            Err(CallError::NoServer(_) | CallError::OtherServer(_) | CallError::Closed(_))
+                if invite.is_some() && refusals <= REFUSALS_MAX =>
+            {
+                is_replaced = true;
+                return Err(Error::NotYet(format!(
+                    "{host} did not accept the join code; fetching a new one in 3 s"
+                )));
+            }
             Err(CallError::Closed(_)) if start.elapsed() < BUSY_TIMEOUT => {
                 return Err(Error::NotYet(format!(
                     "{host} is busy with other connections; retrying in 3 s"
                 )));
             }
-            reply => reply?,
+            first => first?,
         };
         if let Reply::Offer(files) = reply {
             if let Err(reason) = check(role, &files) {

@@ -19,6 +19,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::code::{Fingerprint, JoinCode, Secret};
+use crate::join_lock::{self, JoinLock};
 use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection};
 use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
 use crate::{admission, layout, machine, remote, tls};
@@ -48,6 +49,8 @@ struct JoinListener {
     started: Instant,
     /// The job that adds the pending host.
     job: Option<JobId>,
+    /// Held from a host's first request until its last reply is sent.
+    lock: Option<JoinLock>,
     /// The connections that have not sent a request yet, and when each was opened.
     handshaking: BTreeMap<ConnectionId, (TcpStream, Instant)>,
     /// For each unanswered request, the channel to its connection's thread.
@@ -70,6 +73,7 @@ pub(crate) fn run() -> Result<(), Error> {
         fingerprint,
         started: Instant::now(),
         job: None,
+        lock: None,
         handshaking: BTreeMap::new(),
         replies: BTreeMap::new(),
     };
@@ -162,14 +166,19 @@ impl JoinListener {
 
     fn serve(&mut self, receiver: &Receiver<ConnectionEvent>) -> Result<(), Error> {
         loop {
-            match receiver.recv_timeout(Duration::from_secs(1)) {
+            let event = receiver.recv_timeout(Duration::from_secs(1));
+            let is_request = matches!(event, Ok(ConnectionEvent::Request(..)));
+            match event {
                 Ok(ConnectionEvent::Opened(conn, stream)) => {
                     self.handshaking.insert(conn, (stream, Instant::now()));
                 }
                 Ok(ConnectionEvent::Request(conn, from, request, reply)) => {
                     self.handshaking.remove(&conn);
-                    self.replies.insert(conn, reply);
-                    self.feed(Input::Request { conn, from, request, plan: &plan });
+                    // Otherwise the connection is closed, and the host retries.
+                    if self.prevent_restart() {
+                        self.replies.insert(conn, reply);
+                        self.feed(Input::Request { conn, from, request, plan: &plan });
+                    }
                 }
                 Ok(ConnectionEvent::Closed(conn)) => {
                     self.handshaking.remove(&conn);
@@ -195,6 +204,9 @@ impl JoinListener {
             self.update_pending_file();
             self.server.handle_timeout(self.now());
             should_exit |= self.perform()?;
+            if !is_request && self.server.pending_name().is_none() {
+                self.lock = None;
+            }
             if should_exit {
                 // A connection's thread reports when it has sent the last reply.
                 let _ = receiver.recv_timeout(Duration::from_millis(500));
@@ -203,9 +215,19 @@ impl JoinListener {
         }
     }
 
-    /// Keeps `quorate cluster code` from restarting the server in the middle of a join.
+    /// Returns `false` if `quorate cluster code` is already restarting the server.
+    fn prevent_restart(&mut self) -> bool {
+        if self.lock.is_none() {
+            // A single join also works without the lock.
+            let Ok(lock) = JoinLock::take(&join_lock::path()) else { return true };
+            self.lock = lock;
+        }
+        self.lock.is_some()
+    }
+
+    /// Lets `quorate cluster code` name the host that it waits for.
     fn update_pending_file(&self) {
-        // Best effort: joining also works without this protection.
+        // Best effort: joining also works without the name.
         let _ = match self.server.pending_name() {
             Some(name) => std::fs::write(&PENDING_FILE, name),
             None => std::fs::remove_file(&PENDING_FILE),

@@ -286,7 +286,10 @@ pub fn with_node(
         };
         // For a host behind a router, link 0 can use the connection's source address.
         let routed = || joiner.addresses.iter().map(|a| a.ip).find(|ip| *ip == from && at == 0);
-        let ip = joiner.links.get(at).copied().or_else(in_same_network).or_else(routed);
+        // A host that names an interface cannot know which address family the link uses.
+        let has_family = |ip: &IpAddr| own.is_none_or(|own| own.ip.is_ipv6() == ip.is_ipv6());
+        let named = joiner.links.get(at).copied().filter(has_family);
+        let ip = named.or_else(in_same_network).or_else(routed);
         if let (None, Some(own)) = (ip, own)
             && joiner.addresses.iter().any(|address| address.ip == own.ip)
         {

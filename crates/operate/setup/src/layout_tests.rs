@@ -155,6 +155,18 @@ fn a_routed_host_is_listed_with_its_source_address() {
 }
 
 #[test]
+fn a_named_interface_gets_the_address_family_of_the_link() {
+    let v6 = |ip| Address::from(&local("eth1", ip, "ffff:ffff:ffff:ffff::"));
+    let conf = initial_conf("web", "m1", &ips(&["2001:db8::1"]), Transport::Knet).unwrap();
+    let local_node = LocalNode { addresses: &[v6("2001:db8::1")], resolve: &|_| None };
+    let mut joiner = JoinRequest { links: ips(&["10.1.0.2"]), ..joiner("m2", &["10.1.0.2"]) };
+    joiner.addresses.push(v6("2001:db8::2"));
+    let text = with_node(conf.as_bytes(), &local_node, &joiner, "10.1.0.2".parse().unwrap());
+    let text = String::from_utf8(text.unwrap()).unwrap();
+    assert!(text.contains("ring0_addr: 2001:db8::2\n"), "{text}");
+}
+
+#[test]
 fn older_transports_have_one_link_and_no_encryption() {
     let text = initial_conf("web", "m1", &ips(&["10.0.0.1"]), Transport::Udpu).unwrap();
     assert!(text.contains("transport: udpu\n") && !text.contains("crypto"), "{text}");

@@ -26,6 +26,7 @@ mod interfaces;
 mod jobs;
 pub mod join;
 mod join_listener;
+mod join_lock;
 pub mod join_server;
 pub mod layout;
 pub mod links;
