@@ -6,7 +6,7 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::logs;
@@ -59,7 +59,8 @@ fn append_tree(out: &mut Builder<impl Write>, path: &Path, name: &Path) -> io::R
 
 /// Extracts an archive into `dest` and returns the number of entries. All must be under `top`.
 pub fn unpack(archive: impl Read, top: &str, dest: &Path) -> io::Result<usize> {
-    unpack_tar(bzip2::read::BzDecoder::new(archive), dest, &|name| is_below(name, top))
+    let archive = bzip2::read::BzDecoder::new(archive);
+    unpack_tar(archive, dest, &|name| is_below(name, top), Links::Reject)
 }
 
 /// Extracts a report into `dest`, with any supported compression and any top-level directory.
@@ -67,16 +68,37 @@ pub fn unpack_report(archive: &Path, dest: &Path) -> io::Result<usize> {
     let is_inside = |name: &Path| {
         name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
     };
-    unpack_tar(logs::open(archive)?, dest, &is_inside)
+    unpack_tar(logs::open(archive)?, dest, &is_inside, Links::Resolve)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Links {
+    Reject,
+    /// A link to a file of the archive becomes another name of that file; other links are skipped.
+    /// Upstream's reports store a file once if all nodes have the same.
+    Resolve,
+}
+
+/// Creates the links, given as their path and their target's, that lead to a file below `dest`.
+fn resolve_links(links: &[(PathBuf, PathBuf)], dest: &Path) -> io::Result<()> {
+    let dest = dest.canonicalize()?;
+    for (path, target) in links {
+        let target = target.canonicalize().ok();
+        if let Some(target) = target.filter(|it| it.starts_with(&dest) && it.is_file()) {
+            fs::hard_link(target, path)?;
+        }
+    }
+    Ok(())
 }
 
 fn unpack_tar(
     archive: impl Read,
     dest: &Path,
     is_allowed: &dyn Fn(&Path) -> bool,
+    links: Links,
 ) -> io::Result<usize> {
     let mut archive = Archive::new(archive.take(EXTRACTED_MAX));
-    let mut count = 0;
+    let (mut count, mut found_links) = (0, Vec::new());
     for entry in archive.entries()? {
         let mut entry = entry?;
         let name = entry.path()?.into_owned();
@@ -87,7 +109,18 @@ fn unpack_tar(
             )));
         }
         let path = dest.join(name);
-        match entry.header().entry_type() {
+        let folder = path.parent().unwrap_or(dest);
+        let kind = entry.header().entry_type();
+        if links == Links::Resolve {
+            // An archive that was made from a list of files has no entries for their folders.
+            fs::DirBuilder::new().mode(0o700).recursive(true).create(folder)?;
+        }
+        match kind {
+            EntryType::Symlink | EntryType::Link if links == Links::Resolve => {
+                let base = if kind == EntryType::Link { dest } else { folder };
+                let target = base.join(entry.link_name()?.unwrap_or_default());
+                found_links.push((path, target));
+            }
             EntryType::Directory => {
                 fs::DirBuilder::new().mode(0o700).recursive(true).create(path)?;
             }
@@ -113,6 +146,7 @@ fn unpack_tar(
     if count == 0 {
         return Err(invalid_data("the archive is empty or invalid"));
     }
+    resolve_links(&found_links, dest)?;
     // Drain the input so that the sender does not get a broken pipe.
     io::copy(&mut archive.into_inner(), &mut io::sink())?;
     Ok(count)
@@ -176,6 +210,35 @@ mod tests {
             builder.append_link(&mut header, "n1", "/etc/passwd").unwrap();
             let packed = builder.into_inner().unwrap().finish().unwrap();
             assert!(unpack(packed.as_slice(), "n1", &dir).is_err(), "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn links_of_a_report_lead_only_to_its_own_files() {
+        let temporary = tempfile::tempdir().unwrap();
+        let (file, dest) = (temporary.path().join("r.tar"), temporary.path().join("out"));
+        let mut builder = Builder::new(fs::File::create(&file).unwrap());
+        let mut header = Header::new_gnu();
+        header.set_size(0);
+        for (kind, name, target) in [
+            (EntryType::Symlink, "r/n1/cib.xml", "../cib.xml"),
+            (EntryType::Link, "r/n2/cib.xml", "r/cib.xml"),
+            (EntryType::Symlink, "r/n1/absolute", file.to_str().unwrap()),
+            (EntryType::Symlink, "r/n1/relative", "../../../r.tar"),
+            (EntryType::Symlink, "r/n1/folder", ".."),
+            (EntryType::Symlink, "r/n1/dangling", "nothing"),
+        ] {
+            header.set_entry_type(kind);
+            builder.append_link(&mut header, name, target).unwrap();
+        }
+        let mut header = Header::new_gnu();
+        header.set_size(3);
+        builder.append_data(&mut header, "r/cib.xml", &b"cib"[..]).unwrap();
+        builder.finish().unwrap();
+        unpack_report(&file, &dest).unwrap();
+        for node in ["r/n1", "r/n2"] {
+            assert_eq!(fs::read(dest.join(node).join("cib.xml")).unwrap(), b"cib");
+            assert_eq!(fs::read_dir(dest.join(node)).unwrap().count(), 1);
         }
     }
 

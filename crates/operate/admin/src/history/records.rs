@@ -147,15 +147,20 @@ pub fn nodes_of_report(dir: &Path) -> Result<Vec<Node>, String> {
     };
     let below = folders(dir)?;
     let nodes: Vec<Node> = below.iter().filter_map(|dir| Node::of_report(dir)).collect();
-    match &below[..] {
-        _ if !nodes.is_empty() => Ok(nodes),
-        [only] => nodes_of_report(only),
-        _ => Err(format!(
+    // The top directory looks like a node's if it has the files that all nodes share.
+    if let [only] = &below[..]
+        && let Ok(inner) = nodes_of_report(only)
+    {
+        return Ok(inner);
+    }
+    if nodes.is_empty() {
+        return Err(format!(
             "{} is not a report: it contains no node directories. Specify an archive or directory \
              that `crm_report` created",
             dir.display()
-        )),
+        ));
     }
+    Ok(nodes)
 }
 
 fn inputs(dir: &Path) -> Vec<Input> {
@@ -209,6 +214,7 @@ mod tests {
         for name in ["pe-input-9.bz2", "pe-input-10.bz2", "pe-input.last"] {
             std::fs::write(node.join("pengine").join(name), "").unwrap();
         }
+        std::fs::write(dir.join("report/corosync.conf"), "").unwrap();
         let nodes = nodes_of_report(&dir).unwrap();
         assert_eq!((nodes.len(), nodes[0].name.as_str()), (1, "n1"));
         let names: Vec<&str> = nodes[0].inputs.iter().map(|input| input.name.as_str()).collect();

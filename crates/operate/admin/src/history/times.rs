@@ -1,5 +1,7 @@
 //! Parses times in command line arguments and log lines.
 
+mod written;
+
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
@@ -9,48 +11,21 @@ fn stamp(time: DateTime, zone: &TimeZone) -> Option<Timestamp> {
     zone.to_ambiguous_timestamp(time).compatible().ok()
 }
 
-/// Parses `Y-M-D H:M:S`, `Sep 5 12:30`, a date, a time today (`14:00`, `2pm`), a relative time
-/// (`-12H`, `-5d`) or `@SECONDS`. Returns seconds since 1970.
+/// Parses a date and a time in most spellings (`Y-M-D H:M:S`, `Sep 5 12:30`, `20200901`), a time
+/// today (`14:00`, `2pm`), a relative time (`-12H`, `-5d`) or `@SECONDS`. Returns seconds since
+/// 1970.
 pub fn parse_argument(text: &str, now: i64, zone: &TimeZone) -> Option<i64> {
-    let today = Timestamp::from_second(now).ok()?.to_zoned(zone.clone()).date();
     let text = text.trim();
     if text == "now" {
         return Some(now);
     }
-    if let Some(span) = text.strip_prefix('-').and_then(seconds_of) {
-        return now.checked_sub(span);
+    if let Some(span) = text.strip_prefix('-') {
+        return now.checked_sub(seconds_of(span)?);
     }
-    if let [month, day, time] = *text.split_whitespace().collect::<Vec<_>>()
-        && let Some(month) = month_of(month)
-    {
-        return latest(month, day.parse().ok()?, parse_time_of_day(time)?, now, zone);
-    }
-    let (date, time) = match text.split_once([' ', 'T']) {
-        Some((date, time)) => (Some(date), Some(time.trim())),
-        None if text.contains(':') || text.ends_with("am") || text.ends_with("pm") => {
-            (None, Some(text))
-        }
-        None => (Some(text), None),
-    };
     if let Some(seconds) = text.strip_prefix('@') {
         return seconds.parse().ok();
     }
-    let date = match date {
-        Some(text) => {
-            let mut parts = text.split(['-', '/']);
-            let (year, month, day) = (parts.next()?, parts.next()?, parts.next()?);
-            if parts.next().is_some() {
-                return None;
-            }
-            Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()?
-        }
-        None => today,
-    };
-    let time = match time {
-        Some(text) => parse_time_of_day(text)?,
-        None => Time::midnight(),
-    };
-    stamp(date.to_datetime(time), zone).map(Timestamp::as_second)
+    text.parse().ok().or_else(|| written::parse(text, now, zone)).map(Timestamp::as_second)
 }
 
 /// Converts a duration with a unit to seconds: `12H`, `5d`, `2w`, `90M` (minutes) or `30S`.
@@ -100,11 +75,7 @@ fn month_of(name: &str) -> Option<i8> {
     i8::try_from(month + 1).ok()
 }
 
-/// The most recent occurrence of a date without a year, in seconds since 1970.
-fn latest(month: i8, day: i8, time: Time, now: i64, zone: &TimeZone) -> Option<i64> {
-    latest_stamp(month, day, time, now, zone).map(Timestamp::as_second)
-}
-
+/// The most recent occurrence of a date without a year.
 fn latest_stamp(month: i8, day: i8, time: Time, now: i64, zone: &TimeZone) -> Option<Timestamp> {
     let year = Timestamp::from_second(now).ok()?.to_zoned(zone.clone()).year();
     let in_year = |year| {
@@ -181,6 +152,28 @@ mod tests {
             ("12:30am", Some(NOW - 7 * 3600 - 1800)),
             ("Nov 20 08:00", Some(NOW - 86_400)),
             ("2026/11/21 7:00", Some(NOW - 3600)),
+            ("20261121", Some(NOW - 8 * 3600)),
+            ("20261121 0759", Some(NOW - 60)),
+            ("20261121T075930", Some(NOW - 30)),
+            ("202611210759", Some(NOW - 60)),
+            ("2026-11-21T07:59", Some(NOW - 60)),
+            ("2026-11-21 07:59:59,5", Some(NOW - 1)),
+            ("2026-11-21T09:00:00+01:00", Some(NOW)),
+            ("21nov26 7:00", Some(NOW - 3600)),
+            ("21-Nov-26 7 AM", Some(NOW - 3600)),
+            ("November 20th, 2026 8:00", Some(NOW - 86_400)),
+            ("11/20/2026 8:00", Some(NOW - 86_400)),
+            ("20.11.2026 8:00", Some(NOW - 86_400)),
+            ("Fri 20 8:00", Some(NOW - 86_400)),
+            ("Sat Nov 21 08:00:00 UTC 2026", Some(NOW)),
+            ("Sat, 21 Nov 2026 10:00:00 +0200", Some(NOW)),
+            ("7h59m", Some(NOW - 60)),
+            ("7h", Some(NOW - 3600)),
+            ("Sat Nov 21 08:00:00 CEST 2026", None),
+            ("7:00 8:00", None),
+            ("Nov", None),
+            ("20", None),
+            ("é1é", None),
             ("-5", None),
             ("13pm", None),
             ("@1795248000", Some(NOW)),
