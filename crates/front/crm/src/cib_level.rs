@@ -14,7 +14,7 @@ use crate::console;
 use crate::outcome::Outcome;
 use crate::ra;
 
-/// Name prefix of shadow CIBs created without a name. They are deleted on commit.
+/// Name prefix of shadow CIBs created without a name. They are deleted on commit or exit.
 const TEMPORARY_PREFIX: &str = "crmsh_";
 
 /// The name of the CIB in use, as shown in the prompt.
@@ -24,6 +24,16 @@ pub(crate) fn in_use(location: &CibLocation) -> String {
         Some(name) => name,
         None => location.file.clone().unwrap_or_else(|| "live".into()),
     }
+}
+
+fn temporary_name() -> String {
+    format!("{TEMPORARY_PREFIX}{}", std::process::id())
+}
+
+/// Deletes the shadow CIB that this process created without a name.
+pub(crate) fn remove_temporary(location: &CibLocation) {
+    // Usually none exists.
+    let _ = shadow::remove(location, &temporary_name());
 }
 
 pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
@@ -104,7 +114,7 @@ fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
     let has = |option: &str| words.contains(&option);
     let names: Vec<&str> = words.iter().copied().filter(|word| !OPTIONS.contains(word)).collect();
     let name = match names[..] {
-        [] => format!("{TEMPORARY_PREFIX}{}", std::process::id()),
+        [] => temporary_name(),
         ["live"] => return Err("Shadow name 'live' is not allowed".into()),
         [name] if is_name(name) => name.to_owned(),
         [name] => {
@@ -127,7 +137,11 @@ fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
         ));
     }
     if has("empty") {
-        let empty = source::empty_cib(None)
+        // The cluster could not commit a shadow CIB with a newer schema than its nodes support.
+        let real = location.open_real("crm", OpenMode::ReadOnly).and_then(|mut it| it.document());
+        let schema = real.as_ref().ok().and_then(|cib| cib.get("validate-with"));
+        let empty = source::empty_cib(schema)
+            .or_else(|| source::empty_cib(None))
             .ok_or("cannot create an empty CIB: no schema is available; please report this bug")?;
         shadow::save(location, &name, &empty).map_err(|error| error.to_string())?;
     } else {

@@ -1,5 +1,6 @@
 //! The `cluster` level: cluster setup, and services, commands and files across nodes.
 
+mod aliases;
 mod crash;
 mod file_system;
 mod geo;
@@ -34,7 +35,13 @@ use corosync_conf::text::Conf;
 /// Default timeout of `wait_for_startup`.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]) -> Outcome {
+pub(crate) fn run(
+    location: &CibLocation,
+    cmd: Cmd,
+    name: &str,
+    words: &[String],
+    force: bool,
+) -> Outcome {
     let result = match (cmd, words) {
         (Cmd::Status, []) => {
             status();
@@ -50,7 +57,9 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]
             return with_options(name, of_cluster(cmd), words, |args| init::run(location, args));
         }
         (Cmd::Join, _) => return with_options(name, of_cluster(cmd), words, join::run),
-        (Cmd::Remove, _) => return with_options(name, of_cluster(cmd), words, join::remove),
+        (Cmd::Remove, _) => {
+            return with_options(name, of_cluster(cmd), words, |args| join::remove(args, force));
+        }
         (Cmd::CrashTest, _) => {
             return with_options(name, of_cluster(cmd), words, |args| {
                 crash::run::run(location, args)

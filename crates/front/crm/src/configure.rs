@@ -10,6 +10,8 @@ use crate::graph;
 use crate::live;
 use crate::modify;
 use crate::outcome::Outcome;
+use crate::overrides;
+use crate::preferences;
 use crate::ra;
 use crate::run_agent;
 use crate::shell::Shell;
@@ -17,7 +19,7 @@ use crate::simulate::{self, Depth};
 use crm_language::InstalledAgents;
 use crm_language::as_xml::xml_text;
 use crm_language::checks;
-use crm_language::grammar::{self, Definition, Keyword};
+use crm_language::grammar::{self, DefaultsKind, Definition, Keyword};
 use crm_language::running::{self, Management};
 use crm_language::secrets;
 use crm_language::select::{self, is_section};
@@ -85,7 +87,15 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         Cmd::Erase => erase(shell, args),
         Cmd::Filter => match args {
             [program, rest @ ..] => {
-                edit::change(shell, name, rest, &|text| modify::filtered(program, text))
+                let is_xml = rest.first().is_some_and(|word| word == "xml");
+                // A filter works on lines, so each object is on one.
+                let joined =
+                    |text: &str| if is_xml { text.into() } else { text.replace(" \\\n\t", " ") };
+                edit::change(shell, name, rest, &|text| {
+                    let input = joined(text);
+                    let output = modify::filtered(program, &input)?;
+                    Ok(if output == input { text.to_owned() } else { output })
+                })
             }
             [] => crate::usage("configure", name),
         },
@@ -93,8 +103,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
             modify::default_timeouts(session, agents, args)
         }),
         Cmd::Upgrade => match args {
-            [] => Outcome::Done,
-            [force] if force == "force" => with_session(shell, name, |session, _| {
+            [] if !shell.options.force => Outcome::Done,
+            _ if args.is_empty() || args == ["force"] => with_session(shell, name, |session, _| {
                 session.upgrade().map_err(|error| error.to_string())
             }),
             _ => crate::usage("configure", name),
@@ -151,7 +161,7 @@ fn with_session(
 }
 
 fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
-    let may_defer = shell.is_batch;
+    let (may_defer, options) = (shell.is_batch, shell.options);
     let Some((session, agents)) = shell.session_and_agents() else { return Outcome::Failed };
     let definition = match grammar::parse_as(keyword, words, agents) {
         Ok(definition) => definition,
@@ -193,7 +203,25 @@ fn define(shell: &mut Shell, keyword: Keyword, words: &[String]) -> Outcome {
         shell.deferred.push(definition);
         return Outcome::Done;
     }
-    apply(session, definition)
+    let begins_maintenance = begins_maintenance(&definition);
+    let outcome = apply(session, definition);
+    if begins_maintenance && outcome == Outcome::Done {
+        let found = overrides::of_cluster_maintenance(session.cib(), options);
+        overrides::remove(session, &found);
+    }
+    outcome
+}
+
+/// Whether the definition sets `maintenance-mode`, and has no rule that limits it.
+fn begins_maintenance(definition: &Definition) -> bool {
+    let Definition::Defaults { kind: DefaultsKind::Property, set } = definition else {
+        return false;
+    };
+    let is_on = |pair: &xml::Element| {
+        pair.get("name") == Some("maintenance-mode")
+            && pair.get("value").and_then(scheduler::text::parse_bool) == Some(true)
+    };
+    set.child("rule").is_none() && set.children().any(is_on)
 }
 
 fn apply(session: &mut Session, definition: Definition) -> Outcome {
@@ -234,7 +262,7 @@ fn show(shell: &mut Shell, args: &[String]) -> Outcome {
             Some((first, rest)) if first == "xml" => (true, rest.to_vec()),
             _ => (false, args.to_vec()),
         };
-        let hidden = crate::preferences::secret_patterns(&wanted);
+        let hidden = preferences::secret_patterns(&wanted);
         wanted.retain(|word| !word.starts_with("obscure:"));
         let Some(wanted) = select::objects(session, &wanted)? else { return Ok(()) };
         let shown = secrets::masked(session, &hidden);
@@ -259,7 +287,8 @@ fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
     // Delete the existing objects even if others are missing: cleanup scripts rely on this.
     let (ids, missing): (Vec<String>, Vec<String>) =
         ids.into_iter().partition(|id| session.has(id) && !is_set_of_options(id));
-    missing.iter().for_each(|id| console::error(&format!("object {id} does not exist")));
+    let report = if force { console::warning } else { console::error };
+    missing.iter().for_each(|id| report(&format!("object {id} does not exist")));
     // Deleting a template also deletes the primitives that use it.
     let users = ids.iter().flat_map(|id| session.users_of(id));
     let resources: Vec<String> =
@@ -305,7 +334,7 @@ fn delete(shell: &mut Shell, args: &[String]) -> Outcome {
     let done = with_session(shell, "", |session, _| {
         session.delete(&ids).map_err(|error| error.to_string())
     });
-    if missing.is_empty() { done } else { Outcome::Failed }
+    if missing.is_empty() || force { done } else { Outcome::Failed }
 }
 
 fn erase(shell: &mut Shell, args: &[String]) -> Outcome {
@@ -347,9 +376,12 @@ fn is_set_of_options(word: &str) -> bool {
 
 /// Prints the findings of the semantic checks. Returns `false` if there are errors.
 fn passes_checks(session: &Session, agents: &InstalledAgents) -> bool {
-    let findings = checks::semantic(session, agents);
+    let mut findings = checks::semantic(session, agents);
+    if preferences::is_on("core.ignore_missing_metadata") {
+        findings.retain(|it| it.kind != status::problems::Kind::UnknownAgent);
+    }
     console::problems(&findings);
-    admin::verify::is_clean(&findings)
+    admin::verify::is_clean(&findings) || preferences::has("core.check_mode", "relaxed")
 }
 
 fn verify(shell: &mut Shell) -> Outcome {
@@ -371,8 +403,8 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
         return Outcome::Done;
     }
     session.resolve_all_shared();
-    let valid =
-        live::verify_for_commit(session.original(), session.cib()) & passes_checks(session, agents);
+    let valid = live::verify_for_commit(session.original(), session.cib())
+        & (preferences::has("core.check_frequency", "never") || passes_checks(session, agents));
     if !valid && !force {
         let anyway = interactive && console::confirm("Do you still want to commit", false);
         if !anyway {
@@ -538,6 +570,18 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
             .load(Scope::Objects(&[group.to_owned()]), definitions)
             .map_err(|error| error.to_string())
     })
+}
+
+/// `property NAME --help`.
+pub(crate) fn describe_property(name: &str) -> Outcome {
+    let Some(setting) = cib::settings::CLUSTER.iter().find(|it| it.name == name) else {
+        console::error(&format!(
+            "configure.property: unknown cluster option {name}; `crm ra info cluster` lists them"
+        ));
+        return Outcome::Failed;
+    };
+    console::out(&ra::setting(setting));
+    Outcome::Done
 }
 
 /// `[-t] [NAME…]`: prints each property's value or default; with `-t`, as `true` or `false`.

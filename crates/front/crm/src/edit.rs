@@ -5,7 +5,7 @@ use crate::editor;
 use crate::live;
 use crate::outcome::Outcome;
 use crate::shell::Shell;
-use crm_language::as_xml::{load_xml, xml_text};
+use crm_language::as_xml::{load_xml, replace_objects, xml_text};
 use crm_language::select;
 use crm_language::session::Scope;
 use crm_language::show;
@@ -37,9 +37,8 @@ pub(crate) fn change(
             return Outcome::Failed;
         }
     };
-    // XML always covers the whole configuration, even if ids are given.
     let before = if as_xml {
-        xml_text(session, &[])
+        xml_text(session, ids)
     } else {
         match show::render(session, ids, agents) {
             Ok(text) => text,
@@ -62,9 +61,11 @@ pub(crate) fn change(
             return Outcome::Done;
         }
         let loaded = if as_xml {
-            xml::parse(&text)
-                .map_err(|error| error.to_string())
-                .and_then(|document| load_xml(session, document, false))
+            let parse = |text| xml::parse(text).map_err(|error| error.to_string());
+            parse(&text).and_then(|document| match ids.is_empty() {
+                true => load_xml(session, document, false),
+                false => replace_objects(session, &parse(&before)?, &document),
+            })
         } else {
             text::definitions(&text, agents).and_then(|definitions| {
                 let scope = if ids.is_empty() { Scope::All } else { Scope::Objects(ids) };

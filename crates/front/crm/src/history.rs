@@ -195,10 +195,13 @@ impl Evidence for HistoryData {
 }
 
 impl History {
-    /// Selects the source: the path of a report, or `live`.
+    /// Selects the source: the path of a report, a saved session, or `live`.
     pub fn set_source(&mut self, source: &str) -> Result<(), String> {
         self.source = match source {
             "live" => Source::Live,
+            name if !Path::new(name).exists() && sessions::exists(name) => {
+                return self.load_session(name);
+            }
             path => Source::Report(path.to_owned(), open_report(Path::new(path))?),
         };
         self.data = None;
@@ -311,7 +314,8 @@ impl History {
                 format!("`{text}` is not a valid time; use \"2026-12-22 13:05\", 13:05, 2pm or -3H")
             })
         };
-        let (from, to) = (time(from)?, to.map(time).transpose()?);
+        let from = if from.is_empty() { 0 } else { time(from)? };
+        let to = to.filter(|it| !it.is_empty()).map(time).transpose()?;
         if to.is_some_and(|to| to < from) {
             return Err("invalid period: the end is before the start".into());
         }

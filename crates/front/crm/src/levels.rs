@@ -122,7 +122,7 @@ pub const ROOT: Level = Level {
         command(
             "status",
             Action::Root(RootCmd::Status),
-            "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief|problems]...",
+            "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief|problems]...\n        [OPTION OF crm_mon]...",
             "Cluster status",
             &[Words(&[
                 "brief",
@@ -204,7 +204,13 @@ pub enum Found {
     Level(&'static Level),
 }
 
-/// Looks a word up: exact name, alias, then unique prefix of a name.
+/// Whether `word` begins like `name`, and has only letters of it, in their order: `cfg`.
+fn is_shorthand(word: &str, name: &str) -> bool {
+    let mut letters = name.chars();
+    word.chars().next() == name.chars().next() && word.chars().all(|c| letters.any(|it| it == c))
+}
+
+/// Looks a word up: exact name, alias, then a prefix or shorthand that fits only one name.
 pub fn find(level: &'static Level, word: &str) -> Option<Found> {
     let commands = || level.commands.iter().chain(COMMON);
     if let Some(command) = commands().find(|c| c.name == word || c.aliases.contains(&word)) {
@@ -221,17 +227,18 @@ pub fn find(level: &'static Level, word: &str) -> Option<Found> {
     if word.is_empty() {
         return None;
     }
-    let names: Vec<&'static str> = commands()
-        .map(|c| c.name)
-        .chain(level.levels.iter().copied())
-        .filter(|name| name.starts_with(word))
-        .collect();
-    match names[..] {
-        [name] => find(level, name),
-        // Some scripts write hyphens instead of underscores.
-        _ if word.contains('-') => find(level, &word.replace('-', "_")),
-        _ => None,
-    }
+    // Scripts write hyphens and underscores for each other.
+    let plain = |name: &str| name.replace('_', "-");
+    let only = |fits: &dyn Fn(&str) -> bool| {
+        let names = commands().map(|c| c.name).chain(level.levels.iter().copied());
+        let mut names = names.filter(|name| fits(&plain(name)));
+        names.next().filter(|_| names.next().is_none())
+    };
+    let word = plain(word);
+    let name = only(&|name| name == word)
+        .or_else(|| only(&|name| name.starts_with(&word)))
+        .or_else(|| only(&|name| is_shorthand(&word, name)))?;
+    find(level, name)
 }
 
 #[cfg(test)]
@@ -254,6 +261,11 @@ mod tests {
             (&ROOT, "conf", Some("configure/")),
             (&ROOT, "st", Some("status")),
             (&ROOT, "r", None),
+            (&ROOT, "cfg", Some("configure/")),
+            (resource, "stp", Some("stop")),
+            (resource, "sat", None),
+            (resource, "top", None),
+            (level("options").unwrap(), "sort_elements", Some("sort-elements")),
             (&ROOT, "exit", Some("quit")),
             (&ROOT, "nosuch", None),
             (resource, "migrate", Some("migrate>move")),

@@ -23,6 +23,7 @@ mod corosync_level;
 mod edit;
 mod editor;
 pub mod examples;
+mod failcount;
 mod graph;
 mod help;
 mod history;
@@ -37,6 +38,7 @@ mod node;
 mod nodes;
 mod option_tables;
 mod outcome;
+mod overrides;
 mod preferences;
 mod ra;
 mod ra_commands;
@@ -55,6 +57,7 @@ mod template;
 mod topics;
 mod trace;
 
+use std::collections::VecDeque;
 use std::io::IsTerminal;
 
 use admin::source::CibLocation;
@@ -109,6 +112,9 @@ pub(crate) fn wait_if_requested(shell: &Shell, outcome: Outcome) -> Outcome {
     outcome
 }
 
+/// Scripts choose their commands by the first or the last version in this line, so it has only one.
+pub(crate) const VERSION: &str = "crm 4.4.1 (Quorate)\n";
+
 /// The command-line options and their descriptions.
 pub const OPTIONS: &[(&str, &str)] = &[
     ("-f, --file=FILE", "read commands from FILE (- is standard input)"),
@@ -118,10 +124,11 @@ pub const OPTIONS: &[(&str, &str)] = &[
     ("-n, --no", "answer every question with no"),
     ("-H, --history=REPORT", "use this report as the source for the history level"),
     ("--scriptdir=DIRS", "look for scripts here first (separate directories with `;`)"),
-    ("-d, --debug", "ignored"),
+    ("-o, --opt=NAME=VALUE", "set a preference for this run, such as core.check_mode=relaxed"),
+    ("-d, --debug", "print `DEBUG: CIB commit successful` after each commit"),
     ("-D, --display=TYPE", "output style, such as plain or color (ignored)"),
     ("--plan", "preview the change and its effects without applying it (must be first)"),
-    ("--version", "print the version"),
+    ("--version", "print the compatible version of crmsh; see also `quorate --version`"),
 ];
 
 /// The spellings of each option that takes a value, and a description of the value.
@@ -135,12 +142,15 @@ const WITH_VALUE: &[(&[&str], &str)] = &[
     (&["-o", "--opt"], "OPTION=VALUE"),
 ];
 
-/// Expands an abbreviated option that takes a value. crmsh accepts `--ci=test`; ignoring it as
+/// The long options without a value that may be abbreviated.
+const FLAGS: [&str; 6] = ["--force", "--wait", "--no", "--debug", "--help", "--version"];
+
+/// Expands an abbreviated option. crmsh accepts `--ci=test`; ignoring it as
 /// unknown would select the live CIB.
 fn in_full(name: &str) -> &str {
-    let mut all = WITH_VALUE.iter().flat_map(|(names, _)| names.iter().copied());
+    let mut all = WITH_VALUE.iter().flat_map(|(names, _)| names.iter().copied()).chain(FLAGS);
     let is_abbreviated = name.starts_with("--") && name.len() > 2;
-    // `--d`, `--f`, `--h` and `--p` also begin options without a value.
+    // `--d`, `--f`, `--h` and `--p` begin several options.
     let is_ambiguous = matches!(name, "--d" | "--f" | "--h" | "--p");
     all.find(|long| is_abbreviated && !is_ambiguous && long.starts_with(name)).unwrap_or(name)
 }
@@ -179,16 +189,24 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     // Only the first `-c` counts. `--plan` ignores `-c`, to stay on its temporary copy of the CIB.
     let mut is_cib_chosen = is_dry_run;
     admin::log::start(0);
-    let wait = preferences::is_on("core.wait");
-    let mut options = Options { wait, ..Options::default() };
+    preferences::read_rc_file();
+    let mut options = Options::default();
     let mut file: Option<String> = None;
     let mut report: Option<String> = None;
     let mut script_dirs: Option<String> = None;
-    let mut rest = args[1..].iter();
+    let mut rest = VecDeque::from_iter(args[1..].iter().cloned());
     let mut words: Vec<String> = Vec::new();
-    while let Some(arg) = rest.next() {
-        let (name, value) = match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") => (name, Some(value.to_owned())),
+    while let Some(arg) = rest.pop_front() {
+        let (name, value) = match (arg.split_once('='), arg.split_at_checked(2)) {
+            (Some((name, value)), _) if name.starts_with("--") => (name, Some(value.to_owned())),
+            (_, Some((_, ""))) => (arg.as_str(), None),
+            (_, Some((name @ ("-F" | "-w" | "-n" | "-d" | "-R"), more))) => {
+                rest.push_front(format!("-{more}"));
+                (name, None)
+            }
+            (_, Some((name, value))) if WITH_VALUE.iter().any(|it| it.0.contains(&name)) => {
+                (name, Some(value.to_owned()))
+            }
             _ => (arg.as_str(), None),
         };
         let name = in_full(name);
@@ -197,7 +215,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             // An unset shell variable must not turn the next option into the value, or select the
             // live CIB.
             let is_value = |word: &String| word == "-" || !word.starts_with('-');
-            given = value.or_else(|| rest.next().cloned().filter(is_value));
+            given = value.or_else(|| rest.pop_front().filter(is_value));
             if given.as_ref().is_none_or(|value| value.trim().is_empty()) {
                 console::error(&format!("{name} requires {what}; nothing was done"));
                 return 2;
@@ -209,7 +227,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
                 return 0;
             }
             "--version" => {
-                console::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
+                console::out(VERSION);
                 return 0;
             }
             "-f" | "--file" => file = given,
@@ -221,11 +239,18 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             "-F" | "--force" => options.force = true,
             "-w" | "--wait" => options.wait = true,
             "-n" | "--no" => options.assume_no = true,
-            "-d" | "--debug" | "-R" | "--regression-tests" => {}
+            "-R" | "--regression-tests" => {}
+            "-d" | "--debug" | "-o" | "--opt" => {
+                let pair = given.as_deref().unwrap_or("core.debug=yes");
+                let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+                if let Err(why) = preferences::set_for_now(name, value) {
+                    console::warning(&format!("ignoring -o {pair}: {why}"));
+                }
+            }
             "-H" | "--history" => report = given,
             "--scriptdir" => script_dirs = given,
-            "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {}
-            "--compgen" => return compgen(&location, rest.as_slice()),
+            "-D" | "--display" | "-X" | "--profile" => {}
+            "--compgen" => return compgen(&location, rest.make_contiguous()),
             "--plan" => {}
             // crmsh 4 accepts unknown long options, too.
             _ if arg.starts_with("--") => console::warning(&format!(
@@ -233,18 +258,14 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
             )),
             _ => {
                 words.push(arg.clone());
-                words.extend(rest.by_ref().cloned());
+                words.extend(rest.drain(..));
             }
         }
     }
     console::set_assume_no(options.assume_no);
-    let is_configure = |word: &String| {
-        matches!(levels::find(&levels::ROOT, word), Some(levels::Found::Level(level))
-            if level.name == "configure")
-    };
-    if words.first().is_some_and(is_configure) {
-        words.iter_mut().for_each(words::unquote);
-    }
+    options.wait |= preferences::is_on("core.wait");
+    options.force |= preferences::is_on("core.force");
+    let words = without_quotes(words);
     let on_terminal = std::io::stdin().is_terminal();
     let interactive = words.is_empty() && file.is_none() && on_terminal;
     let mut shell = Shell::new(&location, options, interactive);
@@ -295,6 +316,25 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
         }
     };
     i32::from(!ok)
+}
+
+/// crmsh splits its arguments again, so tools pass it quotes that no shell has removed.
+fn without_quotes(words: Vec<String>) -> Vec<String> {
+    if let [line] = &words[..] {
+        return words::split(line).ok().filter(|it| !it.is_empty()).unwrap_or(words);
+    }
+    let level = match words.first().and_then(|word| levels::find(&levels::ROOT, word)) {
+        Some(levels::Found::Level(level)) => level.name,
+        _ => "",
+    };
+    if !matches!(level, "configure" | "node" | "resource") {
+        return words;
+    }
+    let mut words = words::join_quoted(&words);
+    // Any other quotes belong to the value of an attribute.
+    let is_quoted = |word: &str| word.starts_with(['"', '\'']) && !word.contains([' ', '\t', '=']);
+    words.iter_mut().filter(|it| level == "configure" || is_quoted(it)).for_each(words::unquote);
+    words
 }
 
 /// `--compgen POINT LINE`: prints candidates for bash completion, one per line. POINT is the

@@ -149,7 +149,7 @@ pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     })
 }
 
-fn is_attended() -> bool {
+pub(crate) fn is_attended() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
@@ -179,6 +179,10 @@ pub fn commit(location: &CibLocation, session: &mut Session, force: Force) -> Re
         consent(location, force),
     )
     .map_err(report)?;
+    // Scripts search the output of `crm -d` for this line, to find out whether anything changed.
+    if crate::preferences::is_on("core.debug") && !admin::plan::is_dry_run(location) {
+        console::out(&format!("DEBUG: CIB commit successful at {}\n", status::clock::now()));
+    }
     // A plan lists these itself.
     if !admin::plan::is_dry_run(location) {
         // Scripts often add a monitor with a later command, and crmsh is silent.

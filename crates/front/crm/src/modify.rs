@@ -37,8 +37,8 @@ fn find_paths(root: &Element, is_wanted: &dyn Fn(&Element) -> bool) -> Vec<NodeP
     found
 }
 
-/// `set ID.NAME VALUE` or `set ID.OPERATION[.INTERVAL].NAME VALUE`. The attribute must already
-/// exist.
+/// `set ID.NAME VALUE` or `set ID.OPERATION[.INTERVAL].NAME VALUE`. Only an operation can get an
+/// attribute that it lacks.
 pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), String> {
     let parts: Vec<&str> = path.split('.').collect();
     let (id, operation, interval, name) = match parts[..] {
@@ -95,7 +95,8 @@ pub(crate) fn set(session: &mut Session, path: &str, value: &str) -> Result<(), 
     let attribute = if operation.is_some() { name } else { "value" };
     let element = session.cib_mut().element_at_mut(&object);
     let element = element.and_then(|object| object.element_at_mut(&target));
-    match element.filter(|element| element.has(attribute)) {
+    let is_new = operation.is_some() && crm_language::grammar::OP_ATTRIBUTES.contains(&name);
+    match element.filter(|element| is_new || element.has(attribute)) {
         Some(element) => {
             element.set(attribute, value);
             Ok(())
@@ -219,6 +220,7 @@ mod tests {
             ("a.fake", "2"),
             ("a.monitor.20s.interval", "30s"),
             ("a.monitor.10s.timeout", "40s"),
+            ("a.monitor.10s.on-fail", "ignore"),
             ("o.stonith-enabled", "false"),
         ] {
             set(&mut session, path, value).unwrap();
@@ -227,7 +229,7 @@ mod tests {
         for part in [
             "name=\"fake\" value=\"2\"",
             "id=\"m2\" name=\"monitor\" interval=\"30s\"",
-            "interval=\"10s\" timeout=\"40s\"",
+            "interval=\"10s\" timeout=\"40s\" on-fail=\"ignore\"",
             "value=\"false\"",
         ] {
             assert!(text.contains(part), "{part}: {text}");
@@ -242,7 +244,7 @@ mod tests {
                 "a.monitor.33s.timeout",
                 "Operation \"monitor\" interval \"33s\" not found for resource a",
             ),
-            ("a.monitor.30s.timeout", "Attribute not found: a.monitor.30s.timeout"),
+            ("a.monitor.30s.timout", "Attribute not found: a.monitor.30s.timout"),
         ] {
             assert_eq!(set(&mut session, path, "1").unwrap_err(), why);
         }
@@ -256,8 +258,8 @@ mod tests {
         };
         let of = |line: &str| select(line).unwrap().unwrap();
         assert_eq!(of("tag:t"), ["a", "b"]);
-        assert_eq!(of("related:a"), ["g", "a", "ab"]);
-        assert_eq!(of("related:b"), ["b", "ab", "l"]);
+        assert_eq!(of("related:a"), ["g", "a", "ab", "t"]);
+        assert_eq!(of("related:b"), ["b", "ab", "l", "t"]);
         assert_eq!(of("a*"), ["a", "ab"]);
         assert_eq!(of("type:node or type:primitive"), ["n1", "a", "b"]);
         assert_eq!(of("type:primitive and related:a"), ["a"]);

@@ -1,26 +1,35 @@
 //! The `node` level: node states and attributes.
 
-use admin::attributes::{Attributes, Lifetime};
+use std::time::Duration;
+
+use admin::attributes::{Attributes, Lifetime, NodeMode};
+use admin::cluster::Cluster;
 use admin::log;
-use admin::nvpairs::{AttributeError, Selector};
+use admin::nvpairs::{AttributeError, Found, Selector};
 use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
 use plans::Op;
+use programs::wait;
 
 use crate::builtin;
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
 use crate::outcome::Outcome;
+use crate::overrides;
 use crate::shell::Shell;
 use crm_language::session::Session;
 
 /// The client name that is recorded with changes.
 const TOOL: &str = "crm_attribute";
+/// How long the attribute manager may take to write an attribute to the CIB.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     match cmd {
         Cmd::Show => show(shell, args.first().map(String::as_str)),
-        Cmd::Standby | Cmd::Online | Cmd::Maintenance | Cmd::Ready => set_mode(shell, name, args),
+        Cmd::Standby | Cmd::Online | Cmd::Maintenance | Cmd::Ready => {
+            set_modes(shell, cmd, name, args)
+        }
         Cmd::Attribute => manage(&shell.location, name, args, Lifetime::Forever, false),
         Cmd::Server => server(shell, args),
         Cmd::Delete => match args {
@@ -42,20 +51,104 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
 }
 
 /// Runs `standby`, `online`, `maintenance` or `ready`.
-fn set_mode(shell: &mut Shell, name: &str, args: &[String]) -> Outcome {
-    let mut words = vec!["node", name];
-    words.extend(args.iter().map(String::as_str));
-    let local;
-    // The node is optional, also before the lifetime of a standby.
-    if let [_, _] | [_, "standby", "reboot" | "forever"] = words[..] {
-        local = crate::local_node();
-        words.insert(2, &local);
-    }
-    let Some((op, options)) = Op::of_shell(&words) else {
-        let [_, "standby", _, other] = words[..] else { return crate::usage("node", name) };
-        console::error(&format!("node.standby: expected reboot or forever, found `{other}`"));
-        return Outcome::Failed;
+fn set_modes(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
+    let words: Vec<&str> = args.iter().map(String::as_str).collect();
+    let takes_several = matches!(cmd, Cmd::Standby | Cmd::Online);
+    let (named, rest) = match &words[..] {
+        [named @ .., "reboot" | "forever"]
+            if cmd == Cmd::Standby || cmd == Cmd::Online && !named.is_empty() =>
+        {
+            words.split_at(named.len())
+        }
+        _ if takes_several => (&words[..], &[][..]),
+        _ => words.split_at(words.len().min(1)),
     };
+    let nodes = match named {
+        [] => vec![crate::local_node()],
+        [node] if *node != "--all" => vec![(*node).to_owned()],
+        _ if !takes_several => return crate::usage("node", name),
+        _ => match several_nodes(&shell.location, named) {
+            Ok(nodes) => nodes,
+            Err(why) => {
+                console::error(&format!("node.{name}: {why}"));
+                return Outcome::Failed;
+            }
+        },
+    };
+    let is_done = |node: &String| {
+        set_mode(shell, name, &[&["node", name, node], rest].concat()) == Outcome::Done
+    };
+    let outcome = Outcome::of(nodes.iter().all(is_done));
+    crate::wait_if_requested(shell, outcome)
+}
+
+/// Checks all names before the first node is changed. `--all` omits remote nodes, as in crmsh.
+fn several_nodes(location: &CibLocation, named: &[&str]) -> Result<Vec<String>, String> {
+    let cib = crate::live::read(location)?;
+    if named == ["--all"] {
+        return Ok(crate::nodes::merge_node_lists(Some(&cib), None));
+    }
+    let all = admin::nodes::all(&cib);
+    match named.iter().find(|name| admin::nodes::find(&all, name).is_none()) {
+        Some(&"--all") => Err("--all cannot be combined with node names".into()),
+        Some(node) => Err(unknown_node(node, &Session::new(cib).node_names().join(" "))),
+        None => Ok(named.iter().map(|name| (*name).to_owned()).collect()),
+    }
+}
+
+fn unknown_node(node: &str, names: &str) -> String {
+    format!("{node} is not a node of this cluster (nodes: {names})")
+}
+
+/// Removes what would override the new mode, or outlast it.
+fn remove_overrides(shell: &mut Shell, op: &Op, until_reboot: bool) -> Outcome {
+    match op {
+        Op::Standby { node, .. } if until_reboot => {
+            let location = &shell.location;
+            with_attributes(location, node, Lifetime::Forever, false, |all| {
+                let name = NodeMode::Standby.attribute();
+                let is_on = |it: &Found| scheduler::text::parse_bool(&it.value) == Some(true);
+                // Resources would start on the node if the CIB had neither attribute.
+                let is_replaced = || {
+                    let transient = Attributes::open(location, TOOL, node, Lifetime::Reboot, false);
+                    transient.and_then(|mut it| it.get(name)).is_ok_and(|it| it.iter().any(is_on))
+                };
+                if !all.has(name)? || !all.get(name)?.iter().any(is_on) {
+                    return Ok(());
+                }
+                if !wait::until_true(WRITE_TIMEOUT, Duration::from_millis(100), is_replaced) {
+                    console::warning(&format!(
+                        "the standby of {node} stays permanent, because the cluster has not stored \
+                         the temporary one; `crm node online {node}` ends both"
+                    ));
+                    return Ok(());
+                }
+                all.delete(name).map(drop)
+            })
+        }
+        Op::Maintenance { node, .. } if shell.options.force || crate::live::is_attended() => {
+            let cluster = Cluster::open(&shell.location, TOOL).map_err(|error| error.report());
+            let done = cluster.and_then(|cluster| {
+                let found = overrides::of_node_maintenance(&cluster, node, shell.options);
+                if found.is_empty() {
+                    return Ok(());
+                }
+                crate::resource::commit_change(shell, shell.options.force.into(), |session| {
+                    overrides::remove(session, &found);
+                    Ok(())
+                })
+            });
+            Outcome::of(
+                done.map_err(|why| console::error(&format!("node.maintenance: {why}"))).is_ok(),
+            )
+        }
+        _ => Outcome::Done,
+    }
+}
+
+/// `words` are the whole command, for one node.
+fn set_mode(shell: &mut Shell, name: &str, words: &[&str]) -> Outcome {
+    let Some((op, options)) = Op::of_shell(words) else { return crate::usage("node", name) };
     let (node, verb) = (words[2], if matches!(op, Op::Ready { .. }) { "ready" } else { name });
     let source = shell.location.open(TOOL, OpenMode::ReadWrite).map_err(AttributeError::NoCib);
     let done = source.and_then(|mut source| op.run_on_node(&mut source, TOOL, options));
@@ -63,16 +156,14 @@ fn set_mode(shell: &mut Shell, name: &str, args: &[String]) -> Outcome {
         let names = shell.session().map(|session| session.node_names().join(" "));
         shell.discard_session();
         let names = names.unwrap_or_default();
-        console::error(&format!(
-            "node.{verb}: {node} is not a node of this cluster (nodes: {names})"
-        ));
+        console::error(&format!("node.{verb}: {}", unknown_node(node, &names)));
         return Outcome::Failed;
     }
-    let outcome = report(done);
-    if outcome == Outcome::Done {
-        console::info(&format!("{verb} node {node}"));
+    if report(done) != Outcome::Done {
+        return Outcome::Failed;
     }
-    crate::wait_if_requested(shell, outcome)
+    console::info(&format!("{verb} node {node}"));
+    remove_overrides(shell, &op, options.until_reboot)
 }
 
 /// A node's membership state.
@@ -103,6 +194,14 @@ fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
     known.then_some(presence)
 }
 
+/// The host that the connection resource of a remote node names.
+fn server_parameter<'a>(session: &'a Session, node: &str) -> Option<&'a str> {
+    let connection = session.resource(node).filter(|it| it.get("type") == Some("remote"))?;
+    let mut pairs =
+        connection.children_named("instance_attributes").flat_map(xml::Element::children);
+    pairs.find(|pair| pair.get("name") == Some("server"))?.get("value")
+}
+
 /// Prints the nodes' host names.
 fn server(shell: &mut Shell, wanted: &[String]) -> Outcome {
     let Some(session) = shell.session() else { return Outcome::Failed };
@@ -110,7 +209,7 @@ fn server(shell: &mut Shell, wanted: &[String]) -> Outcome {
         .node_names()
         .into_iter()
         .filter(|name| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name))
-        .map(str::to_owned)
+        .map(|name| server_parameter(session, name).unwrap_or(name).to_owned())
         .collect();
     shell.discard_session();
     names.iter().for_each(|name| console::out(&format!("{name}\n")));

@@ -152,7 +152,7 @@ pub(crate) fn validate_names(named: &[String]) -> Result<Vec<String>, String> {
 
 /// The cluster nodes in the CIB, followed by those in `corosync.conf` that match none of them by id
 /// or name. Remote nodes are skipped, because they run no cluster services.
-fn merge_node_lists(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
+pub(crate) fn merge_node_lists(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
     let nodes = cib.and_then(|cib| cib.at(&["configuration", "nodes"]));
     let known: Vec<&Element> =
         nodes.into_iter().flat_map(|nodes| nodes.children_named("node")).collect();

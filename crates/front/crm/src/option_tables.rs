@@ -35,6 +35,8 @@ const INTERFACE: Opt = value(
     "",
     "use this interface or address for the cluster's traffic",
 );
+const AGENT: Opt = ignored("use-ssh-agent", ' ');
+const NO_AGENT: Opt = ignored("no-use-ssh-agent", ' ');
 const CLUSTERS: Opt = value("clusters", 's', "SITES", "", "all sites, as 'NAME=IP NAME=IP'");
 
 pub(crate) const INIT: &[Opt] = &[
@@ -45,6 +47,7 @@ pub(crate) const INIT: &[Opt] = &[
     hidden_alias("nodes", ' ', "node", Arg::Required("")),
     INTERFACE,
     flag("multi-heartbeats", 'M', "", "use more than one link between the nodes"),
+    flag("unicast", 'u', "", "the same as -t udpu, which does not encrypt; knet for several links"),
     flag("multicast", 'U', "", "the same as -t udp"),
     value("transport", 't', "TRANSPORT", "", "knet (default), udpu or udp"),
     flag("ipv6", 'I', "", "use IPv6 addresses"),
@@ -82,12 +85,11 @@ pub(crate) const INIT: &[Opt] = &[
         "prefer the half where these succeed, as 'A;B'",
     ),
     value("qdevice-heuristics-mode", ' ', "MODE", "", "sync (default), on or off"),
-    ignored("unicast", 'u'),
     ignored("skip-csync2-sync", 'x'),
     ignored("no-overwrite-sshkey", ' '),
     ignored("force", 'F'),
-    ignored("use-ssh-agent", ' '),
-    ignored("no-use-ssh-agent", ' '),
+    AGENT,
+    NO_AGENT,
 ];
 
 pub(crate) const JOIN: &[Opt] = &[
@@ -96,8 +98,8 @@ pub(crate) const JOIN: &[Opt] = &[
     HOST,
     INTERFACE,
     value("watchdog", 'w', "DEVICE", "", "accepted and ignored"),
-    ignored("use-ssh-agent", ' '),
-    ignored("no-use-ssh-agent", ' '),
+    AGENT,
+    NO_AGENT,
 ];
 
 pub(crate) const REMOVE: &[Opt] = &[
@@ -109,7 +111,7 @@ pub(crate) const REMOVE: &[Opt] = &[
         "",
         "allow removing this node, or an unfenced lost node (power it off first)",
     ),
-    HOST,
+    value("cluster-node", 'c', "HOST", "", "the node to remove; with NODE, the node that does it"),
     flag("qdevice", ' ', "", "remove the witness instead of a node"),
 ];
 
@@ -121,9 +123,9 @@ pub(crate) const GEO_INIT: &[Opt] = &[
     value("tickets", 't', "TICKETS", "", "create these tickets, separated by spaces"),
 ];
 
-pub(crate) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS];
+pub(crate) const GEO_JOIN: &[Opt] = &[YES, QUIET, HOST, CLUSTERS, AGENT, NO_AGENT];
 
-pub(crate) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST];
+pub(crate) const GEO_INIT_ARBITRATOR: &[Opt] = &[YES, QUIET, HOST, AGENT, NO_AGENT];
 
 pub(crate) const CRASH_TEST: &[Opt] = &[
     flag("kill-sbd", ' ', "", "kill sbd on this node"),
@@ -152,8 +154,9 @@ pub(crate) const REPORT: &[Opt] = &[
     flag("no-search", 'M', "", "do not search for log files"),
     flag("as-directory", 'd', "", "create a directory instead of an archive"),
     flag("quick", 'Q', "", "collect only logs, configuration and scheduler inputs"),
-    flag("overwrite", 'Z', "", "replace DEST if it exists"),
+    flag("overwrite", 'Z', "", "also replace a directory DEST"),
     flag("help", 'h', "", "print this help"),
+    flag("version", 'V', "", "print the version"),
     // Ignored: the report's description can be edited in the finished report instead.
     hidden_alias("editor", 'e', "ignored", Arg::Required("")),
     // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
@@ -162,4 +165,6 @@ pub(crate) const REPORT: &[Opt] = &[
     hidden_alias("no-description", 'D', "ignored", Arg::None),
     hidden_alias("openais", 'A', "ignored", Arg::None),
     hidden_alias("verbose", 'v', "ignored", Arg::None),
+    // Ignored: the directory is always removed after it was packed.
+    hidden_alias("clean", 'C', "ignored", Arg::None),
 ];

@@ -1,7 +1,9 @@
 //! The `options` level: user preferences. They are stored in `crm.conf`, which crmsh also reads.
 //! Source: `spec/crmsh-more.md` §4.8, `spec/crmsh.md` §11.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::commands::OptionsCmd as Cmd;
 use crate::console;
@@ -12,8 +14,11 @@ enum Kind {
     Text,
     Boolean,
     OneOf(&'static [&'static str]),
+    /// Several of these, joined by commas.
+    SomeOf(&'static [&'static str]),
 }
 
+#[derive(Clone, Copy)]
 struct Preference {
     /// Section and key, such as `core.editor`.
     name: &'static str,
@@ -33,7 +38,7 @@ const fn preference(
     Preference { name, kind, default, is_used }
 }
 
-use Kind::{Boolean, OneOf, Text};
+use Kind::{Boolean, OneOf, SomeOf, Text};
 
 #[rustfmt::skip]
 const ALL: &[Preference] = &[
@@ -45,14 +50,67 @@ const ALL: &[Preference] = &[
     preference("core.skill_level", OneOf(&["operator", "administrator", "expert"]), "expert", false),
     preference("core.sort_elements", Boolean, "yes", false),
     preference("core.add_quotes", Boolean, "yes", false),
-    preference("core.check_frequency", OneOf(&["always", "on-verify", "never"]), "always", false),
-    preference("core.check_mode", OneOf(&["strict", "relaxed"]), "strict", false),
-    preference("core.manage_children", OneOf(&["ask", "never", "always"]), "ask", false),
-    preference("core.debug", Boolean, "no", false),
-    preference("core.force", Boolean, "no", false),
-    preference("color.style", OneOf(&["plain", "color", "color-always", "uppercase"]), "color", false),
+    preference("core.check_frequency", OneOf(&["always", "on-verify", "never"]), "always", true),
+    preference("core.check_mode", OneOf(&["strict", "relaxed"]), "strict", true),
+    preference("core.manage_children", OneOf(&["ask", "never", "always"]), "ask", true),
+    preference("core.debug", Boolean, "no", true),
+    preference("core.force", Boolean, "no", true),
+    preference("color.style", SomeOf(&["plain", "color", "color-always", "uppercase"]), "color", false),
     preference("color.scheme", Text, "", false),
+    preference("core.ignore_missing_metadata", Boolean, "no", true),
+    preference("core.report_tool_options", Text, "", true),
+    preference("report.from_time", Text, "-12H", true),
+    preference("report.compress", Boolean, "yes", true),
+    preference("report.speed_up", Boolean, "no", true),
+    preference("report.single_node", Boolean, "no", true),
+    preference("report.remove_exist_dest", Boolean, "no", true),
+    preference("report.collect_extra_logs", Text, "", true),
+    preference("report.sanitize_rule", Text, "passw.*", true),
 ];
+
+/// The other preferences of crmsh 4.4 and 5.0. They are stored as text, and not listed.
+const ONLY_STORED: &str = "\
+    color.attr_name color.attr_value color.error color.help_block color.help_header \
+    color.help_keyword color.help_topic color.id_reference color.identifier color.info \
+    color.keyword color.ok color.resource_reference color.score color.ticket color.warn \
+    core.OCF_1_1_SUPPORT core.dot core.dotty core.has_fa_advised_op core.has_ra_advised_op \
+    core.hosts core.lock_timeout core.no_generating_ssh_key core.no_ssh core.ptest path.cache \
+    path.crm_config path.crm_daemon_dir path.crm_daemon_user path.crm_dtd_dir path.hawk_wizards \
+    path.hb_delnode path.heartbeat_dir path.nagios_plugins path.ocf_root path.pe_state_dir \
+    path.sharedir report.compress_prog report.verbosity";
+
+/// The values from `-o` and from the file `rc`, which last as long as this process.
+static TEMPORARY: Mutex<BTreeMap<&str, String>> = Mutex::new(BTreeMap::new());
+
+fn temporary() -> MutexGuard<'static, BTreeMap<&'static str, String>> {
+    TEMPORARY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Sets a preference without saving it.
+pub(crate) fn set_for_now(name: &str, value: &str) -> Result<(), String> {
+    let preference = named(name)?;
+    validate(&preference, value)?;
+    temporary().insert(preference.name, value.to_owned());
+    Ok(())
+}
+
+/// Applies the `options` commands in crmsh's start-up file.
+pub(crate) fn read_rc_file() {
+    let text = folder().and_then(|folder| std::fs::read_to_string(folder.join("rc")).ok());
+    for line in text.unwrap_or_default().lines() {
+        let words = crm_language::words::split(line).unwrap_or_default();
+        let done = match &Vec::from_iter(words.iter().map(String::as_str))[..] {
+            ["options", "set", name, value] => set_for_now(name, value),
+            ["options", "output", value] => set_for_now("color.style", value),
+            ["options", "colorscheme", value] => set_for_now("color.scheme", value),
+            ["options", name, value] => set_for_now(name, value),
+            _ => Ok(()),
+        };
+        if let Err(why) = done {
+            console::warning(&format!("ignoring `{line}` in crm/rc: {why}"));
+        }
+    }
+}
 
 /// The user's configuration directory for the shell.
 pub(crate) fn folder() -> Option<PathBuf> {
@@ -66,8 +124,11 @@ fn user_file() -> Option<PathBuf> {
     folder().map(|folder| folder.join("crm.conf"))
 }
 
-/// The value from the user's `crm.conf`, or else from the system-wide one.
+/// The temporary value, or that from the user's `crm.conf`, or else from the system-wide one.
 pub(crate) fn value(name: &str) -> Option<String> {
+    if let Some(value) = temporary().get(name) {
+        return Some(value.clone());
+    }
     let files = user_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
     files
         .filter_map(|file| std::fs::File::open(file).and_then(xml::read).ok())
@@ -77,6 +138,10 @@ pub(crate) fn value(name: &str) -> Option<String> {
 /// Whether a boolean preference is set to true.
 pub(crate) fn is_on(name: &str) -> bool {
     value(name).is_some_and(|value| scheduler::text::parse_bool(&value) == Some(true))
+}
+
+pub(crate) fn has(name: &str, wanted: &str) -> bool {
+    value(name).is_some_and(|value| value == wanted)
 }
 
 /// Yields `(section, key and value if any, raw line)` for each line.
@@ -161,7 +226,7 @@ fn save(change: impl Fn(&str) -> String) -> Result<(), String> {
     std::fs::write(&file, change(&text)).map_err(named)
 }
 
-fn set(preference: &Preference, value: &str) -> Result<(), String> {
+fn validate(preference: &Preference, value: &str) -> Result<(), String> {
     match preference.kind {
         Boolean if scheduler::text::parse_bool(value).is_none() => {
             return Err(format!(
@@ -171,10 +236,19 @@ fn set(preference: &Preference, value: &str) -> Result<(), String> {
         OneOf(known) if !known.contains(&value) => {
             return Err(format!("{value} not in {}", known.join(", ")));
         }
+        SomeOf(known) if !value.split(',').all(|part| known.contains(&part)) => {
+            return Err(format!("{value} not in {}", known.join(", ")));
+        }
         _ if value.contains('\n') => return Err("the value must not contain a line break".into()),
         _ => {}
     }
+    Ok(())
+}
+
+fn set(preference: &Preference, value: &str) -> Result<(), String> {
+    validate(preference, value)?;
     save(|text| with_value(text, preference.name, Some(value)))?;
+    temporary().remove(preference.name);
     if !preference.is_used {
         console::info(&format!(
             "{} is stored for crmsh; it has no effect on this shell",
@@ -184,12 +258,20 @@ fn set(preference: &Preference, value: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn named(name: &str) -> Result<&'static Preference, String> {
-    let found = ALL.iter().find(|preference| preference.name == name);
+fn all() -> impl Iterator<Item = Preference> {
+    let stored = ONLY_STORED.split_whitespace().map(|name| preference(name, Text, "", false));
+    ALL.iter().copied().chain(stored)
+}
+
+/// Finds a preference by `SECTION.KEY`, or by its key alone.
+fn named(name: &str) -> Result<Preference, String> {
+    let wanted = name.replace('-', "_");
+    let has_key = |it: &Preference| it.name.split_once('.').is_some_and(|(_, key)| key == wanted);
+    let found = all().find(|it| it.name.eq_ignore_ascii_case(&wanted) || has_key(it));
     found.ok_or_else(|| format!("Setting invalid option {name}"))
 }
 
-fn show(preference: &Preference) {
+fn show(preference: Preference) {
     let value = value(preference.name).unwrap_or_else(|| preference.default.to_owned());
     console::out(&format!("{} = {value}\n", preference.name));
 }
@@ -198,21 +280,30 @@ pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     let done = match (cmd, &words[..]) {
         (Cmd::Show, []) => {
-            ALL.iter().filter(|one| value(one.name).is_some()).for_each(show);
+            all().filter(|one| value(one.name).is_some()).for_each(show);
             Ok(())
         }
         (Cmd::Show, ["all"]) => {
-            ALL.iter().for_each(show);
+            ALL.iter().copied().for_each(show);
             Ok(())
         }
         (Cmd::Show, [name]) => named(name).map(show),
-        (Cmd::Set, [name, value]) => named(name).and_then(|one| set(one, value)),
-        // Each change was saved when it was made.
-        (Cmd::Save, []) => Ok(()),
-        (Cmd::Reset, []) => save(|text| {
-            ALL.iter().fold(text.to_owned(), |text, one| with_value(&text, one.name, None))
+        (Cmd::Set, [name, value]) => named(name).and_then(|one| set(&one, value)),
+        // All other changes were saved when they were made.
+        (Cmd::Save, []) if temporary().is_empty() => Ok(()),
+        (Cmd::Save, []) => save(|text| {
+            let values = temporary();
+            values
+                .iter()
+                .fold(text.to_owned(), |text, (name, it)| with_value(&text, name, Some(it)))
         }),
-        (Cmd::Shortcut(name), [value]) => named(name).and_then(|one| set(one, value)),
+        (Cmd::Reset, []) => save(|text| {
+            temporary().clear();
+            // A reset must not make a report show secrets.
+            let reset = ALL.iter().filter(|one| one.name != "report.sanitize_rule");
+            reset.fold(text.to_owned(), |text, one| with_value(&text, one.name, None))
+        }),
+        (Cmd::Shortcut(name), [value]) => named(name).and_then(|one| set(&one, value)),
         (Cmd::Reset | Cmd::Save | Cmd::Set | Cmd::Shortcut(_) | Cmd::Show, _) => {
             return crate::usage("options", name);
         }

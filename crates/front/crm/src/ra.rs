@@ -47,6 +47,12 @@ fn is_advised(action: &str) -> bool {
     !matches!(action, "meta-data" | "metadata" | "validate-all" | "usage" | "help" | "methods")
 }
 
+/// The description of one cluster option.
+pub fn setting(setting: &Setting) -> String {
+    let (shortdesc, parameters) = ("Cluster option".into(), vec![parameter_of(setting)]);
+    info_page(&Metadata { shortdesc, parameters, ..Metadata::default() }, setting.name, &[])
+}
+
 /// `ra info` for a daemon: the cluster options that it reads. Pacemaker 1 daemon names are
 /// accepted. Returns `None` if `name` is not a daemon.
 pub fn daemon(name: &str) -> Option<String> {
@@ -54,6 +60,7 @@ pub fn daemon(name: &str) -> Option<String> {
         "pacemaker-fenced" | "stonithd" | "stonith-ng" => {
             ("Parameters that every fence device takes", FENCING.iter().collect())
         }
+        "cluster" => ("Cluster options", CLUSTER.iter().collect()),
         _ => {
             let (what, daemon) = match name {
                 "pacemaker-schedulerd" | "pengine" => ("scheduler", Daemon::Schedulerd),
@@ -67,7 +74,7 @@ pub fn daemon(name: &str) -> Option<String> {
     };
     let parameters = options.into_iter().map(parameter_of).collect();
     let shortdesc = match name {
-        "pacemaker-fenced" | "stonithd" | "stonith-ng" => what.to_owned(),
+        "pacemaker-fenced" | "stonithd" | "stonith-ng" | "cluster" => what.to_owned(),
         _ => format!("Cluster options that the {what} reads"),
     };
     Some(info_page(&Metadata { shortdesc, parameters, ..Metadata::default() }, name, &[]))

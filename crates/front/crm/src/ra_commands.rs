@@ -47,6 +47,16 @@ pub(crate) fn run(installed: &InstalledAgents, cmd: Cmd, name: &str, args: &[Str
                 console::out(&page);
                 return Outcome::Done;
             }
+            // The older order is `TYPE CLASS [PROVIDER]`.
+            let agent = &match args {
+                [kind, rest @ ..]
+                    if rest.first().is_some_and(|it| Class::parse(it).is_some())
+                        && !kind.contains(':') =>
+                {
+                    format!("{}:{kind}", rest.join(":"))
+                }
+                _ => agent.to_owned(),
+            };
             let Some(name) = installed.name(agent) else {
                 console::error(&format!(
                     "ra.info: {agent}: no such resource agent; `crm ra list CLASS` lists the \

@@ -24,6 +24,7 @@ struct Args {
     as_directory: bool,
     overwrite: bool,
     help: bool,
+    version: bool,
 }
 
 fn parse(words: &[String]) -> Result<Args, String> {
@@ -39,11 +40,13 @@ fn parse(words: &[String]) -> Result<Args, String> {
         as_directory: parsed.has("as-directory"),
         overwrite: parsed.has("overwrite"),
         help: parsed.has("help"),
+        version: parsed.has("version"),
         ..Args::default()
     };
     for item in parsed.items {
         match (item.name, item.value) {
-            ("ignored" | "overwrite" | "help", _) => {}
+            ("ignored" | "overwrite" | "help" | "version", _) => {}
+            ("to", Some(time)) => args.options.push(format!("--to={}", with_sign(&time))),
             // `-f cts:N` selects a test of the Cluster Test Suite (CTS) instead of a start time.
             ("from", Some(time)) => match time.strip_prefix("cts:") {
                 Some(test) => args.options.push(format!("--cts={test}")),
@@ -56,8 +59,43 @@ fn parse(words: &[String]) -> Result<Args, String> {
     Ok(args)
 }
 
+/// crmsh 5 writes a time in the past as `75H`, `10M` (minutes), `2d`, `1m` (30 days) or `1Y`.
+fn with_sign(time: &str) -> String {
+    let span = time.split_at_checked(time.len().saturating_sub(1));
+    match span.and_then(|(count, unit)| Some((u64::from(count.parse::<u32>().ok()?), unit))) {
+        Some((months, "m")) => format!("-{}d", months * 30),
+        Some((count, unit @ ("Y" | "d" | "H" | "M"))) => format!("-{count}{unit}"),
+        _ => time.to_owned(),
+    }
+}
+
+/// The options that `crm.conf` adds to every report.
+fn preferred_options() -> Vec<String> {
+    let text = |name| preferences::value(name).unwrap_or_default();
+    let mut words =
+        crm_language::words::split(&text("core.report_tool_options")).unwrap_or_default();
+    let flags = [
+        ("report.speed_up", "-Q"),
+        ("report.single_node", "-S"),
+        ("report.remove_exist_dest", "-Z"),
+    ];
+    words.extend(flags.iter().filter(|it| preferences::is_on(it.0)).map(|it| it.1.to_owned()));
+    if scheduler::text::parse_bool(&text("report.compress")) == Some(false) {
+        words.push("-d".into());
+    }
+    let logs = text("report.collect_extra_logs");
+    words.extend(
+        logs.split([' ', ',']).filter(|it| it.starts_with('/')).map(|it| format!("-E{it}")),
+    );
+    words
+}
+
 pub(crate) fn run(words: &[String]) -> Outcome {
-    match parse(words) {
+    match parse(&[&preferred_options(), words].concat()) {
+        Ok(Args { version: true, .. }) => {
+            console::out(crate::VERSION);
+            Outcome::Done
+        }
         Ok(Args { help: true, .. }) => {
             let topic = ["report".to_owned()];
             console::out(&crate::help::topic(&crate::levels::ROOT, &topic).unwrap_or_default());
@@ -83,13 +121,13 @@ fn create(args: Args) -> Result<bool, String> {
     let dest = args.dest.unwrap_or_else(now);
     let archive = format!("{}.tar.bz2", dest.strip_suffix(".tar.bz2").unwrap_or(&dest));
     let result = PathBuf::from(if args.as_directory { &dest } else { &archive });
-    if args.overwrite {
+    if args.overwrite && result.is_dir() {
         remove(&result)?;
     }
     let mut line = vec!["crm_report".to_owned(), format!("--dest={dest}")];
     if !args.options.iter().any(|option| option.starts_with("--cts=")) {
         let from = args.from.or_else(|| preferences::value("report.from_time"));
-        line.push(format!("--from={}", from.unwrap_or_else(|| DEFAULT_FROM.into())));
+        line.push(format!("--from={}", with_sign(from.as_deref().unwrap_or(DEFAULT_FROM))));
     }
     for rule in
         preferences::patterns(&preferences::value("report.sanitize_rule").unwrap_or_default())
@@ -100,7 +138,9 @@ fn create(args: Args) -> Result<bool, String> {
     }
     line.extend(args.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
-    if builtin::run_applet(&words) != 0 {
+    let may_replace = args.overwrite || !args.as_directory;
+    let collect = || builtin::run_applet(&words) == 0;
+    if !(if may_replace && result.is_file() { replacing(&result, collect)? } else { collect() }) {
         return Ok(false);
     }
     let path = std::path::absolute(&result).unwrap_or(result);
@@ -108,29 +148,54 @@ fn create(args: Args) -> Result<bool, String> {
     Ok(true)
 }
 
-/// Removes an earlier report. Refuses to remove a directory that is not a report.
+fn overwrite_error(path: &Path, error: &std::io::Error) -> String {
+    format!("cannot overwrite {}: {error}. Choose another name", path.display())
+}
+
+/// Runs `create` while an earlier archive is out of its way. That archive returns if it fails.
+fn replacing(path: &Path, create: impl Fn() -> bool) -> Result<bool, String> {
+    let named = |error| overwrite_error(path, &error);
+    let earlier = path.with_added_extension(std::process::id().to_string());
+    std::fs::rename(path, &earlier).map_err(named)?;
+    let is_created = create();
+    if is_created { std::fs::remove_file(earlier) } else { std::fs::rename(earlier, path) }
+        .map_err(named)?;
+    Ok(is_created)
+}
+
+/// Removes the directory of an earlier report, and refuses to remove any other.
 fn remove(path: &Path) -> Result<(), String> {
-    let removed = if path.is_dir() {
-        if !path.join("report.out").is_file() {
-            return Err(format!(
-                "cannot overwrite {}: it is not a report. Choose another name",
-                path.display()
-            ));
-        }
-        std::fs::remove_dir_all(path)
-    } else if path.exists() {
-        std::fs::remove_file(path)
-    } else {
-        Ok(())
-    };
-    removed.map_err(|error| {
-        format!("cannot overwrite {}: {error}. Choose another name", path.display())
-    })
+    if !path.join("report.out").is_file() {
+        return Err(format!(
+            "cannot overwrite {}: it is not a report. Choose another name",
+            path.display()
+        ));
+    }
+    std::fs::remove_dir_all(path).map_err(|error| overwrite_error(path, &error))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_span_without_a_sign_is_in_the_past() {
+        let found = ["75H", "10M", "2m", "-5m", "16h", "2pm", "é", ""].map(with_sign);
+        assert_eq!(found, ["-75H", "-10M", "-60d", "-5m", "16h", "2pm", "é", ""]);
+    }
+
+    #[test]
+    fn an_archive_is_replaced_only_by_a_complete_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("r.tar.bz2");
+        std::fs::write(&path, "old").unwrap();
+        for (succeeds, content) in [(false, "old"), (true, "new")] {
+            let create = || !path.exists() && std::fs::write(&path, "new").is_ok() && succeeds;
+            assert_eq!(replacing(&path, create), Ok(succeeds));
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), content);
+            assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
+        }
+    }
 
     #[test]
     fn options_are_those_of_crmsh() {

@@ -1,7 +1,6 @@
 //! The `resource` level: starts, stops, moves and cleans up resources, and changes their
 //! attributes.
 
-use admin::attributes::{Attributes, Lifetime};
 use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
@@ -18,6 +17,7 @@ use crate::commands::ResourceCmd as Cmd;
 use crate::console;
 use crate::live;
 use crate::outcome::Outcome;
+use crate::overrides;
 use crate::shell::Shell;
 use crate::trace;
 use crm_language::session::Session;
@@ -104,15 +104,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         (Cmd::Failcount, [id, "show", node]) => {
             tool(&["crm_failcount", "-G", "-r", id, "-N", node])
         }
-        (Cmd::Failcount, [id, "set", node, value]) => {
-            let name = format!("fail-count-{id}");
-            crate::node::with_attributes(
-                location,
-                node,
-                Lifetime::Reboot,
-                false,
-                |all: &mut Attributes| all.set(&name, value),
-            )
+        (Cmd::Failcount, [id, "set", node, value, which @ ..]) if which.len() <= 2 => {
+            crate::failcount::set(location, id, node, value, which)
         }
         (Cmd::Constraints, [id]) => tool(&["crm_resource", "-a", "-r", id]),
         (Cmd::Operations, []) => tool(&["crm_resource", "-O"]),
@@ -246,7 +239,7 @@ fn first_failure(a: Outcome, b: Outcome) -> Outcome {
 
 /// Commits only `change`, so that edits pending in `configure` stay pending. If `change` depends on
 /// such edits, it becomes pending too.
-fn commit_change<T>(
+pub(crate) fn commit_change<T>(
     shell: &mut Shell,
     force: Force,
     change: impl Fn(&mut Session) -> Result<T, String>,
@@ -273,7 +266,7 @@ fn commit_change<T>(
 
 /// Sets a meta-attribute of resources in one commit.
 fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
-    commit_each(shell, command, ids, |session, id| {
+    commit_each(shell, command, ids, (name, value), |session, id| {
         if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
             return Err(format!("{id} is not a promotable resource"));
         }
@@ -283,27 +276,61 @@ fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &
 
 /// Runs the operation `verb` for each resource, in one commit.
 fn edit_each(shell: &mut Shell, command: &str, verb: &str, ids: &[&str]) -> Outcome {
-    commit_each(shell, command, ids, |session, id| {
+    let setting = match verb {
+        "start" => ("target-role", "Started"),
+        "stop" => ("target-role", "Stopped"),
+        "manage" => ("is-managed", "true"),
+        _ => ("is-managed", "false"),
+    };
+    commit_each(shell, command, ids, setting, |session, id| {
         Op::of_shell(&["resource", verb, id]).map_or(Ok(()), |(op, _)| op.run_in_session(session))
     })
 }
 
+/// Replaces each tag with its members.
+fn without_tags(session: &Session, ids: &[&str]) -> Vec<String> {
+    let members = |id: &&str| match session.object(id).filter(|it| it.name() == "tag") {
+        Some(tag) => tag.children().filter_map(xml::Element::id).map(str::to_owned).collect(),
+        None => vec![(*id).to_owned()],
+    };
+    ids.iter().flat_map(members).collect()
+}
+
+/// Looks at the pending edits if there are any, and otherwise at the current CIB.
+fn inspect<T>(shell: &mut Shell, look: impl FnOnce(&Session) -> T) -> Result<T, String> {
+    match shell.pending_session() {
+        Some(session) => Ok(look(session)),
+        None => Ok(look(&Session::new(live::read(&shell.location)?))),
+    }
+}
+
+/// `setting` has the name and value of the meta-attribute that `change` sets.
 fn commit_each(
     shell: &mut Shell,
     command: &str,
     ids: &[&str],
+    setting: (&str, &str),
     change: impl Fn(&mut Session, &str) -> Result<(), String>,
 ) -> Outcome {
     // A restart stops a fence device only until it starts it again.
     let force = Force::from(shell.options.force || command == "restart");
-    let result = commit_change(shell, force, |session| {
-        for id in ids {
-            if session.resource(id).is_none() {
-                return Err(format!("resource {id} does not exist"));
+    let options = shell.options;
+    let selected = inspect(shell, |session| {
+        let ids = without_tags(session, ids);
+        let found = ids.iter().flat_map(|id| overrides::of_meta(session, id, setting, options));
+        (Vec::from_iter(found), ids)
+    });
+    let result = selected.and_then(|(unwanted, ids)| {
+        commit_change(shell, force, |session| {
+            overrides::remove(session, &unwanted);
+            for id in &ids {
+                if session.resource(id).is_none() {
+                    return Err(format!("resource {id} does not exist"));
+                }
+                change(session, id)?;
             }
-            change(session, id)?;
-        }
-        Ok(())
+            Ok(())
+        })
     });
     match result {
         Ok(()) => Outcome::Done,
@@ -358,10 +385,12 @@ fn wait_unless(location: &CibLocation, is_done: &dyn Fn() -> bool) -> bool {
 fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
     let location = &shell.location.clone();
     let is_live = live::is_live(location);
+    // If the CIB cannot be read, the next step reports that.
+    let members = inspect(shell, |session| without_tags(session, ids)).unwrap_or_default();
     // Resources that exist only in pending edits are not in the cluster's state.
     let mut before = Vec::new();
     let mut outcome = with_cluster(location, &mut ignore_progress, |cluster, _| {
-        for id in ids.iter().filter(|id| cluster.find(id).is_some()) {
+        for id in members.iter().filter(|id| cluster.find(id).is_some()) {
             before.push(Restarted::check(cluster, id)?);
         }
         Ok(())
@@ -402,11 +431,17 @@ fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
 }
 
 /// Moves a resource, or bans it from a node.
-fn relocate(shell: &mut Shell, op: &Op, mut options: Options<'_>, words: &[&str]) -> Outcome {
+fn relocate(shell: &mut Shell, op: &Op, options: Options<'_>, words: &[&str]) -> Outcome {
     let (Op::Move { resource: id, to: node, .. } | Op::Ban { resource: id, node, .. }) = op else {
         return Outcome::Failed;
     };
     let is_move = matches!(op, Op::Move { .. });
+    // crmsh's manual also writes a duration without its `P`, as in `3D`.
+    let short = options.lifetime.filter(|it| it.starts_with(|c: char| c.is_ascii_digit()));
+    let full = short.map(|it| format!("P{it}"));
+    let full = full
+        .filter(|it| it.ends_with(['D', 'W', 'Y']) && base::dates::Duration::parse(it).is_some());
+    let mut options = Options { lifetime: full.as_deref().or(options.lifetime), ..options };
     options.force |= shell.options.force && is_move && words.len() == 1;
     if is_move && node.is_none() && !options.force {
         console::error(

@@ -93,7 +93,7 @@ impl ScriptRunner<'_> {
         let done = match (cmd, &words[..]) {
             (Cmd::List, []) => Ok(self.list(false)),
             (Cmd::List, ["all"]) => Ok(self.list(true)),
-            (Cmd::List, ["names"]) => {
+            (Cmd::List, ["names"] | ["all", "names"] | ["names", "all"]) => {
                 self.search_path.names().iter().for_each(|name| console::out(&format!("{name}\n")));
                 Ok(true)
             }

@@ -32,6 +32,10 @@ pub struct Options {
     pub assume_no: bool,
 }
 
+fn is_help_option(word: &str) -> bool {
+    matches!(word, "-h" | "--help")
+}
+
 #[derive(Debug)]
 pub struct Shell {
     pub options: Options,
@@ -56,6 +60,15 @@ pub struct Shell {
     path: Vec<&'static Level>,
     /// The configuration being edited, once it has been read.
     session: Option<Session>,
+    has_used_shadows: bool,
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        if self.has_used_shadows {
+            cib_level::remove_temporary(&self.location);
+        }
+    }
 }
 
 impl Shell {
@@ -74,6 +87,7 @@ impl Shell {
             scripts: SearchPath::default(),
             path: Vec::new(),
             session: None,
+            has_used_shadows: false,
         }
     }
 
@@ -163,6 +177,11 @@ impl Shell {
         let mut rest = words;
         loop {
             let Some(word) = rest.first() else { return Outcome::Done };
+            if is_help_option(word) {
+                let outcome = self.help(&[]);
+                self.path.truncate(here);
+                return outcome;
+            }
             match levels::find(self.level(), word) {
                 Some(Found::Level(below)) => {
                     self.path.push(below);
@@ -274,6 +293,13 @@ impl Shell {
 
     fn run(&mut self, command: &Command, args: &[String]) -> Outcome {
         let name = command.name;
+        match args {
+            [option, ..] if is_help_option(option) => return self.help(&[name.to_owned()]),
+            [property, option] if name == "property" && is_help_option(option) => {
+                return configure::describe_property(property);
+            }
+            _ => {}
+        }
         match command.action {
             Action::Common(CommonCmd::Quit) => Outcome::Quit { ok: self.leave() == Outcome::Done },
             Action::Common(CommonCmd::Up) => {
@@ -289,7 +315,9 @@ impl Shell {
             Action::Root(RootCmd::Verify) => status::verify(&self.location, args),
             Action::Root(RootCmd::Report) => crate::report::run(args),
             Action::Services(cmd) => crate::services::run(&self.location, cmd, name, args),
-            Action::Cluster(cmd) => crate::cluster::run(&self.location, cmd, name, args),
+            Action::Cluster(cmd) => {
+                crate::cluster::run(&self.location, cmd, name, args, self.options.force)
+            }
             Action::Template(cmd) => {
                 let mut form = self.form.take();
                 let outcome = match self.session_and_agents() {
@@ -363,6 +391,7 @@ impl Shell {
             return Outcome::Failed;
         }
         self.simulated_status.reset();
+        self.has_used_shadows = true;
         let outcome = cib_level::run(&mut self.location, cmd, name, args);
         if !self.has_pending_changes() {
             self.session = None;

@@ -71,7 +71,43 @@ fn full(show: &mut Show) {
     timing(show);
 }
 
+/// The option of `crm_mon` for each argument that has one.
+const CRM_MON: &[(&str, &str)] = &[
+    ("bynode", "-n"),
+    ("inactive", "-r"),
+    ("ops", "-o"),
+    ("timing", "-t"),
+    ("failcounts", "-f"),
+    ("verbose", "-V"),
+    ("quiet", "-Q"),
+    ("html", "--output-as=html"),
+    ("xml", "--as-xml"),
+    ("simple", "-s"),
+    ("tickets", "-c"),
+    ("noheaders", "-D"),
+    ("detail", "-R"),
+    ("brief", "-b"),
+    ("full", "-ncrft"),
+];
+
+/// Runs `crm_mon` with the options among the arguments.
+fn with_options(location: &CibLocation, args: &[String]) -> Outcome {
+    let mut line = vec!["crm_mon", "-1"];
+    for arg in args {
+        // The values of these options can look like an argument of `status`.
+        let takes_word =
+            |option: &&str| ["--output-as", "--include", "--exclude", "-I", "-U"].contains(option);
+        let option =
+            CRM_MON.iter().find(|(word, _)| word == arg && !line.last().is_some_and(takes_word));
+        line.push(option.map_or(arg, |(_, option)| option));
+    }
+    Outcome::of(builtin::run_tool(location, &line) == 0)
+}
+
 pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
+    if args.iter().any(|arg| arg.starts_with('-')) {
+        return with_options(location, args);
+    }
     let mut words = Vec::new();
     for arg in args {
         match STATUS.iter().find(|(word, _)| word.starts_with(arg.as_str())) {

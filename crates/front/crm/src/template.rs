@@ -90,7 +90,7 @@ pub(crate) fn run(
             new(name, rest).map(|()| *current = Some((*name).to_owned()))
         }
         (Cmd::Load, [name]) => read(name).map(|_| *current = Some((*name).to_owned())),
-        (Cmd::Delete, [name]) => file(name).and_then(|file| {
+        (Cmd::Delete, [name] | [name, "force"]) => file(name).and_then(|file| {
             std::fs::remove_file(file)
                 .map_err(|error| format!("cannot delete form {name}: {error}"))
         }),

@@ -12,6 +12,7 @@ pub mod cluster;
 pub mod daemons;
 pub mod describe;
 pub mod error;
+pub mod fail_counts;
 pub mod file_cib;
 mod heap;
 pub mod history;

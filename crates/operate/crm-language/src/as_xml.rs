@@ -49,6 +49,19 @@ pub fn load_xml(session: &mut Session, document: Element, update: bool) -> Resul
     session.set_configuration(configuration.clone()).map_err(|error| error.to_string())
 }
 
+/// Replaces the objects of `shown`, a result of [`xml_text`], with those of `document`.
+pub fn replace_objects(
+    session: &mut Session,
+    shown: &Element,
+    document: &Element,
+) -> Result<(), String> {
+    let mut ids = Session::new(shown.clone()).object_ids();
+    let sections = configuration_of(shown)?.children().map(|it| it.name().replace('-', "_"));
+    ids.extend(sections.filter(|name| is_section(name)));
+    let definitions = objects_of(configuration_of(document)?);
+    session.load(Scope::Objects(&ids), definitions).map_err(|error| error.to_string())
+}
+
 pub(crate) fn configuration_of(document: &Element) -> Result<&Element, String> {
     let configuration = match document.name() {
         "configuration" => Some(document),

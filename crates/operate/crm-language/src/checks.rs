@@ -237,6 +237,11 @@ fn check_uniqueness(
                     continue;
                 }
                 let ids: Vec<&str> = users.iter().filter_map(|one| one.id()).collect();
+                let has_reference = |one: &Element| {
+                    let sets = one.children_named("instance_attributes");
+                    sets.flat_map(Element::descendants).any(|it| it.has("id-ref"))
+                };
+                let unshared = users.iter().filter(|one| !has_reference(one)).count();
                 let of = names
                     .iter()
                     .zip(&values)
@@ -246,11 +251,10 @@ fn check_uniqueness(
                         "Resources {} violate uniqueness for parameter \"{name}\": \"{value}\"",
                         ids.join(",")
                     );
-                    // crmsh words it as a warning, but refuses it.
-                    notes.push(Problem {
-                        level: Level::Act,
-                        ..Problem::warning(Kind::NotUnique, text, "")
-                    });
+                    let problem = Problem::warning(Kind::NotUnique, text, "");
+                    // crmsh words it as a warning, but refuses it unless a reference shares it.
+                    let level = if unshared < 2 { problem.level } else { Level::Act };
+                    notes.push(Problem { level, ..problem });
                 }
             }
         }

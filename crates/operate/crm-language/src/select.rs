@@ -100,13 +100,21 @@ fn changed(session: &Session) -> Vec<String> {
     ids
 }
 
-/// An object, the containers that it is in, and the constraints on it.
+/// An object, the containers and tags that it is in, and the constraints on it. Any other word
+/// selects the primitives whose agent's name contains it.
 fn related(session: &Session, id: &str) -> Vec<String> {
+    let part = (!id.is_empty() && !session.has(id)).then(|| id.to_lowercase());
+    let has_agent = |element: &Element| {
+        let agent = crate::checks::agent_of(element);
+        agent.zip(part.as_ref()).is_some_and(|(agent, part)| agent.to_lowercase().contains(part))
+    };
     let refers_to_id = |element: &Element| {
-        element.attrs().any(|(name, value)| name != "id" && value == id)
+        has_agent(element)
+            || element.attrs().any(|(name, value)| name != "id" && value == id)
             || element.descendants().skip(1).any(|inner| {
                 inner.id() == Some(id)
-                    && (show::is_resource(inner.name()) || inner.name() == "resource_ref")
+                    && (show::is_resource(inner.name())
+                        || matches!(inner.name(), "resource_ref" | "obj_ref"))
             })
     };
     let mut seen = BTreeSet::new();

@@ -231,7 +231,7 @@ impl Session {
     }
 
     /// The container a resource is in.
-    fn parent_of(&self, id: &str) -> Option<&Element> {
+    pub fn parent_of(&self, id: &str) -> Option<&Element> {
         let resources = self.cib.at(&["configuration", "resources"])?;
         resources.descendants().skip(1).find(|element| {
             element.children().any(|c| show::is_resource(c.name()) && c.id() == Some(id))
@@ -274,7 +274,14 @@ impl Session {
         }
     }
 
-    fn create(&mut self, element: Element, members: &[String]) -> Result<(), EditError> {
+    fn has_schema_4(&self) -> bool {
+        self.cib.get("validate-with").and_then(cib::schema::version_of) >= Some(400)
+    }
+
+    fn create(&mut self, mut element: Element, members: &[String]) -> Result<(), EditError> {
+        if self.has_schema_4() {
+            load::convert_master(&mut element);
+        }
         if element.name() == "fencing-topology" {
             return self.put_topology(element);
         }
@@ -676,6 +683,10 @@ impl Session {
     fn drop_references(&mut self, id: &str) {
         let mut notes = Vec::new();
         let mut orphans: BTreeSet<String> = BTreeSet::new();
+        let sections = ["tags", "resources"].map(|name| self.cib.at(&["configuration", name]));
+        let objects = sections.into_iter().flatten().flat_map(Element::children);
+        let plural = objects.filter(|it| matches!(it.name(), "tag" | "template"));
+        let plural: BTreeSet<String> = plural.filter_map(Element::id).map(str::to_owned).collect();
         if let Some(constraints) = self.cib.at_mut(&["configuration", "constraints"]) {
             for constraint in constraints.children_mut() {
                 let own = constraint.id().unwrap_or("").to_owned();
@@ -688,8 +699,12 @@ impl Session {
                     touched |= before != set.children().count();
                 }
                 constraint.retain_children(|c| c.name() != "resource_set" || !c.is_leaf());
-                let has_sets = constraint.child("resource_set").is_some();
-                if points_here || (touched && !has_sets) {
+                // An order or colocation needs two resources. A tag or template stands for several.
+                let needed = if matches!(&*keyword, "order" | "colocation") { 2 } else { 1 };
+                let left = constraint.children_named("resource_set").flat_map(Element::children);
+                let weight =
+                    |it: &Element| 1 + usize::from(it.id().is_some_and(|id| plural.contains(id)));
+                if points_here || (touched && left.map(weight).sum::<usize>() < needed) {
                     notes.push(Note::Info(format!("hanging {keyword}:{own} deleted")));
                     orphans.insert(own);
                 } else if touched {

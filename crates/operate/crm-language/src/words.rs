@@ -71,6 +71,33 @@ pub fn unquote(word: &mut String) {
     }
 }
 
+/// Joins the arguments between literal quotes, as in `"ward` `3"` or `room="ward` `3"`, and removes
+/// these quotes. Tools that run no shell split a value like that.
+pub fn join_quoted(words: &[String]) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut rest = words;
+    while let Some((word, later)) = rest.split_first() {
+        rest = later;
+        let opening = word.find(['"', '\'']).filter(|at| *at == 0 || word[..*at].ends_with('='));
+        let joined = opening.and_then(|at| {
+            let (head, quote, tail) = (&word[..at], &word[at..=at], &word[at + 1..]);
+            let end = later.iter().position(|it| it.contains(quote))?;
+            let middle = later[..=end].join(" ");
+            let middle = middle.strip_suffix(quote)?;
+            let is_plain = !tail.contains(quote) && !middle.contains(quote);
+            is_plain.then(|| (format!("{head}{tail} {middle}"), end))
+        });
+        found.push(match joined {
+            Some((joined, end)) => {
+                rest = &later[end + 1..];
+                joined
+            }
+            None => word.clone(),
+        });
+    }
+    found
+}
+
 /// A value as `show` prints it: in double quotes unless it is only letters, digits, `_`, `.`, `-`.
 pub fn quote(value: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
@@ -123,6 +150,22 @@ mod tests {
             let mut word = word.to_owned();
             unquote(&mut word);
             assert_eq!(word, plain);
+        }
+    }
+
+    #[test]
+    fn arguments_between_quotes_are_joined() {
+        for (typed, joined) in [
+            ("a|\"b|c|d\"|e", "a|b c d|e"),
+            ("x='é|2'|y='3|4'", "x=é 2|y=3 4"),
+            ("\"|\"", " "),
+            ("x=it's|y=dogs'", "x=it's|y=dogs'"),
+            ("x=\"a\"|y=\"b\"", "x=\"a\"|y=\"b\""),
+            ("x=\"a|y=\"b\"", "x=\"a|y=\"b\""),
+            ("\"a|b", "\"a|b"),
+        ] {
+            let words: Vec<String> = typed.split('|').map(str::to_owned).collect();
+            assert_eq!(join_quoted(&words).join("|"), joined);
         }
     }
 

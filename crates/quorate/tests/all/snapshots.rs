@@ -87,6 +87,11 @@ fn shell() {
 }
 
 #[test]
+fn crmsh() {
+    check("crmsh");
+}
+
+#[test]
 fn upgrades() {
     check("upgrades");
 }

@@ -5,6 +5,7 @@ use admin::ssh::{Ssh, Streams};
 use programs::Program;
 use setup::create::{self, Draft};
 use setup::finding::{self, Severity};
+use setup::layout::Transport;
 use setup::sbd;
 
 use super::file_system::Kind;
@@ -57,6 +58,9 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
     }
     if args.watchdog.is_some() && !wants_sbd(args) {
         return Err("-w requires -s or -S, because only sbd uses the watchdog".into());
+    }
+    if args.unicast && args.transport == Transport::Knet {
+        console::warning("-u selects udpu, which has only one link; using knet, also unicast");
     }
     Ok(match stage {
         None => all_stages(location, args),
@@ -158,7 +162,7 @@ fn all_stages(location: &CibLocation, args: &Args) -> Result<(), String> {
     if let Some(ip) = admin_ip(args) {
         add_admin_ip(location, &ip)?;
     }
-    for node in &args.nodes {
+    for node in args.nodes.iter().filter(|node| !super::aliases::is_this_host(node)) {
         join_over_ssh(node)?;
     }
     args.witness.iter().try_for_each(|witness| witness.add())?;
@@ -254,7 +258,8 @@ fn join_over_ssh(node: &str) -> Result<(), String> {
     let code = create::new_code()?;
     console::info(&format!("Adding {node} to the cluster over ssh"));
     let line = format!("quorate cluster join --yes -- {} {code}", create::own_address());
-    let output = Output::of(Ssh::new(false).run(node, &line, Streams::Captured));
+    let output =
+        Output::of(Ssh::new(false).run(node, &super::ssh::as_root(node, &line), Streams::Captured));
     if output.is_ok() {
         return Ok(());
     }

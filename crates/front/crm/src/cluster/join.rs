@@ -5,12 +5,12 @@ use std::io::IsTerminal as _;
 use admin::source::CibLocation;
 use setup::code::JoinCode;
 use setup::create;
-use setup::message::Role;
+use setup::join::Invitation;
 use setup::remove::Progress;
 
-use super::init;
 use super::options::Args;
-use super::ssh::ssh;
+use super::ssh::{as_root, ssh};
+use super::{aliases, init};
 use crate::console;
 use crate::nodes::{self};
 use crate::outcome::Outcome;
@@ -56,7 +56,13 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     };
     let draft = create::draft(&wanted).map_err(|error| error.to_string())?;
     init::check_host(&draft.conf, args.yes)?;
-    let output = ssh(host, "quorate cluster code --quiet");
+    setup::join::join_invited(&|| Ok(invitation(host)?), &args.interfaces, &console::info)?;
+    console::info("Done");
+    Ok(())
+}
+
+fn invitation(host: &str) -> Result<Invitation, String> {
+    let output = ssh(host, &as_root(host, "quorate cluster code --quiet"));
     if !output.is_ok() {
         return Err(format!(
             "cannot get a join code from {host}: {}; to join without ssh, run `quorate cluster \
@@ -70,13 +76,12 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     let code: JoinCode = code.parse().map_err(|error| {
         format!("`quorate cluster code --quiet` on {host} did not print a valid join code: {error}")
     })?;
-    setup::join::join(address, &code, Role::Node, &args.interfaces, &|text| console::info(text))?;
-    console::info("Done");
-    Ok(())
+    Ok((address.to_owned(), code))
 }
 
-/// `remove`. The outer `Err` is a usage error.
-pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
+/// `remove`. The outer `Err` is a usage error. `is_shell_forced` (`crm -F`) allows removing this
+/// node, but not an unfenced one.
+pub(super) fn remove(args: &Args, is_shell_forced: bool) -> Result<Result<(), String>, String> {
     if args.removes_witness {
         return match args.words.is_empty() && args.host.is_none() {
             true => Ok(super::witness::remove(args.yes)),
@@ -84,11 +89,15 @@ pub(super) fn remove(args: &Args) -> Result<Result<(), String>, String> {
         };
     }
     let here = crate::local_node();
-    if args.words.is_empty() {
-        return Err("expected the name of a node".into());
-    }
-    nodes::validate_names(&args.words)?;
-    if args.words.contains(&here) && !args.force && args.host.is_none() {
+    let (words, host) = match (&args.words[..], &args.host) {
+        ([], None) => return Err("expected the name of a node".into()),
+        // In crmsh, `-c` names the node to remove.
+        ([], Some(node)) => (std::slice::from_ref(node), None),
+        (words, host) => (words, host.clone()),
+    };
+    let words = nodes::validate_names(words)?.iter().map(|it| aliases::node_name(it)).collect();
+    let args = &Args { words, host, ..args.clone() };
+    if args.words.contains(&here) && !args.force && !is_shell_forced && args.host.is_none() {
         return Ok(Err("Removing self requires --force".into()));
     }
     for node in &args.words {

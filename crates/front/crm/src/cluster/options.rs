@@ -51,6 +51,8 @@ pub(super) struct Args {
     /// `-M`: do not limit the cluster to one link.
     pub(super) several_links: bool,
     pub(super) transport: Transport,
+    /// `-u`, unless another option selects a transport.
+    pub(super) unicast: bool,
     pub(super) v6: bool,
     pub(super) admin_ip: Option<String>,
     pub(super) sbd_devices: Vec<String>,
@@ -73,8 +75,8 @@ pub(super) struct Args {
 }
 
 /// The transport selected by the last `-t` or `-U`.
-fn selected_transport(items: &[Item]) -> Result<Transport, String> {
-    items.iter().try_fold(Transport::default(), |previous, item| match (item.name, &item.value) {
+fn selected_transport(items: &[Item], default: Transport) -> Result<Transport, String> {
+    items.iter().try_fold(default, |previous, item| match (item.name, &item.value) {
         ("multicast", _) => Ok(Transport::Udp),
         ("transport", Some(word)) => Transport::parse(word)
             .ok_or_else(|| format!("{}: expected knet, udpu or udp, found {word}", item.typed)),
@@ -126,15 +128,21 @@ pub(super) fn parse(table: &[Opt], words: &[String]) -> Result<Args, String> {
         let values = parsed.values(name).flat_map(|text| text.split([';', ' ']));
         values.filter(|word| !word.is_empty()).map(str::to_owned).collect()
     };
+    let interfaces: Vec<String> = list("interface");
+    let several_links = parsed.has("multi-heartbeats");
+    let unicast = parsed.has("unicast") && !parsed.has("transport") && !parsed.has("multicast");
+    let is_udpu = unicast && !several_links && interfaces.len() < 2;
+    let default_transport = if is_udpu { Transport::Udpu } else { Transport::default() };
     let args = Args {
         yes: parsed.has("yes"),
         quiet: parsed.has("quiet"),
         force: parsed.has("force"),
         name: last("name"),
         nodes: list("node"),
-        interfaces: list("interface"),
-        several_links: parsed.has("multi-heartbeats"),
-        transport: selected_transport(&parsed.items)?,
+        interfaces,
+        several_links,
+        transport: selected_transport(&parsed.items, default_transport)?,
+        unicast,
         v6: parsed.has("ipv6"),
         admin_ip: last("admin-ip"),
         sbd_devices: list("sbd-device"),
@@ -196,6 +204,18 @@ mod tests {
         assert!(parsed(INIT, "--yes=1 -uxF --nodes n2").unwrap().yes);
         let args = parsed(INIT, "-qynweb").unwrap();
         assert_eq!((args.quiet, args.yes, args.name.as_deref()), (true, true, Some("web")));
+    }
+
+    #[test]
+    fn unicast_is_udpu_where_one_link_is_enough() {
+        for (line, transport) in [
+            ("-u -i eth0", Transport::Udpu),
+            ("-u -i eth0 -i eth1", Transport::Knet),
+            ("-uM", Transport::Knet),
+            ("-t knet -u", Transport::Knet),
+        ] {
+            assert_eq!(parsed(INIT, line).unwrap().transport, transport, "{line}");
+        }
     }
 
     #[test]

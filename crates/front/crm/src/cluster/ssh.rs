@@ -14,3 +14,11 @@ pub(super) fn raw(host: &str, line: &str) -> Result<std::process::Output, progra
 pub(super) fn ssh(host: &str, line: &str) -> Output {
     Output::of(raw(host, line))
 }
+
+/// The line to run on `[USER@]HOST` for a command that needs root.
+pub(super) fn as_root(host: &str, line: &str) -> String {
+    match host.rsplit_once('@') {
+        Some((user, _)) if user != "root" => format!("sudo -n {line}"),
+        _ => line.to_owned(),
+    }
+}

@@ -52,6 +52,9 @@ pub(super) fn show(
             }
             return show_transition(data, &[], shown).map(Some);
         }
+        (Cmd::Transition, [what @ ("log" | "tags" | "showdot" | "save")]) => {
+            return show(data, cmd, &[what, "0"], source, shown);
+        }
         (Cmd::Transition, ["log", word]) => {
             let transition = data.transition(word)?;
             lines(data, transition, &|_| true)

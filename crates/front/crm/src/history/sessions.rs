@@ -23,6 +23,10 @@ fn file(name: &str) -> Result<PathBuf, String> {
     Ok(folder()?.join(name))
 }
 
+pub(super) fn exists(name: &str) -> bool {
+    file(name).is_ok_and(|file| file.is_file())
+}
+
 impl History {
     /// Runs `history session`. Returns `None` if the arguments are invalid.
     pub(super) fn run_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
@@ -80,7 +84,7 @@ impl History {
         Ok(())
     }
 
-    fn load_session(&mut self, name: &str) -> Result<(), String> {
+    pub(super) fn load_session(&mut self, name: &str) -> Result<(), String> {
         let text =
             std::fs::read_to_string(file(name)?).map_err(|error| access_error(name, &error))?;
         let mut loaded = History { session: Some(name.to_owned()), ..History::default() };

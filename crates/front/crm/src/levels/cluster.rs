@@ -80,7 +80,7 @@ pub(crate) const CLUSTER: Level = Level {
             ..command(
                 "remove",
                 Action::Cluster(ClusterCmd::Remove),
-                "[-y] [-F] [-c HOST] NODE...",
+                "[-y] [-F] [-c HOST] [NODE...]",
                 "Remove node(s) from the cluster",
                 &[Node],
             )

@@ -177,7 +177,7 @@ pub(super) const CONFIGURE: Level = Level {
             "set",
             Action::Configure(ConfigureCmd::Set),
             "ID.NAME VALUE | ID.OPERATION[.INTERVAL].NAME VALUE",
-            "Change an existing attribute",
+            "Change an existing attribute, or add one to an operation",
             &[Nothing, Nothing],
         ),
         command(

@@ -20,11 +20,11 @@ pub(super) const NODE: Level = Level {
         command("delete", Action::Node(NodeCmd::Delete), "NODE", "Remove a node that has left the cluster permanently", &[Node]),
         command("fence", Action::Node(NodeCmd::Fence), "NODE", "Fence (reboot) a node", &[Node]),
         command("maintenance", Action::Node(NodeCmd::Maintenance), "[NODE [on|off]]", "Put node into maintenance mode", &[Node, Words(&["on", "off"])]),
-        command("online", Action::Node(NodeCmd::Online), "[NODE]", "Set node online", &[Node]),
+        command("online", Action::Node(NodeCmd::Online), "[--all | NODE...]", "Set node online", &[Node]),
         command("ready", Action::Node(NodeCmd::Ready), "[NODE]", "Put node into ready mode (end maintenance mode)", &[Node]),
         command("server", Action::Node(NodeCmd::Server), "[NODE...]", "Show the host names of nodes", &[Node]),
         Command { aliases: &["list", "status"],..command("show", Action::Node(NodeCmd::Show), "[NODE]", "Show node", &[Node]) },
-        command("standby", Action::Node(NodeCmd::Standby), "[NODE] [LIFETIME]", "Put node into standby", &[Node, Words(&["reboot", "forever"])]),
+        command("standby", Action::Node(NodeCmd::Standby), "[--all | NODE...] [LIFETIME]", "Put node into standby", &[Node, Words(&["reboot", "forever"])]),
         command(
             "status-attr",
             Action::Node(NodeCmd::StatusAttr),

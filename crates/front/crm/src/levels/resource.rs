@@ -29,7 +29,7 @@ pub(super) const RESOURCE: Level = Level {
         command(
             "failcount",
             Action::Resource(ResourceCmd::Failcount),
-            "RSC {set|show|delete} NODE [VALUE]",
+            "RSC {set|show|delete} NODE [VALUE [OPERATION [INTERVAL]]]",
             "Manage failcounts",
             &[Resource, Words(SET_SHOW_DELETE), Node],
         ),

@@ -33,14 +33,14 @@ pub const OPTIONS: Level = Level {
             "check-frequency",
             Action::Options(OptionsCmd::Shortcut("core.check_frequency")),
             "{always|on-verify|never}",
-            "When to run semantic checks (crmsh)",
+            "When to run semantic checks; never skips them at a commit",
             &[Words(&["always", "on-verify", "never"])],
         ),
         command(
             "check-mode",
             Action::Options(OptionsCmd::Shortcut("core.check_mode")),
             "{strict|relaxed}",
-            "Strictness of semantic checks (crmsh)",
+            "Whether semantic errors prevent a commit",
             &[Words(&["strict", "relaxed"])],
         ),
         command("colorscheme", Action::Options(OptionsCmd::Shortcut("color.scheme")), "SCHEME", "Colours (crmsh)", &[Nothing]),
@@ -49,7 +49,7 @@ pub const OPTIONS: Level = Level {
             "manage-children",
             Action::Options(OptionsCmd::Shortcut("core.manage_children")),
             "{ask|never|always}",
-            "Whether a group's settings override its members' (crmsh)",
+            "Whether a group's settings override its members'",
             &[Words(&["ask", "never", "always"])],
         ),
         command(
@@ -61,7 +61,7 @@ pub const OPTIONS: Level = Level {
         ),
         command("pager", Action::Options(OptionsCmd::Shortcut("core.pager")), "PROGRAM", "Pager for long output (crmsh)", &[Nothing]),
         command("reset", Action::Options(OptionsCmd::Reset), "", "Reset all preferences to their defaults", &[]),
-        command("save", Action::Options(OptionsCmd::Save), "", "No effect: preferences are saved when they are set", &[]),
+        command("save", Action::Options(OptionsCmd::Save), "", "Save the values of `crm -o`; others are saved when they are set", &[]),
         command("set", Action::Options(OptionsCmd::Set), "SECTION.NAME VALUE", "Set a preference by its name in the file", &[Nothing]),
         command("show", Action::Options(OptionsCmd::Show), "[all|NAME]", "Show preferences (default: only those that are set)", &[Words(&["all"])]),
         command(
@@ -84,7 +84,7 @@ pub const SCRIPT: Level = Level {
     help: "Cluster scripts\n\nWizards that set up a service on all nodes and configure its resources.",
     commands: &[
         command("json", Action::Script(ScriptCmd::Json), "REQUEST", "List, show, verify or run scripts through a JSON interface", &[Nothing]),
-        command("list", Action::Script(ScriptCmd::List), "[all|names]", "List scripts", &[Words(&["all", "names"])]),
+        command("list", Action::Script(ScriptCmd::List), "[all] [names]", "List scripts", &[Words(&["all", "names"])]),
         command("run", Action::Script(ScriptCmd::Run), "SCRIPT [NAME=VALUE...]", "Run a script", &[Nothing]),
         command("show", Action::Script(ScriptCmd::Show), "SCRIPT [all]", "Show a script's description and parameters", &[Nothing, Words(&["all"])]),
         command("verify", Action::Script(ScriptCmd::Verify), "SCRIPT [NAME=VALUE...]", "Show what a script would do", &[Nothing]),

@@ -7,7 +7,7 @@ use super::{Cursor, Definition, SyntaxError, object};
 
 pub(super) fn alert(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("alert").with("id", id);
     element.set("path", cursor.expect("the program's path")?);
     let mut select = Element::new("select");

@@ -74,7 +74,8 @@ fn is_bare_name(word: &str) -> bool {
         && !KEYWORDS.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }
 
-/// Consumes the next word if it is `name=value`, `$id:name=value` or `@id[:name]`.
+/// Consumes the next word if it is `name=value`, `$id:name=value` or `@id[:name]`. In
+/// `$name=value`, the name is also the id.
 pub fn nvpair(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
     let Some(word) = cursor.peek() else { return Ok(None) };
     if let Some(reference) = word.strip_prefix('@').filter(|rest| !rest.is_empty()) {
@@ -90,9 +91,11 @@ pub fn nvpair(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
         return Ok(Some(pair));
     }
     let Some((name, value)) = word.split_once('=') else { return Ok(None) };
-    let (id, name) = match name.strip_prefix('$').and_then(|rest| rest.split_once(':')) {
-        Some((id, name)) => (Some(id), name),
-        None => (None, name),
+    let (id, name) = match name.strip_prefix('$') {
+        None | Some("id" | "id-ref" | "role") => (None, name),
+        Some(rest) => {
+            rest.split_once(':').map_or((Some(rest), rest), |(id, name)| (Some(id), name))
+        }
     };
     if name.is_empty() {
         return Err(cursor.fail("Expected at least one name-value pair"));

@@ -9,7 +9,7 @@ pub(crate) const CONTAINERS: &[&str] = &["docker", "podman", "rkt"];
 
 pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("bundle").with("id", id);
     let (mut container, mut network, mut storage) = (None, None, None);
     let (mut lists, mut members) = (Vec::new(), Vec::new());

@@ -8,21 +8,11 @@ use super::{Cursor, Definition, SyntaxError, object, rule};
 
 pub(super) fn location(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("rsc_location").with("id", id);
     let resource = cursor.expect("resource")?;
     if resource == "{" {
-        let mut set = Element::new("resource_set");
-        loop {
-            match cursor.expect("`}`")? {
-                "}" => break,
-                word => set.push(Element::new("resource_ref").with("id", word)),
-            }
-        }
-        if set.is_leaf() {
-            return Err(cursor.fail("Empty resource set"));
-        }
-        element.push(set);
+        set::in_braces(cursor)?.into_iter().for_each(|set| element.push(set));
     } else if let Some(pattern) = resource.strip_prefix('/').and_then(|rest| rest.strip_suffix('/'))
     {
         element.set("rsc-pattern", pattern);
@@ -83,8 +73,7 @@ fn set_member(
 
 fn check_role(cursor: &Cursor<'_>, member: &Member) -> Result<(), SyntaxError> {
     let Some(role) = member.qualifier.as_deref() else { return Ok(()) };
-    let known = ["Started", "Stopped", "Promoted", "Unpromoted", "Master", "Slave"];
-    if known.contains(&role) || role.bytes().all(|b| b.is_ascii_digit()) {
+    if set::ROLES.contains(&role) || role.bytes().all(|b| b.is_ascii_digit()) {
         return Ok(());
     }
     Err(cursor.fail(format!("Invalid role '{role}' for '{}'", member.resource)))
@@ -92,7 +81,7 @@ fn check_role(cursor: &Cursor<'_>, member: &Member) -> Result<(), SyntaxError> {
 
 pub(super) fn colocation(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("rsc_colocation").with("id", id);
     let Some(score) = cursor.peek().and_then(|word| word.strip_suffix(':')) else {
         return Err(cursor.fail("Expected <score>:"));
@@ -121,7 +110,7 @@ pub(super) fn colocation(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxEr
 
 pub(super) fn order(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("rsc_order").with("id", id);
     if let Some(kind) = cursor.peek().and_then(|word| word.strip_suffix(':')) {
         let known = ["Mandatory", "Optional", "Serialize"]
@@ -140,10 +129,12 @@ pub(super) fn order(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> 
     }
     let found = resources(cursor, "action")?;
     if let Some(value) = cursor.eat_prefix(&["symmetrical="]) {
-        if !matches!(value, "true" | "false" | "yes" | "no" | "1" | "0") {
-            return Err(cursor.fail(format!("Not a boolean: {value}")));
-        }
-        element.set("symmetrical", value);
+        // The schema also accepts these, so they stay as typed.
+        let is_digit = matches!(value, "0" | "1");
+        element.set(
+            "symmetrical",
+            if is_digit { value.into() } else { cursor.boolean(value)?.to_string() },
+        );
     }
     match found {
         Resources::Pair(first, then) => {
@@ -163,7 +154,7 @@ fn too_few(cursor: &Cursor<'_>, qualifier: &str) -> SyntaxError {
 
 pub(super) fn ticket(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(3)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("rsc_ticket").with("id", id);
     let Some(ticket) = cursor.peek().and_then(|word| word.strip_suffix(':')) else {
         return Err(cursor.fail("Expected <ticket>:"));

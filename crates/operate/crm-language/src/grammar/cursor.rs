@@ -81,6 +81,23 @@ impl<'a> Cursor<'a> {
         self.expect("identifier")
     }
 
+    /// Consumes the id of the object that is being defined, which may be written as `id=ID`.
+    pub fn expect_new_id(&mut self) -> Result<&'a str, SyntaxError> {
+        match self.peek().and_then(|word| word.strip_prefix("id=")).filter(|id| is_identifier(id)) {
+            Some(id) => {
+                self.at += 1;
+                Ok(id)
+            }
+            None => self.expect_id(),
+        }
+    }
+
+    /// Reads the value of an attribute that the schema accepts only as `true` or `false`.
+    pub fn boolean(&self, value: &str) -> Result<bool, SyntaxError> {
+        scheduler::text::parse_bool(value)
+            .ok_or_else(|| self.fail(format!("Not a boolean: {value}")))
+    }
+
     /// Skips the keyword. Fails unless at least `n` words follow it.
     pub fn require_args(&mut self, n: usize) -> Result<(), SyntaxError> {
         if self.words.len() <= n {

@@ -21,6 +21,7 @@ use cib::settings::{CLONE, CLUSTER, GROUP, OPERATION, PRIMITIVE, Setting};
 use xml::Element;
 
 pub use cursor::{Cursor, SyntaxError};
+pub use resource::OP_ATTRIBUTES;
 pub use score::{parse_score, show_score};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -192,7 +193,8 @@ pub fn parse_as(
     words: &[String],
     resolver: &dyn AgentResolver,
 ) -> Result<Definition, SyntaxError> {
-    let mut cursor = Cursor::new(words);
+    let words = set::with_separate_brackets(words, keyword);
+    let mut cursor = Cursor::new(&words);
     match keyword {
         Keyword::Primitive => resource::primitive(&mut cursor, resolver),
         Keyword::Group => resource::group(&mut cursor),

@@ -90,7 +90,7 @@ pub(super) fn defaults(
 
 pub(super) fn tag(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?.trim_end_matches(':');
+    let id = cursor.expect_new_id()?.trim_end_matches(':');
     let mut element = Element::new("tag").with("id", id);
     while let Some(word) = cursor.take() {
         element.push(Element::new("obj_ref").with("id", word));
@@ -129,7 +129,7 @@ pub(super) fn fencing(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError
 
 pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new(cursor.keyword().to_ascii_lowercase()).with("id", id);
     while let Some(role) = cursor.take() {
         element.push(Element::new("role").with("id", role));
@@ -139,7 +139,7 @@ pub(super) fn acl_subject(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxE
 
 pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("acl_role").with("id", id);
     description(cursor, &mut element);
     while let Some(right) = cursor.take() {
@@ -219,12 +219,12 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
             format!("//rsc_location[@id='cli-prefer-{rsc}' and @rsc='{rsc}']")
         }
         ("property", name, _) => {
-            let pair = name.map_or(String::new(), |name| format!("[@name='{name}']"));
-            format!("//crm_config//nvpair{pair}")
+            let pair = name.map_or(String::new(), |name| format!("/nvpair[@name='{name}']"));
+            format!("//crm_config/cluster_property_set{pair}")
         }
         ("nodeattr", name, _) => {
-            let pair = name.map_or(String::new(), |name| format!("[@name='{name}']"));
-            format!("//nodes/node/instance_attributes/nvpair{pair}")
+            let pair = name.map_or(String::new(), |name| format!("/nvpair[@name='{name}']"));
+            format!("//nodes/node/instance_attributes{pair}")
         }
         ("nodeutil", None, _) => "//nodes/node/utilization".to_owned(),
         // crmsh looks for `uname` in `utilization`, where it matches nothing.

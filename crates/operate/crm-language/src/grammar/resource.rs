@@ -7,9 +7,10 @@ use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
 use super::{AgentResolver, Cursor, Definition, SyntaxError, object};
 
 /// XML attributes of `<op>`. Any other pair after `op NAME` is a parameter of the operation.
-const OP_ATTRIBUTES: &[&str] = &[
+pub const OP_ATTRIBUTES: &[&str] = &[
     "description",
     "enabled",
+    "id",
     "interval",
     "interval-origin",
     "on-fail",
@@ -26,7 +27,7 @@ pub(super) fn primitive(
 ) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
     let is_template = cursor.keyword().eq_ignore_ascii_case("rsc_template");
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element =
         Element::new(if is_template { "template" } else { "primitive" }).with("id", id);
     let agent = cursor.expect("resource type")?;
@@ -117,7 +118,8 @@ fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
         if name.starts_with('$') {
             break;
         }
-        if OP_ATTRIBUTES.contains(&name) {
+        // After a parameter, `id` is one, too.
+        if OP_ATTRIBUTES.contains(&name) && (name != "id" || params.is_none()) {
             if params.is_some() {
                 return Err(cursor.fail(format!(
                     "Attribute order error: {name} must appear before any instance attribute"
@@ -149,7 +151,7 @@ fn op(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
 
 pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new("group").with("id", id);
     let mut members: Vec<String> = Vec::new();
     while let Some(word) =
@@ -167,7 +169,7 @@ pub(super) fn group(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> 
 
 pub(super) fn clone(cursor: &mut Cursor<'_>, tag: &str) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
-    let id = cursor.expect_id()?;
+    let id = cursor.expect_new_id()?;
     let mut element = Element::new(tag).with("id", id);
     let member = cursor.expect_id()?.to_owned();
     container_lists(cursor, &mut element)?;

@@ -3,7 +3,10 @@
 
 use xml::Element;
 
-use super::{Cursor, SyntaxError};
+use super::{Cursor, Keyword, SyntaxError};
+
+pub const ROLES: [&str; 6] = ["Started", "Stopped", "Promoted", "Unpromoted", "Master", "Slave"];
+const ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
 /// One resource of a constraint, with its optional `:role` or `:action` suffix.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,11 +45,7 @@ impl SetOptions {
             "require-all" => &mut self.one_is_enough,
             _ => return Ok(false),
         };
-        *what = match value {
-            "true" | "yes" | "1" => false,
-            "false" | "no" | "0" => true,
-            _ => return Err(cursor.fail(format!("Not a boolean: {value}"))),
-        };
+        *what = !cursor.boolean(value)?;
         cursor.take();
         Ok(true)
     }
@@ -72,6 +71,7 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
                 is_simple = false;
             }
             ")" | "]" => return Err(cursor.fail("Unmatched closing bracket")),
+            "}" => break,
             // This marker makes a set of two members, which would otherwise be a `Pair`.
             "_rsc_set_" => {
                 is_simple = false;
@@ -101,6 +101,41 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
     }
     sets.extend(build(run, options, qualifier));
     Ok(Resources::Sets(sets))
+}
+
+/// Parses the resources in `{ … }`, after the opening brace.
+pub fn in_braces(cursor: &mut Cursor<'_>) -> Result<Vec<Element>, SyntaxError> {
+    if cursor.peek() == Some("}") {
+        return Err(cursor.fail("Empty resource set"));
+    }
+    let plain = |members| build(members, SetOptions::default(), "role");
+    let sets = match resources(cursor, "role")? {
+        Resources::One(only) => plain(vec![only]),
+        Resources::Pair(a, b) => plain(vec![a, b]),
+        Resources::Sets(sets) => sets,
+    };
+    if cursor.eat("}") { Ok(sets) } else { Err(cursor.fail("Expected `}`")) }
+}
+
+/// Makes words of their own from the brackets in `(a` and `b)`. A location's pattern and rules keep
+/// theirs.
+pub fn with_separate_brackets(words: &[String], keyword: Keyword) -> Vec<String> {
+    let end = match keyword {
+        Keyword::Location if words.get(2).is_some_and(|word| word == "{") => {
+            words.iter().position(|word| word == "}").unwrap_or(words.len())
+        }
+        Keyword::Colocation | Keyword::Order | Keyword::Ticket => words.len(),
+        _ => 0,
+    };
+    let mut found = Vec::new();
+    for word in &words[..end] {
+        let rest = word.trim_start_matches(['(', '[']);
+        let inner = rest.trim_end_matches([')', ']']);
+        found.extend(word[..word.len() - rest.len()].chars().map(String::from));
+        found.extend((!inner.is_empty() || word.is_empty()).then(|| inner.to_owned()));
+        found.extend(rest[inner.len()..].chars().map(String::from));
+    }
+    [&found, &words[end..]].concat()
 }
 
 /// Reads `( … )` or `[ … ]`.
@@ -135,10 +170,13 @@ fn bracket(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Vec<Element>, Syn
     Ok(build(members, options, qualifier))
 }
 
-/// `resource` or `resource:qualifier`.
+/// `resource` or `resource:qualifier`. A role or action may be written in any case.
 fn member(word: &str) -> Member {
     match word.split_once(':') {
         Some((resource, qualifier)) if !qualifier.is_empty() => {
+            let mut known = ROLES.iter().chain(&ACTIONS).copied();
+            let qualifier =
+                known.find(|it| it.eq_ignore_ascii_case(qualifier)).unwrap_or(qualifier);
             Member { resource: resource.into(), qualifier: Some(qualifier.into()) }
         }
         _ => Member { resource: word.trim_end_matches(':').into(), qualifier: None },

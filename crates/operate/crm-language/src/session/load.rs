@@ -80,7 +80,7 @@ impl Session {
         }
         let mut copy = self.clone();
         let mut sorted = group_by_kind(definitions);
-        if copy.cib.get("validate-with").and_then(cib::schema::version_of) >= Some(400) {
+        if copy.has_schema_4() {
             sorted.sets.iter_mut().for_each(|(_, set)| remove_repeated_id(set));
             sorted.resources.iter_mut().for_each(|it| convert_master(&mut it.element));
         }
@@ -317,7 +317,7 @@ impl Session {
 }
 
 /// Schema 4.0 has only promotable clones.
-fn convert_master(resource: &mut Element) {
+pub(super) fn convert_master(resource: &mut Element) {
     if resource.name() != "master" {
         return;
     }

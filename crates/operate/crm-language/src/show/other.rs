@@ -111,8 +111,8 @@ fn shortcut(path: &str) -> Option<String> {
         ("/cib", "cib"),
         ("/cib/status", "status"),
         ("//nodes/node", "node"),
-        ("//crm_config//nvpair", "property"),
-        ("//nodes/node/instance_attributes/nvpair", "nodeattr"),
+        ("//crm_config/cluster_property_set", "property"),
+        ("//nodes/node/instance_attributes", "nodeattr"),
         ("//nodes/node/utilization", "nodeutil"),
     ];
     if let Some((_, word)) = PLAIN.iter().find(|(plain, _)| *plain == path) {
@@ -127,7 +127,9 @@ fn shortcut(path: &str) -> Option<String> {
     let (head, name) = path.strip_suffix("']")?.rsplit_once("='")?;
     match head {
         "//nodes/node[@uname" => return Some(format!("node:{name}")),
-        "//crm_config//nvpair[@name" => return Some(format!("property:{name}")),
+        "//crm_config/cluster_property_set/nvpair[@name" => {
+            return Some(format!("property:{name}"));
+        }
         "//nodes/node/instance_attributes/nvpair[@name" => return Some(format!("nodeattr:{name}")),
         _ => {}
     }
