@@ -96,9 +96,9 @@ fn check_written(result: std::io::Result<()>) -> Result<bool, String> {
 }
 
 fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
-    if !matches!(kind, "ring" | "quorum" | "qdevice" | "qnetd") {
+    if !matches!(kind, "ring" | "quorum" | "qdevice" | "qnetd" | "cpg") {
         return Err(format!(
-            "Wrong type \"{kind}\" to query status; expected ring, quorum, qdevice or qnetd"
+            "Wrong type \"{kind}\" to query status; expected ring, quorum, qdevice, qnetd or cpg"
         ));
     }
     Cfg::connect().map_err(|error| {
@@ -106,6 +106,7 @@ fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     })?;
     match kind {
         "ring" => Ok(builtin::run_applet(&["corosync-cfgtool", "-s"]) == 0),
+        "cpg" => Ok(builtin::run_applet(&["corosync-cpgtool", "-e"]) == 0),
         "quorum" => {
             builtin::run_tool(location, &["crm_node", "-l"]);
             console::out("\n");

@@ -552,7 +552,7 @@ fn node_commands_do_not_ignore_arguments() {
         let words: Vec<&str> = ["node"].into_iter().chain(line.split(' ')).collect();
         fixture.crm(&words, "").0
     };
-    for line in ["maintenance n1 n2", "online n1 n2", "ready n1 n2", "standby n1 reboot n2"] {
+    for line in ["maintenance n1 n2", "online n1 n9", "ready n1 n2", "standby n1 reboot n2"] {
         assert_eq!(node(line), 1, "{line}");
     }
     assert_eq!((node("online n1 forever"), node("maintenance n1 on")), (0, 0));

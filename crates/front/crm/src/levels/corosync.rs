@@ -32,9 +32,9 @@ pub(super) const COROSYNC: Level = Level {
         command(
             "status",
             Action::Corosync(CorosyncCmd::Status),
-            "[ring|quorum|qdevice|qnetd]",
+            "[ring|quorum|qdevice|qnetd|cpg]",
             "Display the corosync status",
-            &[Words(&["ring", "quorum", "qdevice", "qnetd"])],
+            &[Words(&["ring", "quorum", "qdevice", "qnetd", "cpg"])],
         ),
     ],
     levels: &["link"],
