@@ -150,11 +150,12 @@ pub fn bind_address(wanted: IpAddr, local: &[LocalAddress]) -> Option<&LocalAddr
 }
 
 /// The default `mcastaddr`, from upstream's hash of the cluster name. The `% 255` (not 256) is
-/// upstream's, too.
+/// upstream's, too. The result for a name that is not ASCII depends on the sign of C's `char`,
+/// as an experiment with Debian's corosync on POWER shows.
 pub fn multicast_address(cluster_name: &[u8], link: u16, ipv6: bool) -> IpAddr {
     let mut id: i32 = 0;
     for byte in cluster_name {
-        id = id.wrapping_mul(2).wrapping_add(i32::from(*byte as i8));
+        id = id.wrapping_mul(2).wrapping_add(i32::from(*byte as std::ffi::c_char));
     }
     let id = ((id & 0xffff) as u16).wrapping_add(link);
     if ipv6 {
@@ -295,5 +296,11 @@ pub(super) mod tests {
     fn the_multicast_address_derives_from_the_cluster_name() {
         assert_eq!(multicast_address(b"hello", 0, false).to_string(), "239.192.12.171");
         assert_eq!(multicast_address(b"hello", 0, true).to_string(), "ff15::c9f");
+    }
+
+    #[test]
+    fn a_name_that_is_not_ascii_gives_the_address_of_corosync_on_this_architecture() {
+        let expected = if std::ffi::c_char::MIN == 0 { "239.192.34.83" } else { "239.192.10.59" };
+        assert_eq!(multicast_address("küche".as_bytes(), 0, false).to_string(), expected);
     }
 }
