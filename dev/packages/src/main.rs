@@ -1,6 +1,7 @@
 //! Builds Debian or RPM packages from an installed tree, with no other tool than `strip`:
 //! `packages deb|rpm TREE FOLDER [REVISION]`.
 
+mod architecture;
 mod conffiles;
 mod deb;
 mod release;
@@ -23,11 +24,11 @@ fn main() -> io::Result<()> {
             std::process::exit(64);
         }
     };
-    let release = release::Release::new(revision)?;
     let folder = Path::new(folder);
     std::fs::create_dir_all(folder)?;
-    let files = tree::files(Path::new(tree), &folder.join(".stripped"))
+    let (files, architecture) = tree::files(Path::new(tree), &folder.join(".stripped"))
         .map_err(|error| io::Error::other(format!("{tree}: {error}")))?;
+    let release = release::Release::new(revision, architecture)?;
     let names = match kind {
         "deb" => deb::write_all(&files, &release, folder)?,
         _ => rpm::write_all(&files, &release, folder)?,

@@ -5,6 +5,8 @@ use std::process::Command;
 
 use jiff::Timestamp;
 
+use crate::architecture::Architecture;
+
 /// Makes our versions sort above the distribution's.
 pub const EPOCH: u32 = 1;
 pub const MAINTAINER: &str = "Quorate <packages@quorate.invalid>";
@@ -27,24 +29,10 @@ pub struct Release {
     pub architecture: Architecture,
 }
 
-/// The names of one architecture.
-#[derive(Clone, Copy, Debug)]
-pub struct Architecture {
-    pub debian: &'static str,
-    pub rpm: &'static str,
-}
-
 impl Release {
     pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-    pub fn new(revision: &str) -> io::Result<Release> {
-        let (debian, rpm) = match std::env::consts::ARCH {
-            "x86_64" => ("amd64", "x86_64"),
-            "aarch64" => ("arm64", "aarch64"),
-            "powerpc64" => ("ppc64el", "ppc64le"),
-            other => (other, other),
-        };
-        let architecture = Architecture { debian, rpm };
+    pub fn new(revision: &str, architecture: Architecture) -> io::Result<Release> {
         Ok(Release { revision: revision.to_owned(), time: source_time()?, architecture })
     }
 
@@ -90,6 +78,5 @@ fn source_time() -> io::Result<u32> {
 
 #[cfg(test)]
 pub fn sample() -> Release {
-    let architecture = Architecture { debian: "amd64", rpm: "x86_64" };
-    Release { revision: "1".into(), time: 1_700_000_000, architecture }
+    Release { revision: "1".into(), time: 1_700_000_000, architecture: crate::architecture::X86_64 }
 }

@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use crate::architecture::Architecture;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
     /// The absolute path on the target system.
@@ -45,31 +47,63 @@ pub fn gzipped(path: &str, bytes: &[u8]) -> io::Result<File> {
 }
 
 /// Reads all files of a tree, sorted by path. Compresses manual pages, and strips programs and
-/// libraries, for which it uses the temporary file `scratch`.
-pub fn files(tree: &Path, scratch: &Path) -> io::Result<Vec<File>> {
+/// libraries, for which it uses the temporary file `scratch`. Also returns their architecture.
+pub fn files(tree: &Path, scratch: &Path) -> io::Result<(Vec<File>, Architecture)> {
     let mut files = Vec::new();
     collect(tree, "", &mut files)?;
-    if !files.iter().any(|file| file.path == "/usr/bin/quorate") {
-        return Err(io::Error::other(
-            "the folder contains no installed files; create them with `make packed`",
-        ));
-    }
+    let architecture = architecture(&files)?;
     for file in &mut files {
         let Content::Regular { bytes, .. } = &mut file.content else { continue };
         if file.path.starts_with("/usr/share/man/") {
             *file = gzipped(&file.path, bytes)?;
         } else if bytes.starts_with(ELF) {
-            *bytes = stripped(&tree.join(file.path.trim_start_matches('/')), scratch)?;
+            *bytes =
+                stripped(&tree.join(file.path.trim_start_matches('/')), architecture, scratch)?;
         }
     }
-    Ok(files)
+    Ok((files, architecture))
 }
 
-fn stripped(program: &Path, scratch: &Path) -> io::Result<Vec<u8>> {
-    let mut strip = Command::new("strip");
+/// The architecture of the executable, which all other ELF files must have, too.
+fn architecture(files: &[File]) -> io::Result<Architecture> {
+    const PROGRAM: &str = "/usr/bin/quorate";
+    let programs = || {
+        files.iter().filter_map(|file| match &file.content {
+            Content::Regular { bytes, .. } if bytes.starts_with(ELF) => {
+                Some((&file.path, Architecture::of(bytes)))
+            }
+            _ => None,
+        })
+    };
+    let fail = |text: String| Err(io::Error::other(text));
+    let Some((_, found)) = programs().find(|(path, _)| *path == PROGRAM) else {
+        return fail(
+            "the folder contains no installed files; create them with `make packed`".into(),
+        );
+    };
+    let Some(architecture) = found else {
+        return fail(format!(
+            "{PROGRAM} has an unknown architecture; add it to dev/packages/src/architecture.rs"
+        ));
+    };
+    match programs().find(|(_, other)| *other != found) {
+        Some((path, _)) => fail(format!(
+            "{path} is not built for {}, as {PROGRAM} is; run `make clean` and build again",
+            architecture.debian
+        )),
+        None => Ok(architecture),
+    }
+}
+
+fn stripped(program: &Path, architecture: Architecture, scratch: &Path) -> io::Result<Vec<u8>> {
+    let prefix = architecture.tool_prefix();
+    let mut strip = Command::new(format!("{prefix}strip"));
     strip.args(["--strip-unneeded", "--remove-section=.comment", "-o"]).arg(scratch).arg(program);
     let status = strip.status().map_err(|error| {
-        io::Error::other(format!("cannot run strip: {error}; install the package binutils"))
+        io::Error::other(format!(
+            "cannot run {prefix}strip: {error}; install binutils for {}",
+            architecture.debian
+        ))
     })?;
     if !status.success() {
         return Err(io::Error::other(format!("cannot strip {}: {status}", program.display())));
@@ -126,6 +160,31 @@ pub fn required_glibc(program: &[u8]) -> Option<(u32, u32)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn elf(path: &str, machine: u8) -> File {
+        File::text(path.into(), [ELF, &[2, 1], &[0; 12], &[machine, 0]].concat())
+    }
+
+    #[test]
+    fn the_architecture_is_that_of_the_files() {
+        for (machine, debian, rpm) in
+            [(62, "amd64", "x86_64"), (183, "arm64", "aarch64"), (21, "ppc64el", "ppc64le")]
+        {
+            let files = [File::text("/etc/a".into(), "text"), elf("/usr/bin/quorate", machine)];
+            let found = architecture(&files).unwrap();
+            assert_eq!((found.debian, found.rpm), (debian, rpm));
+        }
+    }
+
+    #[test]
+    fn mixed_and_unknown_architectures_are_rejected() {
+        let error = |files: &[File]| architecture(files).unwrap_err().to_string();
+        let mixed = [elf("/usr/bin/quorate", 21), elf("/usr/lib/a.so", 62)];
+        assert!(error(&mixed).starts_with("/usr/lib/a.so is not built for ppc64el"));
+        assert!(error(&[elf("/usr/bin/quorate", 1)]).contains("unknown architecture"));
+        assert!(error(&[File::text("/usr/bin/quorate".into(), ELF)]).contains("unknown"));
+        assert!(error(&[]).contains("make packed"));
+    }
 
     #[test]
     fn the_highest_glibc_version_is_required() {
