@@ -7,23 +7,33 @@ DESTDIR ?=
 # and the cluster tests use `dev`. Override it with `make PROFILE=… TARGET`.
 QUICK   := $(if $(filter undefined,$(origin PROFILE)),dev,$(PROFILE))
 PROFILE ?= release
-OUT      = target/$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
 TREE     = $(CURDIR)/target/tree
+
+# `make deb ARCH=arm64` builds with the toolchain of the shipped packages. Only the command line
+# counts, because other programs leave an ARCH in the environment.
+ifneq ($(origin ARCH),command line)
+ARCH :=
+endif
+WITH     = $(if $(ARCH),dev/cross/with $(ARCH))
+OUT      = target/$(if $(ARCH),cross/$(ARCH)/)$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
+
+# The crates whose executables and libraries are in the packages.
+SHIPPED  = quorate ais-c stonith-c
 
 # These targets build once. Without the data for incremental builds, that is a fifth faster.
 demo test check: export CARGO_INCREMENTAL ?= 0
 
-.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm fuzz clean
+.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm sbom fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
-	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c -p stonith-c
-	@crates/ais/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
+	$(WITH) $(CARGO) build --profile $(PROFILE) $(SHIPPED:%=-p %)
+	@$(WITH) crates/ais/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
 	@cp -p $(OUT)/libstonith_c.so $(OUT)/libraries/libstonithd-quorate.so.1.0.0
 
 # The demo needs neither the C libraries nor quorate-dev.
 program:
-	$(CARGO) build --profile $(PROFILE) -p quorate --no-default-features
+	$(WITH) $(CARGO) build --profile $(PROFILE) -p quorate --no-default-features
 
 help:
 	@echo 'make demo [KEEP=1]   start three hosts, kill a web server, power its host off, and show the recovery'
@@ -39,6 +49,8 @@ help:
 	@echo 'make bench           compare performance with the Debian packages'
 	@echo 'make install [PREFIX=/usr]   install the build on this machine, or below DESTDIR=DIR'
 	@echo 'make deb, make rpm   build distribution packages in target/packages (docs/install.md)'
+	@echo 'make deb ARCH=amd64|arm64|ppc64el   the same for glibc 2.28, in target/packages/ARCH; also make rpm'
+	@echo 'make sbom [ARCH=…]   list the dependencies of the packages next to them, in CycloneDX form'
 
 demo acceptance: PROFILE = $(QUICK)
 
@@ -52,11 +64,11 @@ tree: all
 	@rm -rf $(TREE)/etc/corosync/corosync.conf $(TREE)/etc/default
 
 # The complete tree that the packages are built from.
-PACKED = $(CURDIR)/target/packed
+PACKED = $(CURDIR)/target/$(if $(ARCH),cross/$(ARCH)/)packed
 .PHONY: packed
 packed: all
 	@rm -rf $(PACKED)
-	@$(OUT)/quorate install --root $(PACKED) >/dev/null
+	@$(if $(ARCH),$(WITH) --run) $(OUT)/quorate install --root $(PACKED) >/dev/null
 
 # Installs the existing build, so that root needs no cargo.
 install: $(OUT)/quorate
@@ -67,9 +79,12 @@ uninstall: $(OUT)/quorate
 
 # REVISION distinguishes packages of one version.
 REVISION ?= 1
-PACKAGES ?= target/packages
+PACKAGES ?= target/packages$(ARCH:%=/%)
 deb rpm: packed
 	@$(CARGO) run --quiet --profile $(PROFILE) -p packages -- $@ $(PACKED) $(PACKAGES)/$@ $(REVISION)
+
+sbom:
+	@$(WITH) dev/cross/sbom $(PACKAGES)/quorate.cdx.json $(SHIPPED)
 
 $(OUT)/quorate:
 	@$(MAKE) --no-print-directory all
