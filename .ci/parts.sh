@@ -23,7 +23,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording tests/releases/check tests/vms/*.py; do
+    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording dev/cross/sbom tests/releases/check tests/vms/*.py; do
         flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
@@ -50,31 +50,41 @@ lint_packages() { install_all lintian rpmlint rpm && .ci/lint-packages "$package
 # ---- building
 
 # The kind `next` has the same files under a higher version, to test an update.
-build_packages() { # PROFILE deb|rpm|next…
-    local kind
+build_packages() { # 'VARIABLE=VALUE…' deb|rpm|sbom|next…
+    local kind settings
+    read -ra settings <<<"$1"
     rm -rf "$packages"
     for kind in "${@:2}"; do
         case $kind in
-        next) make PROFILE="$1" deb rpm REVISION=2 PACKAGES="$packages/next" ;;
-        *) make PROFILE="$1" "$kind" PACKAGES="$packages" ;;
+        next) make "${settings[@]}" deb rpm REVISION=2 PACKAGES="$packages/next" ;;
+        *) make "${settings[@]}" "$kind" PACKAGES="$packages" ;;
         esac || return
     done
 }
 
-test_packages() { make PROFILE=dev tree && build_packages dev "$@"; }
+test_packages() { make PROFILE=dev tree && build_packages PROFILE=dev "$@"; }
 
 # The tree is unpacked from the packages, so that all parts test the shipped files.
 shipped_packages() {
-    local package
-    unset "${!CARGO_PROFILE_@}"
-    rm -rf "$tree" && build_packages release deb rpm next || return
-    for package in "$packages"/deb/*.deb; do dpkg-deb --extract "$package" "$tree" || return; done
-    # Hosts take only /usr from a tree, and have settings of their own.
-    cp -a "$tree/lib" "$tree/usr/" && rm -r "${tree:?}"/{lib,etc/corosync/corosync.conf,etc/default} &&
-        sha256sum "$packages"/{,next/}{deb,rpm}/* "$quorate"{,-dev} >"$packages/sums"
+    rm -rf "$tree" && portable_packages amd64 next && unpack_tree "$packages/deb" "$tree" &&
+        sha256sum "$packages"/{,next/}{deb,rpm}/* "$packages"/*.json "$quorate"{,-dev} >"$packages/sums"
 }
 
-has_packages() { sha256sum --check --status "$packages/sums" 2>/dev/null; }
+unpack_tree() { # PACKAGES TREE
+    local package
+    for package in "$1"/*.deb; do dpkg-deb --extract "$package" "$2" || return; done
+    # Hosts take only /usr from a tree, and have settings of their own.
+    cp -a "$2/lib" "$2/usr/" && rm -r "${2:?}"/{lib,etc/corosync/corosync.conf,etc/default}
+}
+
+# Whether the files that a part has written are still the same.
+has_files() { # PART
+    case $1 in
+    packages) sha256sum --check --status "$packages/sums" ;;
+    packages-*) sha256sum --check --status "$packages/${1#packages-}/sums" ;;
+    checksums) (cd "$packages" && sha256sum --check --status SHA256SUMS) ;;
+    esac 2>/dev/null
+}
 
 needs_namespaces() {
     as_root unshare --mount --pid --net --fork true 2>/dev/null || skip 'no root, or no namespaces'

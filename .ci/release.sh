@@ -2,10 +2,11 @@
 # Runs the parts of the stage `release`, and records on which commit each has passed. Source it after
 # runner.sh, with the release's `version`.
 #
-# A result also holds for later commits, except those of `ci` and `packages`. The other parts test the
-# packages, so they do not run unless those are of the current commit.
+# A result also holds for later commits, except those of `ci`, `packages`, `packages-ARCH` and `checksums`.
+# The other parts test the packages, so they do not run unless those are of the current commit.
 
 release=target/releases/$version
+declare -A has_run
 
 # Sets `state` to passed, failed, skipped, unfinished, outdated or `not run`.
 read_record() { # NAME
@@ -14,7 +15,7 @@ read_record() { # NAME
     [ "$state" = passed ] || return 0
     case $1 in
     ci) [ "$commit" = "$head" ] ;;
-    packages) [ "$commit" = "$head" ] && has_packages ;;
+    packages | packages-* | checksums) [ "$commit" = "$head" ] && has_files "$1" ;;
     *) git merge-base --is-ancestor "$commit" "$head" 2>/dev/null ;;
     esac || state=outdated
 }
@@ -46,11 +47,22 @@ is_committed() {
 
 run_recorded() { # NAME
     echo "unfinished $head" >"$release/results/$1" || exit
+    has_run[$1]=1
     run_part "$1"
     is_committed || exit
     echo "$result $head $took" >"$release/results/$1" || exit
     release_report >"$release/report.txt"
     [ "$result" = passed ]
+}
+
+# Runs a part after those that it uses. None of these is tried twice.
+run_with_inputs() { # NAME
+    local input
+    for input in ${inputs_of[$1]:-}; do
+        has_passed "$input" || { [ -z "${has_run[$input]:-}" ] && run_recorded "$input"; } ||
+            { printf '%-24s%s\n' "$1" "not run, because $input has not passed"; return 1; }
+    done
+    run_recorded "$1"
 }
 
 # Runs the named parts, or else those that have not passed.
@@ -68,7 +80,7 @@ run_release() { # 'PATTERN…'
             run_recorded "$name" || { status=1; break; }
         else
             has_passed packages || run_recorded packages || { status=1; break; }
-            run_recorded "$name" || status=1
+            run_with_inputs "$name" || status=1
         fi
     done
     echo

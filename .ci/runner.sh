@@ -7,7 +7,7 @@
 #   skipped: REASON       something could not run here. A part that ran nothing also exits with 77
 #   FAIL …                is shown with the lines that follow it
 
-declare -A command_of parts_in
+declare -A command_of parts_in inputs_of
 logs=target/logs
 passed=0 failed=0 skipped=0 running=''
 
@@ -15,6 +15,10 @@ part() { # STAGE NAME COMMAND…
     parts_in[$1]+=" $2"
     command_of[$2]=$(printf '%q ' "${@:3}")
 }
+
+# A part uses what other parts have built.
+# shellcheck disable=SC2034  # release.sh reads it
+uses() { inputs_of[$1]=${*:2}; } # NAME PART…
 
 skip() { # REASON
     echo "skipped: $1"
