@@ -204,11 +204,13 @@ fn queued_events_share_one_wakeup_call() {
     let answer = ConnectResponse::parse(&answer).unwrap();
     let mut ring = Ring::open(address::path_of(&answer.event), true).unwrap();
 
+    // The ring grows with the page size, but the socket holds only about 300 wakeups.
+    let length = ring.capacity() / 160;
     while !open.has_backlog() {
-        open.send(Channel::Event, Message::Owned(vec![1; 100]), &server).unwrap();
+        open.send(Channel::Event, Message::Owned(vec![1; length]), &server).unwrap();
     }
     for _ in 0..50 {
-        open.send(Channel::Event, Message::Owned(vec![2; 100]), &server).unwrap();
+        open.send(Channel::Event, Message::Owned(vec![2; length]), &server).unwrap();
     }
     let wakeups = |events: u32| {
         let (mut bytes, mut packets, mut buffer) = (0, 0, [0; 256]);
