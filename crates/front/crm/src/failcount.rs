@@ -4,8 +4,9 @@ use admin::attributes::Lifetime;
 use admin::fail_counts::Counts;
 use admin::source::CibLocation;
 
+use crate::node_attributes::with_attributes;
 use crate::outcome::Outcome;
-use crate::{console, live, node};
+use crate::{console, live};
 
 /// `which` has the operation and its interval, as far as they were given.
 pub(crate) fn set(
@@ -26,7 +27,7 @@ pub(crate) fn set(
         counts.attributes(&live::read(location)?, score == base::Score::new(0))
     };
     match select() {
-        Ok(names) => node::with_attributes(location, node, Lifetime::Reboot, false, |all| {
+        Ok(names) => with_attributes(location, node, Lifetime::Reboot, false, |all| {
             names.iter().try_for_each(|name| all.set(name, value))
         }),
         Err(why) => {

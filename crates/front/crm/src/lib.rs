@@ -35,8 +35,10 @@ mod live;
 mod maintenance;
 mod modify;
 mod node;
+mod node_attributes;
 mod nodes;
 mod option_tables;
+mod options;
 mod outcome;
 mod overrides;
 mod preferences;
@@ -64,8 +66,9 @@ use admin::source::CibLocation;
 use base::Applet;
 use crm_language::{InstalledAgents, text, words};
 
+use options::Options;
 use outcome::Outcome;
-use shell::{Options, Shell};
+use shell::Shell;
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {

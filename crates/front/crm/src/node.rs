@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use admin::attributes::{Attributes, Lifetime, NodeMode};
 use admin::cluster::Cluster;
-use admin::log;
 use admin::nvpairs::{AttributeError, Found, Selector};
 use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
@@ -14,13 +13,12 @@ use programs::wait;
 use crate::builtin;
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
+use crate::node_attributes::{TOOL, report, with_attributes};
 use crate::outcome::Outcome;
 use crate::overrides;
 use crate::shell::Shell;
 use crm_language::session::Session;
 
-/// The client name that is recorded with changes.
-const TOOL: &str = "crm_attribute";
 /// How long the attribute manager may take to write an attribute to the CIB.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -354,31 +352,4 @@ fn manage(
         _ => return crate::usage("node", command),
     };
     with_attributes(location, node, lifetime, utilization, action)
-}
-
-/// Runs `action` on a node's attributes and reports any error. `utilization` selects the
-/// utilization attributes instead of the ordinary ones.
-pub(crate) fn with_attributes(
-    location: &CibLocation,
-    node: &str,
-    lifetime: Lifetime,
-    utilization: bool,
-    action: impl FnOnce(&mut Attributes) -> Result<(), AttributeError>,
-) -> Outcome {
-    report(
-        Attributes::open(location, TOOL, node, lifetime, utilization)
-            .and_then(|mut all| action(&mut all)),
-    )
-}
-
-/// Prints the error, if any, as `crm_attribute` does.
-fn report(result: Result<(), AttributeError>) -> Outcome {
-    let Err(error) = result else { return Outcome::Done };
-    log::print_error(&format!("{TOOL}: {error}"));
-    if let AttributeError::MultipleMatches(found) = error {
-        for pair in found {
-            console::out_escaped(&format!("  Value: {} \t(id={})\n", pair.value, pair.id));
-        }
-    }
-    Outcome::Failed
 }

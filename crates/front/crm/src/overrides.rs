@@ -6,7 +6,7 @@ use crm_language::session::Session;
 use crm_language::show::is_resource;
 use xml::Element;
 
-use crate::shell::Options;
+use crate::options::Options;
 use crate::{console, live, preferences};
 
 const MAINTENANCE: &str = "maintenance";

@@ -12,6 +12,7 @@ use crate::help;
 use crate::history::History;
 use crate::levels::{self, Command, Found, Level};
 use crate::live;
+use crate::options::Options;
 use crate::outcome::Outcome;
 use crate::script::{ScriptRunner, SearchPath};
 use crate::{node, resource, status};
@@ -20,17 +21,6 @@ use crm_language::grammar::Definition;
 use crm_language::session::Session;
 use crm_language::text;
 use crm_language::words;
-
-/// Global command-line options.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Options {
-    /// `-F`: do not ask for confirmation, and treat semantic errors as warnings.
-    pub force: bool,
-    /// `-w`: after a change, wait until the cluster is idle.
-    pub wait: bool,
-    /// `-n`: the answer to every question is no.
-    pub assume_no: bool,
-}
 
 fn is_help_option(word: &str) -> bool {
     matches!(word, "-h" | "--help")

@@ -12,8 +12,9 @@ use programs::Program;
 use status::coverage::{Known, coverage};
 
 use crate::captured::{self, Output};
+use crate::options::Options;
 use crate::outcome::Outcome;
-use crate::shell::{Options, Shell};
+use crate::shell::Shell;
 use crate::{conf_file, console};
 
 const DEFAULT_FOLDER: &str = "/srv/clusterfs";

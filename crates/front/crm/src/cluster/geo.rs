@@ -17,8 +17,9 @@ use crate::configure;
 use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
+use crate::options::Options;
 use crate::outcome::Outcome;
-use crate::shell::{Options, Shell};
+use crate::shell::Shell;
 use crm_language::session::Scope;
 use crm_language::text;
 

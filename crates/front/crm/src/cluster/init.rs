@@ -13,8 +13,9 @@ use super::options::Args;
 use crate::captured::{self, Output};
 use crate::console;
 use crate::nodes;
+use crate::options::Options;
 use crate::outcome::Outcome;
-use crate::shell::{Options, Shell};
+use crate::shell::Shell;
 use crm_language::InstalledAgents;
 
 const DEFAULT_NAME: &str = "hacluster";

@@ -13,8 +13,9 @@ use super::ssh::{as_root, ssh};
 use super::{aliases, init};
 use crate::console;
 use crate::nodes::{self};
+use crate::options::Options;
 use crate::outcome::Outcome;
-use crate::shell::{Options, Shell};
+use crate::shell::Shell;
 
 /// `join`. The outer `Err` is a usage error.
 pub(super) fn run(args: &Args) -> Result<Result<(), String>, String> {
