@@ -153,8 +153,7 @@ pub fn required_glibc(program: &[u8]) -> Option<(u32, u32)> {
     if !program.starts_with(ELF) {
         return None;
     }
-    let marks = program.windows(MARK.len()).enumerate().filter(|(_, bytes)| *bytes == MARK);
-    marks.filter_map(|(at, _)| version(at)).max()
+    memchr::memmem::find_iter(program, MARK).filter_map(version).max()
 }
 
 #[cfg(test)]
