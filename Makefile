@@ -23,7 +23,7 @@ SHIPPED  = quorate ais-c stonith-c
 # These targets build once. Without the data for incremental builds, that is a fifth faster.
 demo test check: export CARGO_INCREMENTAL ?= 0
 
-.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm sbom fuzz clean
+.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm sbom book fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
@@ -47,6 +47,7 @@ help:
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (dev/testing.md)'
 	@echo 'make bench           compare performance with the Debian packages'
+	@echo 'make book            build the manual as a site with search, in target/book'
 	@echo 'make install [PREFIX=/usr]   install the build on this machine, or below DESTDIR=DIR'
 	@echo 'make deb, make rpm   build distribution packages in target/packages (docs/install.md)'
 	@echo 'make deb ARCH=amd64|arm64|ppc64el   the same for glibc 2.28, in target/packages/ARCH; also make rpm'
@@ -82,6 +83,9 @@ REVISION ?= 1
 PACKAGES ?= target/packages$(ARCH:%=/%)
 deb rpm: packed
 	@$(CARGO) run --quiet --profile $(PROFILE) -p packages -- $@ $(PACKED) $(PACKAGES)/$@ $(REVISION)
+
+book:
+	@dev/book
 
 sbom:
 	@$(WITH) dev/cross/sbom $(PACKAGES)/quorate.cdx.json $(SHIPPED)

@@ -23,7 +23,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording dev/cross/sbom tests/releases/check tests/vms/*.py; do
+    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording dev/cross/sbom tests/{crmsh/compare,releases/check,vms/*.py}; do
         flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
@@ -264,4 +264,9 @@ time_limits() {
         QUORATE_TIME_LIMITS=1 on_machines trixie first-cluster "$quorate"
 }
 
-benchmarks() { needs_namespaces && install_all crmsh keepalived && as_root "$quorate" bench table; }
+# Writes into copies of the pages, because a part must not change the commit under test.
+benchmarks() {
+    local pages=$logs/figures
+    needs_namespaces && install_all crmsh keepalived && mkdir -p "$pages" && cp README.md docs/performance.md "$pages" &&
+        as_root "$quorate" bench table "$pages"/{README,performance}.md
+}
