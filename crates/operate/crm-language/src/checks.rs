@@ -98,7 +98,8 @@ fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Proble
     let mut cache = BTreeMap::new();
     for primitive in resources.filter(|element| element.name() == "primitive") {
         // Unchanged primitives were checked when they were added.
-        if primitive.id().is_some_and(|id| before.get(id) == Some(&primitive)) {
+        let old = primitive.id().and_then(|id| before.get(id).copied());
+        if old == Some(primitive) {
             continue;
         }
         if let Some(agent) = agent_of(primitive)
@@ -113,7 +114,7 @@ fn check_all(session: &Session, agents: &InstalledAgents, notes: &mut Vec<Proble
             notes.push(error(Kind::UnknownAgent, id, &text));
         }
         check_monitors(primitive, notes);
-        check_parameters(primitive, configuration, agents, &mut cache, notes);
+        check_parameters(primitive, old, configuration, agents, &mut cache, notes);
     }
     check_uniqueness(session, agents, &mut cache, notes);
 }
@@ -380,6 +381,7 @@ fn check_monitors(primitive: &Element, notes: &mut Vec<Problem>) {
 /// Checks for missing and unknown parameters, and for timeouts below those that the agent advises.
 fn check_parameters(
     primitive: &Element,
+    old: Option<&Element>,
     configuration: &Element,
     agents: &InstalledAgents,
     cache: &mut MetadataCache,
@@ -410,7 +412,12 @@ fn check_parameters(
             &format!("required parameter {name} not defined"),
         ));
     }
-    for name in given {
+    // A parameter that was forced earlier must not block other changes of its resource.
+    let old = old.filter(|old| agent_of(old).as_ref() == Some(&text));
+    let old_sets = old.into_iter().flat_map(|old| old.children_named("instance_attributes"));
+    let accepted =
+        Vec::from_iter(old_sets.flat_map(Element::children).filter_map(|it| it.get("name")));
+    for name in given.into_iter().filter(|name| !accepted.contains(name)) {
         let is_common = name.starts_with("pcmk_")
             || matches!(
                 name,
