@@ -118,9 +118,15 @@ pub fn after_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// Before the executable is removed: removes the stand-ins for `corosync-qdevice`, and disables the
-/// optional services. Only administrators enable those; no package does.
-pub const UNINSTALL: &str = "quorate uninstall --no-files || :\nif [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";
+/// Before the executable is removed: warns about the witness, removes the stand-ins for
+/// `corosync-qdevice`, and disables the optional services, which only administrators enable.
+pub const UNINSTALL: &str = "\
+if [ -s /etc/corosync/witness.json ]; then
+    echo \"Warning: if the cluster uses Quorate's witness, this node now lacks its vote. Before you stop\" >&2
+    echo \"another node, install Quorate again and run: quorate cluster remove-witness\" >&2
+fi
+quorate uninstall --no-files || :
+if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";
 
 /// `prerm`.
 pub fn before_removal(package: &Package) -> Option<String> {
@@ -206,6 +212,17 @@ mod tests {
             let later = configure(name, previous);
             assert!(later.contains("--settings=\n") && !later.contains("/etc"), "{later}");
             assert!(!later.contains("enable"), "{later}");
+        }
+    }
+
+    #[test]
+    fn a_removal_warns_that_the_node_loses_the_vote_of_the_witness() {
+        for (credentials, warns) in [("/proc/self/exe", true), ("/no/such/file", false)] {
+            let script = UNINSTALL.replace("/etc/corosync/witness.json", credentials);
+            let script = format!("quorate() {{ :; }}; systemctl() {{ :; }}\n{script}");
+            let ran = Command::new("sh").args(["-e", "-c", &script]).output().unwrap();
+            assert!(ran.status.success(), "{ran:?}");
+            assert_eq!(String::from_utf8_lossy(&ran.stderr).contains("remove-witness"), warns);
         }
     }
 
