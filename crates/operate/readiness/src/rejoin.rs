@@ -36,7 +36,6 @@ fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
         ("pacemaker", !is_remote, Hint),
         ("pacemaker_remote", is_remote, Hint),
         ("sbd", pacemaker_client::sbd::pid().is_some(), Fails),
-        ("quorate-member", client == Some(DeviceClient::Ours), Risk),
         ("corosync-qdevice", client == Some(DeviceClient::Qdevice), Hint),
     ];
     let mut found = Vec::new();
@@ -48,8 +47,14 @@ fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
             );
         }
     }
-    if !is_remote && units.get("corosync.service").is_ok_and(|it| it.load_error.is_some()) {
-        found.push(Fails.note("corosync.service is masked or invalid"));
+    // corosync's unit starts quorate-member, whether that is enabled or not.
+    for (unit, is_needed, verdict) in [
+        ("corosync.service", !is_remote, Fails),
+        ("quorate-member.service", client == Some(DeviceClient::Ours), Risk),
+    ] {
+        if is_needed && units.get(unit).is_ok_and(|it| it.load_error.is_some()) {
+            found.push(verdict.note(format!("{unit} is masked or invalid")));
+        }
     }
     found
 }
