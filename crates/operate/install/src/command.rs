@@ -251,10 +251,9 @@ fn check(entries: &[Entry], product: &Product) -> io::Result<()> {
              Copy it to another provider's folder on all nodes, and change the resources first"
         )));
     }
-    println!(
-        "{}",
-        confirmation.as_deref().unwrap_or("This node has no cluster that Quorate could not join.")
-    );
+    let unchecked = "The check found no obstacle, but cannot confirm that Quorate can join: this node has \
+                     no readable CIB with a supported feature set.";
+    println!("{}", confirmation.as_deref().unwrap_or(unchecked));
     Ok(())
 }
 
