@@ -121,7 +121,7 @@ simulate() { # FIRST-SEED COUNT OPTION…
     "$quorate" sim --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 ${*:3}"
 }
 
-# `known-seeds` runs these and many more.
+# The parts `known-*` run these and many more.
 fixed_seeds() {
     simulate 0 150 && simulate 0 12 --knet && simulate 0 25 --gray &&
         simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole &&
@@ -142,25 +142,22 @@ with_fresh_seed() { # FILE FUNCTION
     "$2" "$(<"$1")" && rm "$1"
 }
 
-fresh_seeds() { with_fresh_seed target/first-seed many_seeds; }
-
-many_seeds() { # FIRST-SEED
-    local first=$1
-    simulate "$first" 100000 && simulate "$first" 10000 --knet && whole_nodes "$first" &&
-        simulate "$first" 20000 --gray && simulate "$first" 300 --nodes 64 &&
-        simulate "$first" 1500 --stack && simulate "$first" 3000 --stack --fencing &&
-        simulate "$first" 1000 --stack --fencing --remotes &&
-        simulate "$first" 6 --nodes 3 --faults 2400 && simulate "$first" 2 --knet --nodes 3 --faults 2400
+# Each of these takes the first seed.
+ring_runs() {
+    simulate "$1" 100000 && simulate "$1" 10000 --knet && simulate "$1" 300 --nodes 64 &&
+        simulate "$1" 6 --nodes 3 --faults 2400 && simulate "$1" 2 --knet --nodes 3 --faults 2400
 }
+gray_runs() { simulate "$1" 20000 --gray; }
+stack_runs() { simulate "$1" 1500 --stack && simulate "$1" 3000 --stack --fencing; }
+remotes_runs() { simulate "$1" 1000 --stack --fencing --remotes; }
+whole_runs() { whole_nodes "$1" 10000; }
+jobs_runs() { whole_nodes "$1" 1000 --jobs; }
+slow_runs() { whole_nodes "$1" 3000 --slow; }
 
 # The shipped build lacks the cores' assertions. A rare state that no seed reaches fails the part.
-whole_nodes() { # FIRST-SEED
+whole_nodes() { # FIRST-SEED COUNT OPTION…
     cargo run --quiet --profile checked --package sim --example sim -- \
-        --whole --coverage --seeds "$1..$(($1 + 10000))" && echo "ok   10000 seeds from $1 --whole" &&
-        cargo run --quiet --profile checked --package sim --example sim -- \
-            --whole --jobs --coverage --seeds "$1..$(($1 + 1000))" && echo "ok   1000 seeds from $1 --whole --jobs" &&
-        cargo run --quiet --profile checked --package sim --example sim -- \
-            --whole --slow --coverage --seeds "$1..$(($1 + 3000))" && echo "ok   3000 seeds from $1 --whole --slow"
+        --whole --coverage --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 --whole ${*:3}"
 }
 
 fuzzing() {

@@ -3,10 +3,18 @@
 # runner.sh, with the release's `version`.
 #
 # A result also holds for later commits, except those of `ci`, `packages`, `packages-ARCH` and `checksums`.
-# The other parts test the packages, so they do not run unless those are of the current commit.
+# Most parts test the packages, so they do not run unless those are of the current commit.
+# Several runs may work on different parts at the same time.
 
 release=target/releases/$version
-declare -A has_run
+declare -A has_run is_exclusive is_from_source
+
+# These replace what other parts test, or measure time.
+exclusive() { for name; do is_exclusive[$name]=1; done; }
+exclusive ci packages
+
+# These compile their own programs, and need no packages.
+from_source() { for name; do is_from_source[$name]=1; done; }
 
 # Sets `state` to passed, failed, skipped, unfinished, outdated or `not run`.
 read_record() { # NAME
@@ -45,10 +53,21 @@ is_committed() {
     return 1
 }
 
+lock() { # NAME
+    local mode=--shared
+    [ -z "${is_exclusive[$1]:-}" ] || mode=--exclusive
+    exec 7>"$release/locks/$1" 8>"$release/lock" || exit
+    flock --nonblock 7 && flock --nonblock $mode 8 && return
+    printf '%-24s%s\n' "$1" "not run, because of another run in this clone. See its processes with: fuser -v $release/lock"
+    return 1
+}
+
 run_recorded() { # NAME
+    lock "$1" || return
     echo "unfinished $head" >"$release/results/$1" || exit
     has_run[$1]=1
     run_part "$1"
+    flock --unlock 7 && flock --unlock 8
     is_committed || exit
     echo "$result $head $took" >"$release/results/$1" || exit
     release_report >"$release/report.txt"
@@ -69,8 +88,7 @@ run_with_inputs() { # NAME
 run_release() { # 'PATTERN…'
     local name status=0
     head=$(git rev-parse HEAD) && select_parts "${parts_in[release]}" "${1:-*}" && is_committed || return
-    mkdir -p "$release/results" && exec 8>"$release/lock" || return
-    flock --nonblock 8 || { echo "Another release test runs in this clone. See its processes with: fuser -v $release/lock"; return 1; }
+    mkdir -p "$release"/{results,locks} || return
     logs=$release/logs
     echo "The output of each part goes to $logs. After Ctrl-C, make release continues with that part."
     run_stages tools || return
@@ -79,7 +97,7 @@ run_release() { # 'PATTERN…'
         if [[ $name = @(ci|packages) ]]; then
             run_recorded "$name" || { status=1; break; }
         else
-            has_passed packages || run_recorded packages || { status=1; break; }
+            [ -n "${is_from_source[$name]:-}" ] || has_passed packages || run_recorded packages || { status=1; break; }
             run_with_inputs "$name" || status=1
         fi
     done
