@@ -31,9 +31,7 @@ impl DeviceClient {
 }
 
 fn select(conf: &Conf, has_ours: bool, has_theirs: bool) -> Option<DeviceClient> {
-    let value = |key: &str| {
-        conf.get(&format!("quorum.device.{key}")).ok()?.pop().filter(|value| !value.is_empty())
-    };
+    let value = |key: &str| conf.last(&format!("quorum.device.{key}"));
     value("model")?;
     // `add-witness` has always written these three keys. pcs and crmsh write no timeouts by default.
     let is_our_section = matches!(value("net.tls").as_deref(), Some("required" | "off"))

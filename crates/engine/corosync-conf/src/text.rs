@@ -116,6 +116,11 @@ impl Conf {
             .collect())
     }
 
+    /// The value that counts if a key is repeated. An empty one counts as not set.
+    pub fn last(&self, path: &str) -> Option<String> {
+        self.get(path).ok()?.pop().filter(|value| !value.is_empty())
+    }
+
     /// The keys and values of the sections with this path.
     pub fn pairs(&self, path: &[&str]) -> Vec<(String, String)> {
         pairs_of(&self.root.below(path))

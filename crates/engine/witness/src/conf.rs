@@ -19,11 +19,7 @@ pub struct Device {
 }
 
 pub fn is_configured(conf: &[u8]) -> bool {
-    Conf::parse(conf).is_ok_and(|conf| last(&conf, "quorum.device.model").is_some())
-}
-
-pub fn last(conf: &Conf, path: &str) -> Option<String> {
-    conf.get(path).ok()?.pop().filter(|value| !value.is_empty())
+    Conf::parse(conf).is_ok_and(|conf| conf.last("quorum.device.model").is_some())
 }
 
 fn parsed<T>(
@@ -35,7 +31,7 @@ fn parsed<T>(
     let read = |text: String| {
         parse(&text).ok_or(format!("quorum.device.{key} is `{text}`; expected {expected}"))
     };
-    last(conf, &format!("quorum.device.{key}")).map(read).transpose()
+    conf.last(&format!("quorum.device.{key}")).map(read).transpose()
 }
 
 impl Device {
@@ -77,11 +73,10 @@ impl Device {
         let port = parsed(conf, "net.port", "a port", |it| it.parse().ok().filter(|it| *it > 0))?;
         let settled_ms = Timeouts::of_conf(conf).with_watchdog(watchdog_s).settled_ms();
         Ok(Some(Device {
-            host: last(conf, "quorum.device.net.host")
-                .ok_or("quorum.device.net.host is not set")?,
+            host: conf.last("quorum.device.net.host").ok_or("quorum.device.net.host is not set")?,
             port: port.unwrap_or(PORT),
             client: Settings {
-                cluster: last(conf, "totem.cluster_name").ok_or("totem.cluster_name is not set")?,
+                cluster: conf.last("totem.cluster_name").ok_or("totem.cluster_name is not set")?,
                 node: 0,
                 tls: Tls::Off,
                 algorithm: algorithm.unwrap_or(Algorithm::Ffsplit),
@@ -90,8 +85,8 @@ impl Device {
                 timeout,
                 settled: Duration::from_millis(if watchdog_s == 0 { 0 } else { settled_ms.into() }),
                 tests: tests.unwrap_or(Tests::Services),
-                votes: last(conf, "quorum.device.votes").map(|it| it.parse().unwrap_or(0)),
-                waits_for_all: last(conf, "quorum.wait_for_all").is_some_and(|it| it == "1"),
+                votes: conf.last("quorum.device.votes").map(|it| it.parse().unwrap_or(0)),
+                waits_for_all: conf.last("quorum.wait_for_all").is_some_and(|it| it == "1"),
             },
             commands: pairs.filter(|(key, _)| key.starts_with("exec_")).map(|it| it.1).collect(),
             // The witness may need the rest of the time to drop a silent node.
@@ -138,7 +133,7 @@ pub fn with_witness(
             .into());
     }
     for key in ["expected_votes", "last_man_standing", "auto_tie_breaker", "allow_downscale"] {
-        if last(&conf, &format!("quorum.{key}")).is_some_and(|value| value != "0") {
+        if conf.last(&format!("quorum.{key}")).is_some_and(|value| value != "0") {
             return Err(format!(
                 "quorum.{key} cannot be combined with a witness; remove it from corosync.conf on \
                  all nodes, and restart them one at a time"

@@ -13,7 +13,7 @@ use corosync_conf::device_client::DeviceClient;
 use corosync_conf::text::Conf;
 use member::Error;
 use member::files::{self, NewFile};
-use witness::conf::{is_configured, last};
+use witness::conf::is_configured;
 
 use super::control;
 use crate::message::{Certificates, Files};
@@ -74,7 +74,7 @@ fn check(files: &Files, program: &Path) -> Result<(), &'static str> {
     if !is_needed_by(files) {
         return Ok(());
     }
-    let tls = Conf::parse(&files.conf).ok().and_then(|it| last(&it, "quorum.device.net.tls"));
+    let tls = Conf::parse(&files.conf).ok().and_then(|it| it.last("quorum.device.net.tls"));
     match &files.qdevice {
         _ if !program.exists() => Err(
             "the cluster uses corosync-qdevice, which is not installed: install the package corosync-qdevice",

@@ -19,7 +19,7 @@ use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
 use witness::TROUBLE_KEY;
 use witness::client::{Client, Input, Memory, Output, Settings, Tests};
-use witness::conf::{Device, last};
+use witness::conf::Device;
 use witness::wire::{Heuristics, Node, Ring, Tls};
 
 use super::control::{Control, Status};
@@ -56,8 +56,21 @@ enum Duty {
     Vote(Box<Wanted>),
     /// End as soon as the engine has no quorum device either.
     Finish,
-    /// End at once: the device is `corosync-qdevice`'s.
+    /// The device is `corosync-qdevice`'s. End when no node is missing, or the engine has no device.
     Leave,
+}
+
+impl Duty {
+    /// Whether the session that votes with `current` ends. Without its vote, a partition that lacks a
+    /// node may lose quorum.
+    fn ends(&self, current: &Wanted, members: usize, has_device: impl FnOnce() -> bool) -> bool {
+        let is_whole = |wanted: &Wanted| members >= wanted.nodes.0.len();
+        match self {
+            Duty::Vote(next) => **next != *current && is_whole(next),
+            Duty::Finish => !has_device(),
+            Duty::Leave => is_whole(current) || !has_device(),
+        }
+    }
 }
 
 enum Update {
@@ -156,7 +169,7 @@ fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
     let conf = Conf::parse(text).map_err(|error| error.to_string())?;
     let names = member::nodes::from_conf(text)?.into_iter().map(|it| (it.id.0, it.name));
-    let version = last(&conf, "totem.config_version").and_then(|it| it.parse().ok());
+    let version = conf.last("totem.config_version").and_then(|it| it.parse().ok());
     let nodes = (names.collect(), version);
     let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
     let watchdog_s = settings.map_or(0, |it| sbd::Settings::read(&it).reset_s());
@@ -287,19 +300,16 @@ impl Session {
         self.handle(Input::Configuration(nodes.keys().copied().collect(), *version))
     }
 
-    /// A new session may be without the vote for a moment, so it waits until no node is missing.
     fn is_replaced_by(&mut self, duty: &Duty) -> Result<bool, CsError> {
-        let next = match duty {
-            Duty::Vote(next) => &**next,
-            Duty::Finish => return Ok(self.cmap.get_str("quorum.device.model") == Ok(None)),
-            Duty::Leave => return Ok(true),
-        };
-        if next.nodes != self.wanted.nodes {
+        if let Duty::Vote(next) = duty
+            && next.nodes != self.wanted.nodes
+        {
             self.wanted.nodes = next.nodes.clone();
             self.report_nodes()?;
         }
         let members = self.membership.as_ref().map_or(0, |it| it.1.len());
-        Ok(*next != self.wanted && members >= next.nodes.0.len())
+        let has_device = || self.cmap.get_str("quorum.device.model") != Ok(None);
+        Ok(duty.ends(&self.wanted, members, has_device))
     }
 
     fn status(&self) -> Status {

@@ -1,7 +1,6 @@
 //! The votes and timeouts of a `corosync.conf`.
 
 use corosync_conf::timeouts::Timeouts;
-use witness::conf::last;
 
 use crate::files::conf_of;
 use crate::whole::mix::Votes;
@@ -16,10 +15,10 @@ pub(super) struct Layout {
 impl Layout {
     pub fn of(text: &[u8]) -> Layout {
         let conf = conf_of(text);
-        let votes = match last(&conf, "quorum.device.net.algorithm").as_deref() {
+        let votes = match conf.last("quorum.device.net.algorithm").as_deref() {
             Some("lms") => Votes::Lms,
             Some(_) => Votes::Ffsplit,
-            None if last(&conf, "quorum.two_node").is_some_and(|it| it == "1") => Votes::TwoNode,
+            None if conf.last("quorum.two_node").is_some_and(|it| it == "1") => Votes::TwoNode,
             None => Votes::Majority,
         };
         let (nodes, timeouts) = (conf.nodes().len(), Timeouts::of_conf(&conf));
