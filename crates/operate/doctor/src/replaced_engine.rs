@@ -14,6 +14,7 @@ const COMPATIBLE: u32 = 3;
 
 /// The installed engine of upstream, on a host with a `corosync.conf`.
 struct Installed {
+    /// Empty if the engine does not tell.
     version: String,
     is_running: bool,
     /// Only Corosync 3 has this transport.
@@ -24,21 +25,39 @@ struct Installed {
 
 pub(crate) fn check() -> Result<(), String> {
     let ask = |option| Program::new(COROSYNC_PROGRAM.path()).arg(option).text(TIMEOUT).ok();
-    let Some(installed) = ask("-v").as_deref().and_then(examine) else { return Ok(()) };
-    judge(&installed, || ask("-t").is_some())
+    let version_text = ask("-v").unwrap_or_default();
+    if !COROSYNC_PROGRAM.path().exists() || version_text.contains("Quorate") {
+        return Ok(());
+    }
+    let version = version_text.split('\'').nth(1);
+    let installed = examine(version.unwrap_or_default());
+    if version.is_none() {
+        eprintln!(
+            "warning: `corosync -v` prints no version. Quorate joins only rings of Corosync 3"
+        );
+    }
+    if installed.is_none() && is_running() {
+        eprintln!(
+            "warning: corosync runs without a readable {COROSYNC_CONF}, so its files are not checked"
+        );
+    }
+    installed.map_or(Ok(()), |it| judge(&it, || ask("-t").is_some()))
 }
 
-fn examine(version_text: &str) -> Option<Installed> {
-    let version = version_text.split('\'').nth(1).filter(|_| !version_text.contains("Quorate"))?;
-    let conf = std::fs::read(COROSYNC_CONF.path()).ok()?;
-    let transport = Conf::parse(&conf).ok().and_then(|it| it.get("totem.transport").ok()?.pop());
-    let accepted =
-        read_config(COROSYNC_CONF.path()).and_then(|it| corosync_conf::check(it, &Machine));
+fn is_running() -> bool {
     let pid = std::fs::read_to_string(COROSYNC_PID.path()).unwrap_or_default();
     let name = std::fs::read_to_string(Path::new("/proc").join(pid.trim()).join("comm"));
+    name.is_ok_and(|it| it.trim() == "corosync")
+}
+
+fn examine(version: &str) -> Option<Installed> {
+    let conf = std::fs::read(COROSYNC_CONF.path()).ok()?;
+    let transport = Conf::parse(&conf).ok().and_then(|it| it.last("totem.transport"));
+    let accepted =
+        read_config(COROSYNC_CONF.path()).and_then(|it| corosync_conf::check(it, &Machine));
     Some(Installed {
         version: version.into(),
-        is_running: name.is_ok_and(|it| it.trim() == "corosync"),
+        is_running: is_running(),
         names_knet: transport.as_deref() == Some("knet"),
         rejection: accepted.err(),
     })
@@ -85,6 +104,7 @@ mod tests {
             ("2.4.6", [false, false, true, true], "Stop the cluster on all nodes"),
             ("2.4.6", [false, true, false, false], "would not start"),
             ("2.4.6", [false, true, true, false], ""),
+            ("", [true, false, false, false], "would not start"),
             ("4.0.0", [false, true, true, true], "a newer version"),
         ] {
             let rejection = (!ours).then(|| "invalid".to_owned());
