@@ -72,8 +72,7 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
     let request = match Vec::from_iter(parsed.rest.iter().map(String::as_str))[..] {
         ["run"] => return daemon::run(port, tls),
         ["setup"] => {
-            units::systemctl(&["enable", "--now", "--quiet", UNIT])
-                .map_err(|why| format!("{why}; see `journalctl -u {UNIT}`"))?;
+            start_unit()?;
             Request::Code
         }
         ["code"] => Request::Code,
@@ -109,6 +108,26 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
         Reply::Status(all) => all.iter().for_each(print_cluster),
     }
     Ok(())
+}
+
+/// A unit that failed is neither enabled nor restarted: it would take the port from another witness
+/// when that restarts.
+fn start_unit() -> Result<(), Error> {
+    if let Err(why) = units::systemctl(&["start", UNIT]) {
+        // The second command also clears systemd's limit on starts.
+        for undo in ["stop", "reset-failed"] {
+            let _ = units::systemctl(&[undo, UNIT]);
+        }
+        let advice = if units::is_active("corosync-qnetd.service") {
+            "corosync-qnetd runs here, by default on the same port. If no cluster needs it, run \
+             `systemctl disable --now corosync-qnetd`; otherwise put OPTIONS=\"--port PORT\" into \
+             /etc/default/quorate-witness. See"
+        } else {
+            "see"
+        };
+        return Err(format!("{why}; {advice} `journalctl -u {UNIT}`").into());
+    }
+    units::systemctl(&["enable", "--quiet", UNIT])
 }
 
 fn ask(request: &Request) -> Result<Reply, Error> {
