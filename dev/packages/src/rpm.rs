@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
+use flate2::read::GzDecoder;
 use rpm::{BuildConfig, CompressionType, Dependency, FileOptions, PackageBuilder, Scriptlet};
 
 use crate::release::{self, EPOCH, Release};
@@ -71,7 +72,23 @@ fn build(rpm: &Rpm, tree: &[File], release: &Release) -> Result<rpm::Package, rp
     }
     add_files(&mut builder, rpm, &parts, tree)?;
     add_scripts(&mut builder, rpm, &parts);
-    builder.build()
+    with_archive_size(builder.build()?)
+}
+
+/// `rpm2cpio` fails without this size, and the library does not write it.
+fn with_archive_size(mut package: rpm::Package) -> Result<rpm::Package, rpm::Error> {
+    use rpm::IndexSignatureTag::{HEADER_SIGNATURES, RPMSIGTAG_PAYLOADSIZE};
+    let size = match release::COMPRESSES {
+        true => io::copy(&mut GzDecoder::new(&package.payload[..]), &mut io::sink())?,
+        false => package.payload.len() as u64,
+    };
+    let size = rpm::IndexData::Int32(vec![size.try_into().map_err(io::Error::other)?]);
+    let mut entries = package.metadata.signature.get_all_entries()?;
+    entries.retain(|(tag, _)| *tag != HEADER_SIGNATURES as u32);
+    entries.push((RPMSIGTAG_PAYLOADSIZE as u32, size));
+    let entries = entries.into_iter().map(|(tag, data)| rpm::HeaderEntry::new(tag, data));
+    package.metadata.signature = rpm::Header::from_entries(entries, HEADER_SIGNATURES);
+    Ok(package)
 }
 
 fn add_files(
@@ -174,7 +191,7 @@ fn add_scripts(builder: &mut PackageBuilder, rpm: &Rpm, parts: &[&Package]) {
             .pre_install_script(shell(format!("{check}: >{TRANSACTION_MARKER} || :\n")))
             .post_install_script(shell(format!("{UNLABEL}/sbin/ldconfig\n{prepare}")))
             .pre_uninstall_script(shell(format!("[ $1 -eq 0 ] || exit 0\n{disable}\n")))
-            .post_uninstall_script(shell("/sbin/ldconfig\n".into()))
+            .post_uninstall_script(shell("/sbin/ldconfig || :\n".into()))
             // Restores our stand-ins for the files of that package.
             .trigger_postun("corosync-qdevice", None, shell(prepare.clone()))
             .post_trans_script(shell(format!("{RESTORE_SETTINGS}{prepare}")));
