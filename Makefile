@@ -81,8 +81,10 @@ uninstall: $(OUT)/quorate
 # REVISION distinguishes packages of one version.
 REVISION ?= 1
 PACKAGES ?= target/packages$(ARCH:%=/%)
+# The profile of the program that writes them. With `dev` it does not compress, which saves minutes.
+PACKER   ?= $(PROFILE)
 deb rpm: packed
-	@$(CARGO) run --quiet --profile $(PROFILE) -p packages -- $@ $(PACKED) $(PACKAGES)/$@ $(REVISION)
+	@$(CARGO) run --quiet --profile $(PACKER) -p packages -- $@ $(PACKED) $(PACKAGES)/$@ $(REVISION)
 
 book:
 	@dev/book

@@ -56,7 +56,7 @@ build_packages() { # 'VARIABLE=VALUE…' deb|rpm|sbom|next…
     rm -rf "$packages"
     for kind in "${@:2}"; do
         case $kind in
-        next) make "${settings[@]}" deb rpm REVISION=2 PACKAGES="$packages/next" ;;
+        next) make "${settings[@]}" deb rpm REVISION=2 PACKER=dev PACKAGES="$packages/next" ;;
         *) make "${settings[@]}" "$kind" PACKAGES="$packages" ;;
         esac || return
     done
