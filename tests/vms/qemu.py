@@ -29,15 +29,17 @@ def ask(folder: str, command: str, arguments: dict[str, Any]) -> Any:
 
 
 def run(folder: str, line: str) -> int:
-    end = time.monotonic() + 900
+    begin = time.monotonic()
     # Without this, a command for a machine that is booting would run much later.
     ask(folder, "guest-ping", {})
     words = ["HOME=/root", "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/sbin:/usr/bin", "bash", "-c", line]
     pid = ask(folder, "guest-exec", {"path": "/usr/bin/env", "arg": words, "capture-output": True})["pid"]
     while not (result := ask(folder, "guest-exec-status", {"pid": pid}))["exited"]:
-        if time.monotonic() > end:
+        waited = time.monotonic() - begin
+        if waited > 900:
             raise OSError("the command did not end within 900 s")
-        time.sleep(0.3)
+        # Each question takes the emulated processor from the command.
+        time.sleep(min(0.3 + waited / 20, 2))
     sys.stdout.buffer.write(base64.b64decode(result.get("out-data", "")))
     sys.stderr.buffer.write(base64.b64decode(result.get("err-data", "")))
     return int(result.get("exitcode", 128 + result.get("signal", 0)))
