@@ -14,7 +14,7 @@ const COMPATIBLE: u32 = 3;
 
 /// The installed engine of upstream, on a host with a `corosync.conf`.
 struct Installed {
-    /// Empty if the engine does not tell.
+    /// Empty if the engine prints none.
     version: String,
     is_running: bool,
     /// Only Corosync 3 has this transport.
