@@ -40,6 +40,7 @@ impl Votequorum {
         }
         if self.is_registered() {
             if self.device_name == name {
+                self.device_client = Some(conn);
                 return Some(CsError::Ok);
             }
             self.refuse_name(ctx, name, "re-register");
@@ -101,6 +102,7 @@ impl Votequorum {
     pub(super) fn device_poll(
         &mut self,
         ctx: &mut Ctx<'_>,
+        conn: ConnId,
         message: &Fields<'_>,
     ) -> Option<CsError> {
         let name = message.c_string(16, DEVICE_NAME)?;
@@ -126,6 +128,7 @@ impl Votequorum {
         }
         let timeout = Duration::from_millis(self.device_timeout_ms.into());
         self.device_deadline = Some(ctx.now + timeout);
+        self.device_client = Some(conn);
         self.wait_for_poll = false;
         Some(CsError::Ok)
     }

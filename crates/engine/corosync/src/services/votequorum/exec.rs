@@ -221,7 +221,10 @@ impl Votequorum {
             self.stop_expecting_unlisted(ctx);
         }
         let alive = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE;
-        if self.us_flags() & alive == alive {
+        // Without a client, rings in quick succession would prolong the wait indefinitely, and the node
+        // would keep its old quorum.
+        let may_wait = !self.wait_for_poll || self.device_client.is_some();
+        if self.us_flags() & alive == alive && may_wait {
             let wait = self.device_sync_timeout_ms;
             self.device_deadline = Some(ctx.now + Duration::from_millis(wait.into()));
             self.wait_for_poll = true;
@@ -260,7 +263,9 @@ impl Votequorum {
     pub fn sync_process(&mut self, ctx: &mut Ctx<'_>) -> bool {
         if !self.nodeinfo_sent {
             self.nodeinfo_sent = true;
-            if self.wait_for_poll {
+            if self.wait_for_poll
+                && (self.device_client.is_some() || self.device_deadline.is_none())
+            {
                 let least = self.device_timeout_ms.min(self.device_sync_timeout_ms);
                 let least = ctx.now + Duration::from_millis(least.into());
                 self.device_deadline = self.device_deadline.max(Some(least));

@@ -107,6 +107,8 @@ pub struct Votequorum {
     device_deadline: Option<Time>,
     /// A synchronisation is waiting for the device to poll.
     wait_for_poll: bool,
+    /// The client that has last registered or polled, while it is connected.
+    device_client: Option<ConnId>,
     /// The client whose device registration is in progress.
     registering: Option<ConnId>,
     /// The votes needed for quorum.
@@ -164,6 +166,7 @@ impl Votequorum {
             device_timeout_ms: 10_000,
             device_sync_timeout_ms: 30_000,
             device_deadline: None,
+            device_client: None,
             wait_for_poll: false,
             registering: None,
             quorum: 0,
@@ -224,7 +227,7 @@ impl Votequorum {
         if self.device_deadline.is_some_and(|at| at <= ctx.now) {
             self.device_deadline = None;
             // On a lossy ring, the client may not have been notified of the ring yet.
-            if !self.wait_for_poll || self.nodeinfo_sent {
+            if !self.wait_for_poll || self.nodeinfo_sent || self.device_client.is_none() {
                 self.device_timed_out(ctx);
             }
         }
@@ -232,9 +235,8 @@ impl Votequorum {
 
     pub fn handle_disconnect(&mut self, conn: ConnId) {
         self.trackers.retain(|tracker| tracker.conn != conn);
-        if self.registering == Some(conn) {
-            self.registering = None;
-        }
+        self.registering.take_if(|it| *it == conn);
+        self.device_client.take_if(|it| *it == conn);
     }
 
     fn us(&mut self) -> Option<&mut Node> {
@@ -286,7 +288,7 @@ impl Votequorum {
             }
             request::QDEVICE_UNREGISTER => self.device_unregister(ctx, message),
             request::QDEVICE_UPDATE => self.device_update(ctx, message),
-            request::QDEVICE_POLL => self.device_poll(ctx, message),
+            request::QDEVICE_POLL => self.device_poll(ctx, conn, message),
             request::QDEVICE_MASTER_WINS => self.device_set_master_wins(ctx, message),
             _ => None,
         };

@@ -284,6 +284,30 @@ fn a_device_is_not_lost_while_other_services_delay_the_synchronization() {
     assert!(!cluster.engine(1).is_syncing() && !cluster.engine(1).is_quorate());
 }
 
+#[test]
+fn new_rings_prolong_the_wait_for_a_poll_only_while_the_client_runs() {
+    let keys =
+        [("quorum.device.model", Value::text("net")), ("quorum.device.votes", Value::U32(1))];
+    for is_running in [true, false] {
+        let mut cluster = Cluster::new(2, &keys);
+        cluster.form(&[&[1, 2]]);
+        register(&mut cluster, 1, b"A");
+        let seq = cluster.seen.len() as u64 * 4 + 4;
+        let ring = corosync_client::RingId { node: NodeId(1), seq };
+        let poll = corosync_client::votequorum::poll_request("A", true, ring).unwrap();
+        assert_eq!(error(&cluster.ask(1, 6, poll)), 1);
+        if !is_running {
+            cluster.disconnect(1, 6);
+        }
+        for _ in 0..8 {
+            cluster.form(&[&[1]]);
+            wait(&mut cluster, 1, 4000);
+        }
+        assert_eq!(cluster.engine(1).is_syncing(), is_running);
+        assert_eq!(cluster.engine(1).is_quorate(), is_running);
+    }
+}
+
 /// Registers the device `name` on a node. Returns the status and the node's log lines.
 fn register(cluster: &mut Cluster, node: u32, name: &[u8]) -> (i32, Vec<String>) {
     cluster.lines(node);
