@@ -67,10 +67,10 @@ run_recorded() { # NAME
     echo "unfinished $head" >"$release/results/$1" || exit
     has_run[$1]=1
     run_part "$1"
-    flock --unlock 7 && flock --unlock 8
     is_committed || exit
     echo "$result $head $took" >"$release/results/$1" || exit
     release_report >"$release/report.txt"
+    flock --unlock 7 && flock --unlock 8
     [ "$result" = passed ]
 }
 
