@@ -23,8 +23,10 @@ pub(super) struct Early {
     loss_at: Option<Time>,
     /// When the stored token was last sent.
     sent_at: Time,
-    /// The time until its next repetition.
-    interval: Duration,
+    /// The last wait between its repetitions; zero before the first.
+    token_wait: Duration,
+    /// The same for the request.
+    request_wait: Duration,
     /// When the token was first sent, and whether another member may hold it.
     forwarded: (Time, bool),
     /// The moving mean of the rotations without a hold.
@@ -52,17 +54,31 @@ impl Early {
     /// The token was sent for the first time. Returns when to repeat it.
     pub(super) fn forwarded(&mut self, now: Time, hold: Duration) -> Time {
         (self.sent_at, self.forwarded) = (now, (now, !hold.is_zero()));
-        self.interval = match self.has_loss(now) {
-            true => self.overdue() / AFTER_LOSS_DIVISOR,
-            false => self.overdue() + hold,
-        };
-        now + self.interval
+        self.token_wait = Duration::ZERO;
+        if self.has_loss(now) { self.repeated(now) } else { now + self.overdue() + hold }
     }
 
     /// The token was sent again. Returns when to repeat it next.
     pub(super) fn repeated(&mut self, now: Time) -> Time {
-        (self.sent_at, self.interval) = (now, (self.interval * 2).min(self.overdue()));
-        now + self.interval
+        (self.sent_at, self.token_wait) = (now, self.wait_after(self.token_wait));
+        now + self.token_wait
+    }
+
+    /// This node begins to wait for the token. Returns when to repeat its request.
+    pub(super) fn requested(&mut self, now: Time) -> Time {
+        self.request_wait = Duration::ZERO;
+        now + self.overdue()
+    }
+
+    /// The request was sent again. Returns when to repeat it next.
+    pub(super) fn request_repeated(&mut self, now: Time) -> Time {
+        self.request_wait = self.wait_after(self.request_wait);
+        now + self.request_wait
+    }
+
+    /// A link that has lost one packet may lose the next, so the first waits are short.
+    fn wait_after(&self, last: Duration) -> Duration {
+        (last * 2).clamp(self.overdue() / AFTER_LOSS_DIVISOR, self.overdue())
     }
 
     pub(super) fn is_overdue(&self, now: Time) -> bool {

@@ -6,6 +6,7 @@ use crate::pg::{Admission, QueueLevel};
 use std::time::Duration;
 
 mod delays;
+mod early;
 mod forged;
 
 /// Several nodes on a lossless network with a virtual clock.
@@ -21,14 +22,20 @@ struct TestRing {
     deaf: Option<u32>,
     /// This node's hold cancel messages are dropped.
     mute: Option<u32>,
+    /// So many of the next packets of this kind from this node are dropped.
+    burst: Option<(u32, Kind, u32)>,
     /// One-way latency.
     hop: Duration,
 }
 
 impl TestRing {
     fn new(count: u32) -> TestRing {
+        TestRing::with_token(count, 1000)
+    }
+
+    fn with_token(count: u32, token_ms: u32) -> TestRing {
         let nodes = (1..=count)
-            .map(|id| Srp::new(Config::with_token(1000), NodeId(id), 0, u64::from(id)))
+            .map(|id| Srp::new(Config::with_token(token_ms), NodeId(id), 0, u64::from(id)))
             .collect::<Vec<_>>();
         let up = vec![true; nodes.len()];
         let mut bench = TestRing {
@@ -39,6 +46,7 @@ impl TestRing {
             auto_ack: true,
             deaf: None,
             mute: None,
+            burst: None,
             hop: Duration::ZERO,
         };
         for index in 0..bench.nodes.len() {
@@ -78,6 +86,12 @@ impl TestRing {
             }
             for (from, to, packet) in packets {
                 if self.mute == Some(from) && packet[3] == Kind::HoldCancel as u8 {
+                    continue;
+                }
+                if let Some((left @ 1.., kind, sender)) = &mut self.burst
+                    && (*sender, *kind as u8) == (from, packet[3])
+                {
+                    *left -= 1;
                     continue;
                 }
                 for index in 0..self.nodes.len() {

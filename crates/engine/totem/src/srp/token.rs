@@ -376,7 +376,7 @@ impl Srp {
     /// This node has a message to send, and the token is elsewhere.
     pub(super) fn await_token(&mut self, now: Time) {
         if self.state == State::Operational && !self.timers.is_running(Timer::RequestToken) {
-            self.timers.set(Timer::RequestToken, now + self.early.overdue());
+            self.timers.set(Timer::RequestToken, self.early.requested(now));
         }
     }
 
@@ -391,7 +391,7 @@ impl Srp {
         self.outputs.push_back(Output::Multicast(packet.into()));
         self.note_loss(now);
         self.retransmit_for_request(now);
-        self.await_token(now);
+        self.timers.set(Timer::RequestToken, self.early.request_repeated(now));
     }
 
     pub(super) fn note_loss(&mut self, now: Time) {

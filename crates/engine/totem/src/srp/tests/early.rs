@@ -1,0 +1,39 @@
+//! The repetition of lost tokens and requests.
+
+use super::*;
+
+/// A ring whose representative has just begun to hold the token for almost 2 s.
+fn idle_ring() -> TestRing {
+    let mut ring = TestRing::with_token(3, 10_000);
+    ring.run(60_000);
+    let visits = ring.visits(1);
+    while ring.visits(1) == visits {
+        ring.run(1);
+    }
+    ring
+}
+
+#[test]
+fn five_losses_in_a_row_delay_a_message_by_less_than_300_ms() {
+    for (kind, sender) in [(Kind::HoldCancel, 3), (Kind::Token, 1), (Kind::Token, 2)] {
+        let mut ring = idle_ring();
+        ring.burst = Some((5, kind, sender));
+        ring.send(3, b"x");
+        ring.run(299);
+        assert_eq!(ring.burst, Some((0, kind, sender)));
+        assert_eq!(ring.delivered(3), [b"x"], "{kind:?} from {sender}");
+    }
+}
+
+#[test]
+fn a_lasting_loss_causes_ten_repetitions_a_second() {
+    for (kind, sender) in [(Kind::HoldCancel, 3), (Kind::Token, 2)] {
+        let mut ring = idle_ring();
+        ring.burst = Some((100, kind, sender));
+        ring.send(3, b"x");
+        ring.run(500);
+        ring.burst = Some((100, kind, sender));
+        ring.run(1000);
+        assert_eq!(ring.burst, Some((90, kind, sender)));
+    }
+}
