@@ -33,12 +33,14 @@ pub(crate) fn check() -> Result<(), String> {
     let installed = examine(version.unwrap_or_default());
     if version.is_none() {
         eprintln!(
-            "warning: `corosync -v` prints no version. Quorate joins only rings of Corosync 3"
+            "warning: `corosync -v` prints no version. Quorate joins only rings of Corosync 3. \
+             Check the version on another node before you start this one"
         );
     }
     if installed.is_none() && is_running() {
         eprintln!(
-            "warning: corosync runs without a readable {COROSYNC_CONF}, so its files are not checked"
+            "warning: corosync runs without a readable {COROSYNC_CONF}, so its files are not checked. \
+             After the installation, test them with `corosync -t -c FILE`"
         );
     }
     installed.map_or(Ok(()), |it| judge(&it, || ask("-t").is_some()))
