@@ -37,6 +37,10 @@ pub(crate) fn is_active(unit: &str) -> bool {
     systemctl(&["is-active", "--quiet", unit]).is_ok()
 }
 
+pub(crate) fn is_enabled(unit: &str) -> bool {
+    systemctl(&["is-enabled", "--quiet", unit]).is_ok()
+}
+
 /// Enables and starts all services.
 pub(crate) fn start() -> Result<(), Error> {
     let mut all = ALL.to_vec();

@@ -34,7 +34,7 @@ pub(crate) fn is_installed() -> bool {
 }
 
 pub(crate) fn is_enabled() -> bool {
-    units::systemctl(&["is-enabled", "--quiet", UNIT]).is_ok()
+    units::is_enabled(UNIT)
 }
 
 fn failure() -> Option<String> {

@@ -110,13 +110,15 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
     Ok(())
 }
 
-/// A unit that failed is neither enabled nor restarted: it would take the port from another witness
-/// when that restarts.
+/// A new unit that fails is neither enabled nor restarted: it would take the port from another witness
+/// when that restarts. One that was enabled before keeps restarting, because clusters may need it.
 fn start_unit() -> Result<(), Error> {
     if let Err(why) = units::systemctl(&["start", UNIT]) {
-        // The second command also clears systemd's limit on starts.
-        for undo in ["stop", "reset-failed"] {
-            let _ = units::systemctl(&[undo, UNIT]);
+        if !units::is_enabled(UNIT) {
+            // The second command also clears systemd's limit on starts.
+            for undo in ["stop", "reset-failed"] {
+                let _ = units::systemctl(&[undo, UNIT]);
+            }
         }
         let advice = if units::is_active("corosync-qnetd.service") {
             "corosync-qnetd runs here, by default on the same port. If no cluster needs it, run \
