@@ -111,11 +111,12 @@ pub(super) enum Claim {
 pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
     let (size, (all, votes)) = (nodes.len(), cluster.setups[*nodes.first().unwrap_or(&0)].votes);
     let has_mixed_votes = nodes.iter().any(|at| cluster.setups[*at].has_mixed_votes);
+    let has_client = nodes.iter().any(|at| cluster.setups[*at].device.is_some());
     match votes {
         _ if nodes.iter().any(|at| cluster.setups[*at].votes != (all, votes)) => Claim::Unknown,
         Votes::Lms if size * 2 < all && has_mixed_votes => Claim::Unknown,
         // The clients vote until the removal of the witness is final, also after a reboot.
-        Votes::Majority if size * 2 == all && has_mixed_votes => Claim::Unknown,
+        Votes::Majority if size * 2 == all && has_mixed_votes && has_client => Claim::Unknown,
         Votes::Lms if size < all => Claim::Perhaps,
         _ if size * 2 > all => Claim::Quorum,
         Votes::TwoNode | Votes::Ffsplit if size * 2 == all => Claim::Perhaps,
