@@ -49,8 +49,10 @@ install_cargo_deny() {
     fi
 }
 
+# Parts that run at the same time take turns, because they share apt and the policy.
 install_all() { # package...
     local package missing=()
+    flock 9 || return
     for package in "$@"; do
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
     done
@@ -64,7 +66,7 @@ install_all() { # package...
     local status=$?
     [ -n "$made" ] && as_root rm -f $policy
     return $status
-}
+} 9</var/lib/dpkg
 
 # Only unpacks pacemaker-remote, because it conflicts with the package pacemaker.
 unpack_remoted() {
