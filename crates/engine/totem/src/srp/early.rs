@@ -52,10 +52,14 @@ impl Early {
     }
 
     /// The token was sent for the first time. Returns when to repeat it.
-    pub(super) fn forwarded(&mut self, now: Time, hold: Duration) -> Time {
+    ///
+    /// After a rotation of over `stall`, the next member may have taken its link to this node down.
+    /// It drops the token until the link is up again, and little of its token timeout is left.
+    pub(super) fn forwarded(&mut self, now: Time, hold: Duration, stall: Duration) -> Time {
+        let is_at_risk = self.has_loss(now) || now.since(self.forwarded.0) > stall;
         (self.sent_at, self.forwarded) = (now, (now, !hold.is_zero()));
         self.token_wait = Duration::ZERO;
-        if self.has_loss(now) { self.repeated(now) } else { now + self.overdue() + hold }
+        if is_at_risk { self.repeated(now) } else { now + self.overdue() + hold }
     }
 
     /// The token was sent again. Returns when to repeat it next.

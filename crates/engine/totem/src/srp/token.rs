@@ -351,7 +351,8 @@ impl Srp {
         if self.new_memb.len() < 2 {
             return;
         }
-        self.timers.set(Timer::EarlyRetransmit, self.early.forwarded(now, hold));
+        let repeat_at = self.early.forwarded(now, hold, self.config.token_retransmit);
+        self.timers.set(Timer::EarlyRetransmit, repeat_at);
         self.token_due = now + self.early.overdue() + hold;
     }
 

@@ -37,3 +37,17 @@ fn a_lasting_loss_causes_ten_repetitions_a_second() {
         assert_eq!(ring.burst, Some((90, kind, sender)));
     }
 }
+
+#[test]
+fn a_node_that_has_paused_repeats_its_token_within_20_ms() {
+    let mut ring = idle_ring();
+    ring.up[0] = false;
+    ring.run(9000);
+    let visits = ring.visits(2);
+    // The others have taken their links to it down, and drop what it sends at first.
+    ring.nodes[0].handle_timeout(ring.now);
+    ring.drain();
+    ring.up[0] = true;
+    ring.run(20);
+    assert!(ring.visits(2) > visits);
+}
