@@ -145,20 +145,21 @@ with_fresh_seed() { # FILE FUNCTION
 
 # Each of these takes the first seed.
 ring_runs() {
-    simulate "$1" 100000 && simulate "$1" 10000 --knet && simulate "$1" 300 --nodes 64 &&
-        simulate "$1" 6 --nodes 3 --faults 2400 && simulate "$1" 2 --knet --nodes 3 --faults 2400
+    checked_runs "$1" 100000 && checked_runs "$1" 10000 --knet && checked_runs "$1" 300 --nodes 64 &&
+        checked_runs "$1" 6 --nodes 3 --faults 2400 && checked_runs "$1" 2 --knet --nodes 3 --faults 2400
 }
-gray_runs() { simulate "$1" 20000 --gray; }
-stack_runs() { simulate "$1" 1500 --stack && simulate "$1" 3000 --stack --fencing; }
-remotes_runs() { simulate "$1" 1000 --stack --fencing --remotes; }
-whole_runs() { whole_nodes "$1" 10000; }
-jobs_runs() { whole_nodes "$1" 1000 --jobs; }
-slow_runs() { whole_nodes "$1" 3000 --slow; }
+gray_runs() { checked_runs "$1" 20000 --gray; }
+stack_runs() { checked_runs "$1" 1500 --stack && checked_runs "$1" 3000 --stack --fencing; }
+remotes_runs() { checked_runs "$1" 1000 --stack --fencing --remotes; }
+# A rare state that no seed reaches fails these.
+whole_runs() { checked_runs "$1" 10000 --whole --coverage; }
+jobs_runs() { checked_runs "$1" 1000 --whole --coverage --jobs; }
+slow_runs() { checked_runs "$1" 3000 --whole --coverage --slow; }
 
-# The shipped build lacks the cores' assertions. A rare state that no seed reaches fails the part.
-whole_nodes() { # FIRST-SEED COUNT OPTION…
+# The shipped build lacks the cores' assertions.
+checked_runs() { # FIRST-SEED COUNT OPTION…
     cargo run --quiet --profile checked --package sim --example sim -- \
-        --whole --coverage --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 --whole ${*:3}"
+        --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 ${*:3}"
 }
 
 fuzzing() {
