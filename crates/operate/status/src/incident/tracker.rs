@@ -35,6 +35,12 @@ struct Stop {
     resumed: Option<(i64, String)>,
 }
 
+/// A lost token, or the report of a dead engine.
+struct Stall {
+    last_token: i64,
+    recorded: i64,
+}
+
 #[derive(Default)]
 struct Service {
     provision: Provision,
@@ -53,8 +59,8 @@ pub(super) struct Tracker {
     /// The incident that had the latest failure.
     current: Option<usize>,
     services: BTreeMap<String, Service>,
-    /// When the token last arrived before each recent loss of it.
-    last_tokens: Vec<i64>,
+    /// The recent ones.
+    stalls: Vec<Stall>,
     /// The lost nodes that have not joined again.
     absent: BTreeSet<String>,
     joined: BTreeMap<String, i64>,
@@ -86,11 +92,13 @@ impl Tracker {
         let node = &event.node;
         match &event.data {
             EventData::TokenLost { after_s } => {
-                self.last_tokens.retain(|at| now - at <= 10 * GAP_MS);
-                self.last_tokens.push(now - ms(*after_s));
+                self.stalls.retain(|it| now - it.last_token <= 10 * GAP_MS);
+                self.stalls.push(Stall { last_token: now - ms(*after_s), recorded: now });
             }
             // A peer has received the report of a dead engine, so no token will time out.
-            EventData::DaemonEnded { .. } if !event.id.is_from(node) => self.last_tokens.push(now),
+            EventData::DaemonEnded { .. } if !event.id.is_from(node) => {
+                self.stalls.push(Stall { last_token: now, recorded: now });
+            }
             EventData::Node { state: NodeState::Lost } => self.on_loss(event, now),
             EventData::Node { state: NodeState::Online } => {
                 self.joined.insert(node.clone(), now);
@@ -320,7 +328,10 @@ impl Tracker {
         let (case, service) = (&mut self.cases[at], self.services.entry(id.into()).or_default());
         let failed = service.serving.iter().filter_map(|node| {
             let since = case.failure_of(id, node).filter(|_| !case.has_recovered(id, node))?;
-            Some((node.clone(), since))
+            // A node may start a service after its last token, and before the others notice its loss.
+            let noticed = case.losses.get(node).map(|it| it.noticed);
+            let late_start = service.up.filter(|up| *up > since.latest && Some(*up) < noticed);
+            Some((node.clone(), late_start.map_or(since, Since::exactly)))
         });
         let (nodes, times): (Vec<String>, Vec<Since>) = failed.unzip();
         service.serving.retain(|node| !nodes.contains(node));

@@ -95,6 +95,27 @@ fn a_reported_death_is_not_dated_by_an_earlier_token_loss() {
 }
 
 #[test]
+fn a_death_before_a_join_does_not_explain_the_next_loss() {
+    let all = incidents(
+        "100 n2 killed corosync n1; 100.1 n2 lost n1; 100.2 n2 fenced n1; 100.2 n2 settled; \
+         101 n2 online n1; 101.5 n2 start web n1; 107 n2 token 5; 113 n2 lost n1; \
+         113 n2 fenced n1; 114 n2 start web n2",
+    );
+    let last = all.last().unwrap();
+    assert_eq!(last.causes[0].kind, CauseKind::Unknown, "{}", last.summary);
+    assert!(last.summary.contains("down for 12.0 s"), "{}", last.summary);
+}
+
+#[test]
+fn a_service_that_starts_after_the_last_token_is_down_with_its_node() {
+    let all = incidents(
+        "100.5 n2 start web n1; 105 n2 token 5; 111 n2 lost n1; 112 n2 fenced n1; \
+         113 n2 start web n2",
+    );
+    assert!(all[0].summary.contains("down for 12.5 s"), "{}", all[0].summary);
+}
+
+#[test]
 fn a_node_that_boots_has_not_lost_quorum() {
     let lines = "0 n1 start web n1; 101 n2 lost n1; 101 n2 fence n1; 102 n2 fenced n1; \
         103 n1 boot 100 -; 103.5 n1 alone";

@@ -11,7 +11,8 @@ impl Tracker {
     pub(super) fn on_loss(&mut self, event: &Event, now: i64) {
         // A token that was lost before the node joined says nothing about this loss.
         let joined = self.joined.get(&event.node).copied();
-        let tokens = self.last_tokens.iter().copied().filter(|at| Some(at + SAME_LOSS_MS) > joined);
+        let stalls = self.stalls.iter().filter(|it| Some(it.recorded) >= joined);
+        let tokens = stalls.map(|it| it.last_token).filter(|at| Some(at + SAME_LOSS_MS) > joined);
         let last = tokens.clone().max().filter(|at| now - at <= 3 * GAP_MS);
         let first = last.and_then(|last| tokens.filter(|at| last - at <= SAME_LOSS_MS).min());
         let since = first.map_or(Since::detection(now), Since::exactly);
