@@ -206,7 +206,16 @@ impl JoinServer {
             _ => {}
         }
         let Some(pending) = self.pending.as_mut().filter(|pending| pending.conn == conn) else {
-            return refuse("unexpected join request; run `quorate cluster join` again");
+            // A host that follows the protocol gets here only after its deadline.
+            let (step, timeout) = match request {
+                Request::Ready | Request::Decline(_) => ("check the files", OFFER_TIMEOUT),
+                _ => ("start", START_TIMEOUT),
+            };
+            return refuse(&format!(
+                "the cluster cancelled the join, because this host took over {} s to {step}. Check \
+                 its load and name resolution, and run `quorate cluster join` again",
+                timeout.as_secs()
+            ));
         };
         match (pending.phase, request) {
             (Phase::Offered, Request::Ready) => match &pending.kind {

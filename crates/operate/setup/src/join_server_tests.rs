@@ -72,6 +72,21 @@ fn refused(outputs: &[Output]) -> &str {
 }
 
 #[test]
+fn a_slow_host_is_told_which_step_timed_out() {
+    let mut server = server();
+    send(&mut server, 1, join_request("m2", SECRET), at(1));
+    server.advance_to(at(61));
+    let outputs = send(&mut server, 1, Request::Ready, at(62));
+    assert!(refused(&outputs).contains("over 60 s to check"), "{outputs:?}");
+
+    let mut server = adding();
+    server.feed(at(3), Input::NodeAdded(Ok(())));
+    server.advance_to(at(243));
+    let outputs = send(&mut server, 1, Request::Online, at(244));
+    assert!(refused(&outputs).contains("over 240 s to start"), "{outputs:?}");
+}
+
+#[test]
 fn a_successful_join_uses_up_the_code() {
     let mut server = adding();
     assert_eq!(server.feed(at(3), Input::NodeAdded(Ok(()))), [Output::Reply(1, Reply::Start)]);
