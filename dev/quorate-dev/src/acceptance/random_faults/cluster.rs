@@ -190,6 +190,8 @@ impl<'a> Cluster<'a> {
                 self.boot_or_resume(host)?;
             }
         }
+        // The logs come second, so that they have the cause of each stop that is seen here.
+        let processes = observe::processes(self.lab)?;
         for event in self.logs.read(self.lab, &mut self.facts) {
             if let Event::Exited { host, daemon: Daemon::Pacemakerd, .. } = event
                 && self.rebooting.contains(&host)
@@ -198,8 +200,8 @@ impl<'a> Cluster<'a> {
             }
             self.events.push(event);
         }
-        self.facts.instances =
-            observe::processes(self.lab)?.iter().filter_map(Process::instance).collect();
+        let running = processes.iter().filter(|it| self.facts.hosts.contains_key(&it.host));
+        self.facts.instances = running.filter_map(Process::instance).collect();
         Ok(std::mem::take(&mut self.events))
     }
 
