@@ -202,6 +202,18 @@ impl Database<'_> {
         self.rejoin(old, new.unwrap_or(other))
     }
 
+    /// The asynchronous standby may have received a row that the synchronous one has not, and that
+    /// was never acknowledged. The agent then stops it until it gets new data.
+    fn repair(&self, standby: usize, primary: usize) -> io::Result<()> {
+        let is_ahead = "grep -q 'My data is newer' /var/log/pacemaker/pacemaker.log && \
+            crm_resource --wait && ! pgrep -x postgres";
+        if self.runner.lab.sh(standby, is_ahead)?.is_ok() {
+            self.copy_data(primary, standby)?;
+            output(self.runner, standby, "crm_resource --cleanup -r db -N $(uname -n)")?;
+        }
+        Ok(())
+    }
+
     /// Makes the old primary a standby: it reboots, and gets new data before its daemons start.
     fn rejoin(&mut self, old: usize, new: usize) -> io::Result<()> {
         self.runner.lab.power_off(old)?;
@@ -214,6 +226,7 @@ impl Database<'_> {
             std::thread::sleep(Duration::from_millis(300));
             fencing::serve_power_requests(self.runner).is_ok() && is_gone(self.runner)
         });
+        (1..=3).filter(|n| ![old, new].contains(n)).try_for_each(|n| self.repair(n, new))?;
         self.runner.lab.power_on(old)?;
         self.copy_data(new, old)?;
         output(self.runner, new, "crm_resource --clear -r db-ha")?;
