@@ -111,7 +111,7 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
 }
 
 /// A new unit that fails is neither enabled nor restarted: it would take the port from another witness
-/// when that restarts. One that was enabled before keeps restarting, because clusters may need it.
+/// when that restarts. One that was enabled before is not stopped, because clusters may need it.
 fn start_unit() -> Result<(), Error> {
     if let Err(why) = units::systemctl(&["start", UNIT]) {
         if !units::is_enabled(UNIT) {
