@@ -80,9 +80,10 @@ impl Early {
         now + self.request_wait
     }
 
-    /// A link that has lost one packet may lose the next, so the first waits are short.
+    /// A link that has lost one packet may lose the next, so the first waits are short. The longest
+    /// allows ten repetitions in half a second, for a link that loses a fifth of its packets.
     fn wait_after(&self, last: Duration) -> Duration {
-        (last * 2).clamp(self.overdue() / AFTER_LOSS_DIVISOR, self.overdue())
+        (last * 2).clamp(self.overdue() / AFTER_LOSS_DIVISOR, self.overdue() / 2)
     }
 
     pub(super) fn is_overdue(&self, now: Time) -> bool {

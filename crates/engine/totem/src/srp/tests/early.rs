@@ -14,19 +14,21 @@ fn idle_ring() -> TestRing {
 }
 
 #[test]
-fn five_losses_in_a_row_delay_a_message_by_less_than_300_ms() {
+fn losses_in_a_row_delay_a_message_by_less_than_half_a_second() {
     for (kind, sender) in [(Kind::HoldCancel, 3), (Kind::Token, 1), (Kind::Token, 2)] {
-        let mut ring = idle_ring();
-        ring.burst = Some((5, kind, sender));
-        ring.send(3, b"x");
-        ring.run(299);
-        assert_eq!(ring.burst, Some((0, kind, sender)));
-        assert_eq!(ring.delivered(3), [b"x"], "{kind:?} from {sender}");
+        for (losses, ms) in [(5, 299), (10, 499)] {
+            let mut ring = idle_ring();
+            ring.burst = Some((losses, kind, sender));
+            ring.send(3, b"x");
+            ring.run(ms);
+            assert_eq!(ring.burst, Some((0, kind, sender)));
+            assert_eq!(ring.delivered(3), [b"x"], "{losses} of {kind:?} from {sender}");
+        }
     }
 }
 
 #[test]
-fn a_lasting_loss_causes_ten_repetitions_a_second() {
+fn a_lasting_loss_causes_twenty_repetitions_a_second() {
     for (kind, sender) in [(Kind::HoldCancel, 3), (Kind::Token, 2)] {
         let mut ring = idle_ring();
         ring.burst = Some((100, kind, sender));
@@ -34,7 +36,7 @@ fn a_lasting_loss_causes_ten_repetitions_a_second() {
         ring.run(500);
         ring.burst = Some((100, kind, sender));
         ring.run(1000);
-        assert_eq!(ring.burst, Some((90, kind, sender)));
+        assert_eq!(ring.burst, Some((80, kind, sender)));
     }
 }
 
