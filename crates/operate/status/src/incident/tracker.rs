@@ -327,10 +327,13 @@ impl Tracker {
     fn apply_failures(&mut self, at: usize, id: &str) {
         let (case, service) = (&mut self.cases[at], self.services.entry(id.into()).or_default());
         let failed = service.serving.iter().filter_map(|node| {
-            let since = case.failure_of(id, node).filter(|_| !case.has_recovered(id, node))?;
-            // A node may start a service after its last token, and before the others notice its loss.
-            let noticed = case.losses.get(node).map(|it| it.noticed);
-            let late_start = service.up.filter(|up| *up > since.latest && Some(*up) < noticed);
+            // A lost node may start a service after its last token. That is no recovery.
+            let is_late = service.up.is_some_and(|up| case.is_late_start(node, up));
+            let since = case.failure_of(id, node)?;
+            if case.has_recovered(id, node) && !(is_late && self.absent.contains(node)) {
+                return None;
+            }
+            let late_start = service.up.filter(|up| is_late && *up > since.latest);
             Some((node.clone(), late_start.map_or(since, Since::exactly)))
         });
         let (nodes, times): (Vec<String>, Vec<Since>) = failed.unzip();

@@ -116,6 +116,19 @@ fn a_service_that_starts_after_the_last_token_is_down_with_its_node() {
 }
 
 #[test]
+fn a_service_that_starts_on_a_node_that_is_cut_off_is_down_with_it() {
+    let late_start = "111.5 n1 start web n1";
+    let decision = "111.2 n2 decide fence::n1 stop:web:n1 start:web:n2 web=n1";
+    for (before, down) in [(late_start.into(), 4.5), (format!("{decision}; {late_start}"), 16.0)] {
+        let all = incidents(&format!(
+            "105 n2 token 5; 111 n2 lost n1; {before}; 115 n2 fenced n1; 116 n2 start web n2"
+        ));
+        assert_eq!(all.len(), 1);
+        assert!(all[0].summary.contains(&format!("down for {down:.1} s")), "{}", all[0].summary);
+    }
+}
+
+#[test]
 fn a_node_that_boots_has_not_lost_quorum() {
     let lines = "0 n1 start web n1; 101 n2 lost n1; 101 n2 fence n1; 102 n2 fenced n1; \
         103 n1 boot 100 -; 103.5 n1 alone";

@@ -162,6 +162,14 @@ impl Case {
         self.failed.get(&(id.into(), node.into())).or(self.nodes_down.get(node)).copied()
     }
 
+    /// Whether a start on a lost node came before the others noticed the loss, or fenced the node.
+    pub fn is_late_start(&self, node: &str, start: i64) -> bool {
+        let fenced = self.fencing.get(node).and_then(|it| it.at);
+        self.losses
+            .get(node)
+            .is_some_and(|it| start < it.noticed || Some(self.time(start)) < fenced)
+    }
+
     pub fn has_recovered(&self, id: &str, node: &str) -> bool {
         self.recovered.contains(&(id.into(), node.into()))
     }
