@@ -327,7 +327,7 @@ impl Tracker {
     fn apply_failures(&mut self, at: usize, id: &str) {
         let (case, service) = (&mut self.cases[at], self.services.entry(id.into()).or_default());
         let failed = service.serving.iter().filter_map(|node| {
-            // A lost node may start a service after its last token. That is no recovery.
+            // A lost node may start a service after its last token. The service stays down.
             let is_late = service.up.is_some_and(|up| case.is_late_start(node, up));
             let since = case.failure_of(id, node)?;
             if case.has_recovered(id, node) && !(is_late && self.absent.contains(node)) {
