@@ -327,13 +327,14 @@ impl Tracker {
     fn apply_failures(&mut self, at: usize, id: &str) {
         let (case, service) = (&mut self.cases[at], self.services.entry(id.into()).or_default());
         let failed = service.serving.iter().filter_map(|node| {
-            // A lost node may start a service after its last token. The service stays down.
-            let is_late = service.up.is_some_and(|up| case.is_late_start(node, up));
+            // A lost node may start a service after its last token. That start does not recover it.
+            let lost_start = service.up.filter(|up| case.is_before_loss_or_fencing(node, *up));
             let since = case.failure_of(id, node)?;
-            if case.has_recovered(id, node) && !(is_late && self.absent.contains(node)) {
+            if case.has_recovered(id, node) && !(lost_start.is_some() && self.absent.contains(node))
+            {
                 return None;
             }
-            let late_start = service.up.filter(|up| is_late && *up > since.latest);
+            let late_start = lost_start.filter(|up| *up > since.latest);
             Some((node.clone(), late_start.map_or(since, Since::exactly)))
         });
         let (nodes, times): (Vec<String>, Vec<Since>) = failed.unzip();

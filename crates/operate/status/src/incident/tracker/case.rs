@@ -162,12 +162,10 @@ impl Case {
         self.failed.get(&(id.into(), node.into())).or(self.nodes_down.get(node)).copied()
     }
 
-    /// Whether a start on a lost node came before the others noticed the loss, or fenced the node.
-    pub fn is_late_start(&self, node: &str, start: i64) -> bool {
+    /// Whether the others noticed the loss of the node after `time`, or fenced the lost node after it.
+    pub fn is_before_loss_or_fencing(&self, node: &str, time: i64) -> bool {
         let fenced = self.fencing.get(node).and_then(|it| it.at);
-        self.losses
-            .get(node)
-            .is_some_and(|it| start < it.noticed || Some(self.time(start)) < fenced)
+        self.losses.get(node).is_some_and(|it| time < it.noticed || Some(self.time(time)) < fenced)
     }
 
     pub fn has_recovered(&self, id: &str, node: &str) -> bool {
