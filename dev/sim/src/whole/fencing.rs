@@ -40,7 +40,10 @@ impl FencingRules {
                 self.suspects.insert(at);
                 self.requested.insert(at);
             }
-            Fault::Loss(at, _) | Fault::DaemonKilled(at, _) => _ = self.suspects.insert(at),
+            // The others may fence the node before the next `check`.
+            Fault::Loss(at, _) | Fault::DaemonKilled(at, _) | Fault::EngineKilled(at) => {
+                self.suspects.insert(at);
+            }
             _ => {}
         }
     }
