@@ -180,6 +180,8 @@ pub struct Connection {
     is_in_maintenance: bool,
     is_guest: bool,
     loss_reported_at: Time,
+    /// When to check whether a cleared failure persists.
+    recheck_at: Option<Time>,
     outputs: VecDeque<Output>,
 }
 
@@ -201,6 +203,7 @@ impl Connection {
             is_in_maintenance: false,
             is_guest: false,
             loss_reported_at: Time::ZERO,
+            recheck_at: None,
             outputs: VecDeque::new(),
         }
     }
@@ -245,7 +248,8 @@ impl Connection {
             Step::Connecting => current.deadline + RETRY_DELAY,
             Step::Poked => current.deadline,
         });
-        self.monitors.values().filter_map(|monitor| monitor.next).chain(current).min()
+        let monitors = self.monitors.values().filter_map(|monitor| monitor.next);
+        monitors.chain(current).chain(self.recheck_at).min()
     }
 
     fn output(&mut self, output: Output) {
@@ -544,6 +548,9 @@ impl Connection {
             }
         }
         self.run_queue();
+        if self.recheck_at.take_if(|at| *at <= now.mono).is_some() {
+            self.report_loss_again(now);
+        }
     }
 
     // --- loss ---------------------------------------------------------------------------------
@@ -659,6 +666,12 @@ impl Connection {
             (status::ERROR, 1),
             reason,
         )));
+    }
+
+    /// Call when the DC clears the connection's failure. A broken link has no monitor left, so the
+    /// DC would otherwise take the node for connected.
+    pub fn clear_failure(&mut self, now: Now) {
+        self.recheck_at = Some(now.mono + LOSS_REPORT_INTERVAL);
     }
 
     pub fn set_maintenance(&mut self, on: bool) {

@@ -44,6 +44,11 @@ impl OperationsHandler<'_> {
         if let Some(executor) = self.state.executors.of(&node) {
             executor.clear_failure(now, &rsc);
         }
+        if self.cx.is_own(&node)
+            && let Some(remote) = self.state.executors.remote_mut(&rsc)
+        {
+            remote.connection.clear_failure(now);
+        }
         // Confirm the action here, because no result will arrive through the CIB.
         if let Some(key) = message.get("transition-key").and_then(Key::parse)
             && self.cx.flags.is_dc

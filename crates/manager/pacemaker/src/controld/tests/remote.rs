@@ -232,6 +232,25 @@ fn pending_operations_fail_when_the_link_breaks() {
     assert!(log.contains("Not executing start of D: Not connected to remote executor"), "{log}");
 }
 
+/// The DC may clear an expired failure that it has never handled, and then send no further request.
+#[test]
+fn a_cleared_loss_of_the_link_is_reported_again() {
+    let clear = action(2, "clear_failcount", "rem1", ON_N2, "CRM_meta_op_no_wait='true'");
+    for is_lost in [true, false] {
+        let mut cluster = Cluster::connected();
+        if is_lost {
+            let now = cluster.now();
+            cluster.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 1 });
+            cluster.drain(1);
+        }
+        cluster.execute(&clear.replace("rsc_op", "crm_event"));
+        assert!(cluster.written().contains("rem1_last_failure_0"), "{}", cluster.written());
+        cluster.wait(Duration::from_secs(60));
+        let reports = cluster.written().matches("<lrm_resource id=\"rem1\"").count();
+        assert_eq!(reports, usize::from(is_lost), "{}", cluster.written());
+    }
+}
+
 #[test]
 fn a_migrated_connection_records_results_of_inherited_resources() {
     let mut cluster = Cluster::new(2);
