@@ -53,6 +53,11 @@ const DOCUMENT: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker
 </cib>
 "#;
 
+const COMMANDS: &[&str] = &[
+    "-Q", "-Q", "-C", "-C", "-M", "-M", "-M", "-R", "-R", "-R", "-D", "-D", "-P", "-P", "-d", "-E",
+    "-u", "-B", "-5", "-6", "",
+];
+
 const XPATHS: &[&str] = &[
     "//primitive",
     "//primitive[@id='a']",
@@ -330,10 +335,7 @@ fn documents() -> Vec<(&'static str, String)> {
 /// Generates a random command line.
 fn line(rng: &mut Rng) -> Vec<String> {
     let mut line = vec!["cibadmin"];
-    let command = *rng.pick(&[
-        "-Q", "-Q", "-C", "-C", "-M", "-M", "-M", "-R", "-R", "-R", "-D", "-D", "-P", "-P", "-d",
-        "-E", "-u", "-B", "-5", "-6", "",
-    ]);
+    let command = *rng.pick(COMMANDS);
     if !command.is_empty() {
         line.push(command);
     }
@@ -368,7 +370,12 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     };
     let xpath = line.iter().rfind(|word| matches!(word.as_str(), "-A" | "-o"));
     let by_xpath = xpath.is_some_and(|word| word == "-A");
-    let cases: [(bool, Reason); 17] = [
+    let has_command = COMMANDS.iter().any(|command| !command.is_empty() && has(command));
+    let cases: [(bool, Reason); 18] = [
+        (
+            !has_command && !has("-X") && !has("-x") && ours.file == theirs.file,
+            "`cibadmin` without a command",
+        ),
         (theirs.code < 0, "that crash 2.1.5"),
         (
             both("Could not connect to the CIB: Update does not conform", ""),
