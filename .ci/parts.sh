@@ -131,8 +131,8 @@ fixed_seeds() {
 # Each of these has found a fault in jobs.
 job_seeds() {
     local seed
-    for seed in 297 490 615 621 50183 50354 50358 50467 50503 50537 50568 50669 50862 50921 \
-        179889728400323 179889728400368; do
+    for seed in 297 490 615 621 673 50183 50354 50358 50467 50503 50537 50568 50669 50862 50921 \
+        179889728400323 179889728400368 179893892000603; do
         simulate "$seed" 1 --whole --jobs || return
     done
 }

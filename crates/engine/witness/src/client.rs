@@ -80,7 +80,8 @@ pub enum Input {
     /// An administrator has confirmed that all nodes except these are off.
     Force(Vec<u32>),
     /// Whether some nodes may count their votes without the witness. More than half of the nodes
-    /// then have quorum by themselves, so fewer than half must not use its vote.
+    /// then have quorum by themselves, so fewer than half must not use its vote. Nor must one of
+    /// two nodes that has booted.
     MixedVotes(bool),
 }
 
@@ -277,8 +278,11 @@ impl Client {
     /// A partition that may not use the vote disconnects, so that the others can get it.
     fn check_rival(&mut self, now: Time) {
         let Some((_, members)) = &self.membership else { return };
-        let is_minority = members.len() * 2 < self.configuration.0.len();
-        self.ballot.may_have_rival = self.has_mixed_votes && is_minority;
+        let (size, configured) = (members.len(), self.configuration.0.len());
+        // With `two_node`, the other node has quorum alone, and may have fenced this one.
+        let must_wait_for_all = (size, configured) == (1, 2) && !self.ballot.had_vote();
+        self.ballot.may_have_rival =
+            self.has_mixed_votes && (size * 2 < configured || must_wait_for_all);
         if self.ballot.must_abstain() && !matches!(self.link, Link::Down(_)) {
             self.fail(now, ABSTAINS.into());
         }

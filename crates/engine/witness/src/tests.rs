@@ -403,6 +403,23 @@ fn a_minority_needs_the_administrator_while_the_others_may_count_without_the_wit
 }
 
 #[test]
+fn one_of_two_nodes_waits_after_a_boot_while_the_other_may_have_two_node() {
+    for algorithm in [Ffsplit, Lms] {
+        let mut it = Cluster::new(algorithm, 2);
+        (1..=2).for_each(|id| it.input(id, client::Input::MixedVotes(true)));
+        it.power_off(1);
+        it.rings(&[&[2]]);
+        assert_eq!(it.run(10), [2], "a survivor continues");
+        it.power_off(2);
+        it.rings(&[&[2]]);
+        it.input(2, client::Input::MixedVotes(true));
+        assert_eq!(it.run(30), NO_NODE, "the other node may have fenced it");
+        it.input(2, client::Input::Force(vec![2]));
+        assert_eq!(it.run(10), [2]);
+    }
+}
+
+#[test]
 fn a_forced_vote_ends_when_a_node_leaves() {
     let mut it = Cluster::new(Lms, 3);
     it.stop_witness();

@@ -7,6 +7,7 @@ use pacemaker::controld::fsm::State;
 
 use super::cluster::Cluster;
 use super::mix::{Votes, millis};
+use crate::node::Seen;
 
 pub(super) type Nodes = BTreeSet<usize>;
 
@@ -112,9 +113,15 @@ pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
     let (size, (all, votes)) = (nodes.len(), cluster.setups[*nodes.first().unwrap_or(&0)].votes);
     let has_mixed_votes = nodes.iter().any(|at| cluster.setups[*at].has_mixed_votes);
     let has_client = nodes.iter().any(|at| cluster.setups[*at].device.is_some());
+    let has_met = |at: &usize| {
+        let mut seen = cluster.world.nodes[*at].seen().iter();
+        seen.any(|it| matches!(it, Seen::Config(ring) if ring.members.len() > 1))
+    };
     match votes {
         _ if nodes.iter().any(|at| cluster.setups[*at].votes != (all, votes)) => Claim::Unknown,
         Votes::Lms if size * 2 < all && has_mixed_votes => Claim::Unknown,
+        // One of the two files has `two_node`, so a node that boots waits for the other.
+        _ if all == 2 && has_mixed_votes && !nodes.iter().all(has_met) => Claim::Unknown,
         // The clients vote until the removal of the witness is final, also after a reboot.
         Votes::Majority if size * 2 == all && has_mixed_votes && has_client => Claim::Unknown,
         Votes::Lms if size < all => Claim::Perhaps,
