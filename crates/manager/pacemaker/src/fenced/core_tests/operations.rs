@@ -710,6 +710,24 @@ fn a_restarted_controller_does_not_fence_again() {
     }
 }
 
+/// A result can wait for the ring, and arrive after its target has booted and rejoined.
+#[test]
+fn a_target_that_is_heard_after_its_fencing_is_fenced_again() {
+    let mut net = Net::new(3);
+    net.device(&["n1"], "f", "fence_x", ANY);
+    net.send_hello("n3", "before");
+    net.fence(("n1", 1), 5, "reboot", "n3");
+    net.wait(5);
+    net.send_hello("n3", "after");
+    net.kill("n3");
+    net.connect("n2", 9, "pacemaker-controld");
+    let request = "<m st_op='st_fence' st_callid='6' st_timeout='60'><st_calldata><st_fence \
+                   st_target='n3' st_device_action='reboot' st_heard=''/></st_calldata></m>";
+    net.ask("n2", 9, request);
+    net.wait(5);
+    assert_eq!(net.runs.len(), 2);
+}
+
 /// An administrator powers a node off, and the cluster detects the loss. A reboot would power it on
 /// again.
 #[test]

@@ -211,7 +211,9 @@ impl Core {
         data.set("st_ended", now.mono.as_millis().to_string());
         let is_remote = merged && op.requester.node != self.own;
         let target = op.target.clone();
-        let is_down = is_good(outcome) && op.action != "on" && !op.target_may_have_rejoined();
+        // The result may have waited for the ring in which the target has rejoined.
+        let is_down =
+            is_good(outcome) && op.action != "on" && !op.is_overtaken && !op.target_is_back;
         self.reply_to_waiters(id, outcome, &message);
         if is_shadow {
             self.operations.remove(id);

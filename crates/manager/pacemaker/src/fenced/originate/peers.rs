@@ -99,6 +99,7 @@ impl Core {
     /// Records a peer's incarnation. If it is unchanged since an agent started fencing the peer,
     /// the peer has not been powered off yet.
     pub(in crate::fenced) fn on_hello(&mut self, from: &str, message: &Element) {
+        self.down.forget(from);
         let before = self.incarnations.of(from).cloned();
         self.incarnations.record(from, message);
         if self.incarnations.knows_flaws() && self.incarnations.of(from) != before.as_ref() {
