@@ -3,7 +3,8 @@
 //!
 //! Time is counted in this controller's own heartbeats that have come back through the group, so a
 //! node whose messages are stuck accuses no peer. A controller that has never sent one is watched
-//! only from a vote, which it must answer, to its next message.
+//! only from a vote, which it must answer, to its next message. So is one that has sent heartbeats,
+//! from its return to the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,12 +33,19 @@ pub(super) struct Heartbeats {
     missed: BTreeMap<NodeId, u32>,
     /// The peers in `missed` that have sent no heartbeat.
     asked: BTreeSet<NodeId>,
+    /// The peers that sent heartbeats until they left the group.
+    away: BTreeSet<NodeId>,
 }
 
 impl Heartbeats {
     /// Call when the group has changed, so that a new member watches this controller at once.
     pub(super) fn on_membership(&mut self, now: Time, is_member: impl Fn(NodeId) -> bool) {
-        self.missed.retain(|node, _| is_member(*node));
+        for node in self.away.extract_if(.., |node| is_member(*node)) {
+            self.missed.insert(node, 0);
+            self.asked.insert(node);
+        }
+        let left = self.missed.extract_if(.., |node, _| !is_member(*node));
+        self.away.extend(left.map(|(node, _)| node).filter(|node| !self.asked.contains(node)));
         self.asked.retain(|node| is_member(*node));
         self.send_at = Some(now);
     }
@@ -104,5 +112,27 @@ impl Heartbeats {
 
     pub(super) fn silent(&self) -> impl Iterator<Item = NodeId> {
         self.missed.iter().filter(|(_, count)| **count >= MISSED_TO_REPORT).map(|(node, _)| *node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_peer_that_returns_frozen_from_a_partition_is_silent() {
+        // Its node may have been changed to Pacemaker, which answers without a heartbeat.
+        for answers in [false, true] {
+            let (mut it, peer) = (Heartbeats::default(), NodeId(2));
+            it.on_peer(peer, &Element::new("noop"), |_| true);
+            it.on_membership(Time::ZERO, |_| false);
+            it.on_membership(Time::ZERO, |_| true);
+            if answers {
+                it.on_message(peer);
+                it.on_membership(Time::ZERO, |_| true);
+            }
+            (0..MISSED_TO_REPORT).for_each(|n| it.on_own(Time::ZERO + INTERVAL * n));
+            assert_eq!(it.silent().count(), usize::from(!answers));
+        }
     }
 }
