@@ -177,8 +177,10 @@ impl QuorumHistory {
 
     /// Records a quorum notification.
     pub fn update(&mut self, ring: u64, is_quorate: bool, members: &[u32]) {
-        // No join follows a witness's late vote, or the loss of a node that had not joined.
-        let may_gain = ring == self.ring || members.len() < self.members.len();
+        // No join follows a witness's late vote, the loss of a node that had not joined, or a new
+        // ring of a lone node.
+        let may_gain =
+            ring == self.ring || members.len() < self.members.len() || members.len() == 1;
         if ring != self.ring {
             self.was_quorate = self.is_quorate;
         }
@@ -270,17 +272,17 @@ mod tests {
             history.write_to(&mut request);
             Record::read(&request).last
         };
-        history.update(4, true, &[1]);
+        history.update(4, true, &[1, 2]);
         assert_eq!(announced(&history), None, "it has only just started");
         history.joined(&Element::new("ack"));
-        history.update(8, true, &[1]);
+        history.update(8, true, &[1, 2]);
         assert_eq!(announced(&history), Some(8));
-        history.update(12, false, &[1]);
+        history.update(12, false, &[1, 2]);
         assert_eq!(announced(&history), Some(8));
         // The node joins a partition with a more recent CIB.
         history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
         assert_eq!(announced(&history), Some(10));
-        history.update(16, true, &[1]);
+        history.update(16, true, &[1, 2]);
         assert_eq!(announced(&history), Some(10), "not joined yet");
     }
 
@@ -292,7 +294,7 @@ mod tests {
             for (ring, event) in events.chars().enumerate() {
                 match event {
                     'j' => history.joined(&Element::new("ack")),
-                    event => history.update(ring as u64 + 1, event == 'q', &[1]),
+                    event => history.update(ring as u64 + 1, event == 'q', &[1, 2]),
                 }
             }
             history.quorum_rank()
@@ -385,5 +387,15 @@ mod tests {
             history.on_epoch_unproven(7, 8);
             assert_eq!(history.to_store(), Some(LastQuorum { epoch: Some(epoch), ..stored }));
         }
+    }
+
+    #[test]
+    fn the_changes_of_a_lone_node_count_once_a_new_ring_gives_it_quorum() {
+        let mut it = QuorumHistory::default();
+        it.update(4, false, &[1]);
+        it.joined(&Element::new("ack").with(COMPARED, "1").with(QUORATE_EPOCH, "8"));
+        it.update(12, true, &[1]);
+        it.on_epoch(8, 9);
+        assert_eq!(it.record(), Record { last: Some(12), stored: None, epoch: Some(9) });
     }
 }
