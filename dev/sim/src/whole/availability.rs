@@ -94,8 +94,12 @@ fn must_wait(cluster: &Cluster, nodes: &Nodes, service: &str) -> bool {
 }
 
 impl Availability {
+    /// A witness with leases must have seen that a node has rejoined.
     pub fn on_calm(&mut self, cluster: &Cluster, ring: &Nodes) {
-        self.current.extend(ring.iter().filter(|at| cluster.responds(**at)));
+        let is_seen = ring.iter().any(|at| reaches_witness(cluster, *at));
+        let counts =
+            |at: &usize| cluster.responds(*at) && (is_seen || !cluster.mix.has_leases(*at));
+        self.current.extend(ring.iter().copied().filter(counts));
     }
 
     /// A node that is off misses the change, even if the ring has not noticed its loss.

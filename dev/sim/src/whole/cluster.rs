@@ -59,6 +59,8 @@ pub(super) enum Event {
     /// Its controller has exited with this status.
     Exited(i32),
     Acknowledged(u64),
+    /// An administrator has changed a setting in its CIB.
+    SettingChanged,
     Scheduled,
     /// A job does something that may stop or move a service.
     JobActs,

@@ -6,7 +6,7 @@ use status::jobs::Job;
 use status::turn::{Stage, Turn};
 use xml::Element;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Event};
 use super::mix::{SERVICE, pick};
 use crate::stack::admin::{self, has_node_attribute, value_in};
 use crate::stack::agents::INVALID;
@@ -54,6 +54,7 @@ impl Setting {
     pub fn set(self, cluster: &mut Cluster, on: bool) {
         let Some(at) = terminal(cluster) else { return };
         cluster.log(format_args!("n{}: the administrator sets {self:?} to {on}", at + 1));
+        cluster.events.push((at, Event::SettingChanged));
         let of_service = |kind, name, value: &str| {
             let set = pairs(kind, &format!("{SERVICE}-{kind}"), &[(name, value)]);
             (Op::Modify, "resources", element("primitive", &[("id", SERVICE)]).with_child(set))

@@ -195,6 +195,7 @@ impl Judge {
                     self.changes.on_acknowledged(cluster, at, client);
                     self.availability.on_change(cluster, at);
                 }
+                Event::SettingChanged => self.availability.on_change(cluster, at),
                 // The start of a node outside the calm ring justifies no action in that ring.
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
