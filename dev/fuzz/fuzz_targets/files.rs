@@ -10,7 +10,7 @@ use dbus::authenticate;
 use libfuzzer_sys::fuzz_target;
 
 fn run(name: &str, args: &[&str]) -> i32 {
-    let applets = corosync::applets();
+    let applets = corosync_tools::applets();
     let applet = applets.iter().find(|applet| applet.name == name).expect("a tool of ours");
     let args: Vec<String> =
         std::iter::once(&name).chain(args).map(|word| word.to_string()).collect();
