@@ -301,7 +301,7 @@ impl Attrs {
         let value = &*base::text::for_xml(value);
         let code = code_of(name);
         let name = if code == 0 { name_for_xml(name) } else { Cow::Borrowed(name) };
-        let name = &*name;
+        let (code, name) = (if code == 0 { code_of(&name) } else { code }, &*name);
         match self.find_coded(code, name) {
             None => self.push(name, value),
             Some(span) => {
@@ -429,7 +429,8 @@ impl Packer {
     /// Adds an attribute, or returns false for a duplicate. The name is sanitized here; the value
     /// must be sanitized already.
     pub(crate) fn push(&mut self, name: &str, value: &str) -> bool {
-        self.push_coded(code_of(name), &name_for_xml(name), value)
+        let name = name_for_xml(name);
+        self.push_coded(code_of(&name), &name, value)
     }
 
     /// [`push`](Self::push) with the [code](code_of) of the name.
@@ -484,6 +485,17 @@ mod tests {
         {
             assert_eq!(code_of(name), 0, "{name}");
         }
+    }
+
+    #[test]
+    fn a_name_that_is_sanitized_to_a_known_one_is_that_one() {
+        let mut attrs = Attrs::default();
+        attrs.set("in_ccm", "false");
+        attrs.set("in^ccm", "true");
+        assert_eq!(Vec::from_iter(attrs.iter()), [("in_ccm", "true")]);
+        let mut packer = Packer::default();
+        assert!(packer.push("in^ccm", "true") && !packer.push("in_ccm", "false"));
+        assert_eq!(packer.take(), attrs);
     }
 
     #[test]
