@@ -216,7 +216,7 @@ impl Monitor {
         }
         self.send(now, ring, report);
         ring.set_receive_grace(if links.is_some() { RECEIVE_GRACE } else { Duration::ZERO });
-        ring.set_standing(now, self.standing(now, me, &paths));
+        ring.set_standing(now, self.standing(now, me, &paths, config.consensus));
         if self.verdicts != before || (self.suspect(), self.stops_manager) != asked {
             self.replaced.get_or_insert(before);
         }
@@ -339,12 +339,18 @@ impl Monitor {
         }
     }
 
-    fn standing(&self, now: Time, me: u32, paths: &Paths) -> Standing {
+    fn standing(&self, now: Time, me: u32, paths: &Paths, consensus: Duration) -> Standing {
         let excluded = self.action.subject(me).filter(|(_, state)| *state == State::Excluded);
         let excluded = excluded.map(|(node, _)| node);
         let doubted = paths.links.keys().copied().filter(|node| paths.is_doubted(now, *node));
+        let loses_packets = self.verdicts.iter().any(|it| {
+            (it.place.node, it.place.peer) == (me, None)
+                && matches!(it.symptom, Symptom::Loss { .. })
+        });
+        let is_blameless = |node: &u32| loses_packets && paths.silent_for(*node) < consensus;
         Standing {
             doubted: doubted.map(NodeId).collect(),
+            blameless: paths.links.keys().copied().filter(is_blameless).map(NodeId).collect(),
             barred: excluded.map(NodeId).into_iter().chain(self.cut_off.iter().copied()).collect(),
             contact: self.action.contact(now),
         }

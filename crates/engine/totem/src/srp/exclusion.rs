@@ -18,6 +18,8 @@ pub(super) const LEAVE_COPIES: usize = 3;
 pub struct Standing {
     /// The nodes to which the path has failed recently, or is silent.
     pub doubted: Vec<NodeId>,
+    /// While this node is known to lose packets, the nodes that have answered it recently.
+    pub blameless: Vec<NodeId>,
     /// The nodes that must not be members.
     pub barred: Vec<NodeId>,
     /// Whether this node itself is excluded.

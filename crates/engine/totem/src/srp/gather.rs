@@ -391,11 +391,18 @@ impl Srp {
     }
 
     /// Marks the nodes that have not agreed as failed; the doubted ones alone, if there are any.
+    /// A node that has missed them by its own fault marks all, and so leaves the ring.
     /// Returns false if the consensus timeout was extended instead.
     pub(super) fn fail_unresponsive(&mut self, now: Time) -> bool {
         let mut silent = self.gathering.unresponsive();
-        let doubted = &self.exclusion.standing.doubted;
-        if silent.iter().any(|node| doubted.contains(node)) {
+        let Standing { doubted, blameless, .. } = &self.exclusion.standing;
+        let others = || self.gathering.candidates().into_iter().filter(|node| *node != self.me);
+        if silent.iter().all(|node| blameless.contains(node))
+            && others().all(|node| doubted.contains(&node))
+        {
+            // Corosync would believe this node, and drop the healthy one.
+            silent = others().collect();
+        } else if silent.iter().any(|node| doubted.contains(node)) {
             silent.retain(|node| doubted.contains(node));
             // Two nodes that cannot reach each other time out together. If some members heard one
             // first and some the other, both would be excluded.

@@ -307,6 +307,22 @@ fn a_doubted_member_is_believed_about_a_newcomer_but_not_about_a_member() {
 }
 
 #[test]
+fn a_node_that_loses_packets_leaves_instead_of_blaming_a_live_node() {
+    for (blameless, failed) in [(&[2, 3][..], &[2, 3][..]), (&[3], &[2])] {
+        let ids = |ids: &[u32]| Vec::from_iter(ids.iter().copied().map(NodeId));
+        let mut bench = TestRing::new(3);
+        bench.run(500);
+        let (now, node) = (bench.now, &mut bench.nodes[0]);
+        let (doubted, blameless) = (ids(&[2, 3]), ids(blameless));
+        node.set_standing(now, Standing { doubted, blameless, ..Standing::default() });
+        node.enter_gather(now, GatherReason::MergeJoin);
+        node.gathering.note_agreement(NodeId(3));
+        assert!(node.fail_unresponsive(now));
+        assert_eq!(node.gathering.failed_list, ids(failed));
+    }
+}
+
+#[test]
 fn a_clean_leave_needs_no_timeout() {
     let mut bench = TestRing::new(3);
     bench.run(1000);
