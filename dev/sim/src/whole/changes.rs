@@ -48,6 +48,13 @@ impl Changes {
         }
     }
 
+    /// A setting, too, can change a CIB that has missed a change.
+    pub fn on_setting(&mut self, cluster: &Cluster, at: usize) {
+        if let Some(cib) = cluster.hosts[at].document().filter(|_| cluster.is_quorate(at)) {
+            self.stored.retain(|id| has_change(cib, id));
+        }
+    }
+
     pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts) {
         for (id, ring) in std::mem::take(&mut self.unstored) {
             if !facts.quorate_rings(cluster).any(|it| *it == ring) {

@@ -6,7 +6,7 @@ use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;
 use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
 use super::faults::Fault;
-use super::mix::{Mix, NoQuorum};
+use super::mix::NoQuorum;
 use crate::rule::Rule;
 
 pub(super) struct FencingRules {
@@ -30,7 +30,10 @@ impl FencingRules {
         }
     }
 
-    pub fn on_fault(&mut self, mix: &Mix, fault: &Fault) {
+    pub fn on_fault(&mut self, cluster: &Cluster, fault: &Fault) {
+        // The fault may end a ring that no `check` has seen.
+        self.follow_rejoins(cluster);
+        let mix = &cluster.mix;
         match *fault {
             // Its vote ends with the connection.
             Fault::ConnectionReset(at) if !mix.has_leases(at) => self.suspects.extend(0..mix.nodes),
@@ -78,6 +81,12 @@ impl FencingRules {
             {
                 self.idle_at[at] = cluster.now();
             }
+        }
+        self.follow_rejoins(cluster);
+    }
+
+    fn follow_rejoins(&mut self, cluster: &Cluster) {
+        for at in cluster.all() {
             let ring = ring_of(cluster, at);
             if ring.intersection(&self.survivors[at]).any(|it| ring_of(cluster, *it) == ring) {
                 self.survivors[at].clear();

@@ -62,6 +62,13 @@ pub(super) struct Judge {
     starts: Vec<Time>,
 }
 
+/// Whether a node that boots finds a split. Packet loss can cause one, too.
+fn finds_split(cluster: &Cluster, booted: usize) -> bool {
+    let others = || cluster.all().filter(|at| *at != booted && cluster.responds(*at));
+    cluster.world.network.blocked.iter().any(|it| it.contains(&true))
+        || others().any(|at| others().any(|other| !ring_of(cluster, at).contains(&other)))
+}
+
 /// Records an event, and returns how many the last [`RATE_WINDOW`] has had.
 fn rate(times: &mut Vec<Time>, now: Time) -> usize {
     times.retain(|at| now.since(*at) < RATE_WINDOW);
@@ -101,7 +108,7 @@ impl Judge {
     /// Call it at the start of a fault. Returns whether the fault, and its end, may do harm.
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
-        self.fencing.on_fault(&cluster.mix, &planned.fault);
+        self.fencing.on_fault(cluster, &planned.fault);
         let stumbling = match planned.fault {
             Fault::Pause(at) => Some(at),
             Fault::Split { ref side, .. } if side.len() == 1 => side.first().copied(),
@@ -153,7 +160,7 @@ impl Judge {
             self.has_forked |= matches!(event, Event::Booted)
                 && cluster.mix.no_quorum == NoQuorum::Ignore
                 && cluster.mix.nodes > 2
-                && cluster.world.network.blocked.iter().any(|it| it.contains(&true));
+                && finds_split(cluster, at);
             match event {
                 Event::Acted(action, id) if is_calm && action == "stop" && id != FAR => {
                     cluster.found.report(
@@ -195,7 +202,10 @@ impl Judge {
                     self.changes.on_acknowledged(cluster, at, client);
                     self.availability.on_change(cluster, at);
                 }
-                Event::SettingChanged => self.availability.on_change(cluster, at),
+                Event::SettingChanged => {
+                    self.changes.on_setting(cluster, at);
+                    self.availability.on_change(cluster, at);
+                }
                 // The start of a node outside the calm ring justifies no action in that ring.
                 Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
                     self.disturbed = now
@@ -211,7 +221,7 @@ impl Judge {
         let facts = Facts::read(cluster);
         self.follow_excuses(cluster, active);
         self.follow_calm(cluster, &facts);
-        active.iter().for_each(|it| self.fencing.on_fault(&cluster.mix, &it.fault));
+        active.iter().for_each(|it| self.fencing.on_fault(cluster, &it.fault));
         self.fencing.check(cluster, &facts);
         self.changes.check(cluster, &facts);
         self.availability.check(cluster, &facts, self.disturbed, self.excused);
