@@ -92,6 +92,8 @@ pub struct Controller {
 /// How long to wait for an existing DC to answer our announcement when all nodes are present. It
 /// normally takes milliseconds; `dc-deadtime` is meant for nodes that are still booting.
 const FAST_START: Duration = Duration::from_millis(800);
+/// A timer that is handled later than this shows that the controller has not run.
+const LATE_TIMER: Duration = Duration::from_secs(5);
 
 /// Borrows the [`Context`]. Unlike a method, this leaves the parts free to be borrowed with it.
 macro_rules! context {
@@ -284,6 +286,9 @@ impl Controller {
     /// Handles all expired timers.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
+        if self.next_deadline().is_some_and(|at| now.mono.since(at) > LATE_TIMER) {
+            self.engine.on_resumed(now.mono);
+        }
         if let Some(step) = self.wall_clock.step(now) {
             self.out.log(Priority::Notice, format!("The system clock has stepped by {step:+}s"));
             if self.flags.is_dc {

@@ -47,6 +47,8 @@ use uncounted::UncountedFailures;
 
 /// More nodes usually follow the one that restores quorum, so the next transition waits for them.
 const QUORUM_DELAY: Duration = Duration::from_secs(5);
+/// The time for this node's other daemons to deliver what has queued up while they did not run.
+const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 struct Timers {
@@ -196,6 +198,15 @@ impl Engine {
 
     pub fn on_quorum_gained(&mut self, now: Time) {
         self.timers.quorum_gained = Some(now + QUORUM_DELAY);
+    }
+
+    /// Call when this controller has not run for a while. The results of actions and the
+    /// scheduler's reply are not late then, but unread. A stop that counted as lost would get its
+    /// node fenced.
+    pub fn on_resumed(&mut self, now: Time) {
+        let earliest = now + CATCH_UP_TIME;
+        self.transitions.active_mut().for_each(|graph| graph.postpone_deadlines(earliest));
+        self.planning.postpone_deadline(earliest);
     }
 
     pub fn stop_recheck_timer(&mut self) {

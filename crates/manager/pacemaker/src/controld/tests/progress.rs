@@ -229,3 +229,24 @@ fn a_plan_follows_the_expected_removal_of_a_failure() {
         assert!(!cluster.log(0).contains("Resource operation removal"), "{}", cluster.log(0));
     }
 }
+
+/// The result passes through the CIB manager, so it arrives after the timers have been checked.
+#[test]
+fn a_dc_that_was_frozen_reads_the_waiting_result_but_still_gives_up_on_a_lost_one() {
+    for has_result in [true, false] {
+        let mut cluster = Cluster::new(2);
+        cluster.graph = START_D.to_owned();
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        cluster.graph.clear();
+        cluster.now = cluster.now + Duration::from_secs(133);
+        cluster.wait(Duration::from_secs(1));
+        if has_result {
+            assert_eq!(cluster.executor_ends(0, None), 1);
+        }
+        cluster.wait(Duration::from_secs(10));
+        let log = cluster.log(0);
+        assert_eq!(log.contains("did not send start result"), !has_result, "{log}");
+        assert_eq!(cluster.states()[0], State::Idle, "{log}");
+    }
+}

@@ -527,6 +527,11 @@ impl Graph {
         }
     }
 
+    /// Lets no action count as lost before `earliest`.
+    pub fn postpone_deadlines(&mut self, earliest: Time) {
+        self.deadlines.values_mut().for_each(|at| *at = earliest.max(*at));
+    }
+
     /// The running actions whose deadline has passed.
     pub fn overdue(&self, now: Time) -> Vec<i32> {
         let all = self.deadlines.iter().inspect(|_| count_visit());

@@ -105,6 +105,13 @@ impl Planning {
         self.unblock(Blocker::Reply) || asked
     }
 
+    /// Lets the pending scheduler request wait at least until `earliest`.
+    pub fn postpone_deadline(&mut self, earliest: Time) {
+        if let Some(request) = &mut self.request {
+            request.deadline = earliest.max(request.deadline);
+        }
+    }
+
     /// When the pending scheduler request times out.
     pub fn next_deadline(&self) -> Option<Time> {
         self.request.as_ref().map(|request| request.deadline)
