@@ -292,6 +292,11 @@ impl SlowAgents {
             State::PolicyEngine => self.may_service_fail,
             _ => false,
         };
+        // A new DC awaits the actions of an earlier one, but does not list them.
+        let calls = || ring.iter().flat_map(|at| cluster.hosts[*at].agent_calls());
+        let is_busy = calls().any(|(_, call)| {
+            call.resource == SERVICE && Task::ALL.iter().any(|it| it.name() == call.action)
+        });
         if has_other_reason
             || self.quorate.get(&dc.at).is_some_and(is_new)
             || !running.iter().all(is_unrelated)
@@ -306,7 +311,7 @@ impl SlowAgents {
         let recovers = |it: &Item| matches!(it, Item::Rsc(it) if it.rsc == SERVICE && !it.blocked);
         let what = match plan.changes.iter().any(fences) {
             true => (!self.may_fencing_fail).then_some("fencing")?,
-            false => plan.changes.iter().any(recovers).then_some(SERVICE)?,
+            false => (plan.changes.iter().any(recovers) && !is_busy).then_some(SERVICE)?,
         };
         Some(format!("{what} waits for {}", slow.describe()))
     }
