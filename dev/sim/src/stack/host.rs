@@ -315,6 +315,11 @@ impl Host {
         })
     }
 
+    /// The running resource agents that hang or are slow.
+    pub(crate) fn faulty_calls(&self) -> impl Iterator<Item = &Call> {
+        self.daemons.iter().flat_map(|it| it.faulty_jobs.values())
+    }
+
     /// Discards the results of all resource agents.
     pub(crate) fn clear_jobs(&mut self) {
         self.queues.retain(|port, _| !matches!(port, Port::Job(_) | Port::Killed(_)));

@@ -293,8 +293,7 @@ impl SlowAgents {
             _ => false,
         };
         // A new DC awaits the actions of an earlier one, but does not list them.
-        let calls = || ring.iter().flat_map(|at| cluster.hosts[*at].agent_calls());
-        let is_busy = calls().any(|(_, call)| {
+        let is_busy = ring.iter().flat_map(|at| cluster.hosts[*at].faulty_calls()).any(|call| {
             call.resource == SERVICE && Task::ALL.iter().any(|it| it.name() == call.action)
         });
         if has_other_reason
