@@ -107,7 +107,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.extend(twice::problems(view, observed, &services, &found));
     found.extend(cluster::others(view, observed));
     found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
-    found.extend(nodes::others(view, observed));
+    found.extend(nodes::others(view, observed, &services));
     evidence::add(&mut found, observed);
     cluster::raise_loss_without_dc(&mut found, observed);
     // Problems with an exit reason come first: they usually cause the others.

@@ -89,7 +89,7 @@ kinds! {
     DaemonDown = "daemon_down",
     /// The partition has no DC.
     NoDc = "no_dc",
-    /// A node is a member, but its controller does not respond.
+    /// A node is a member, but its controller does not respond, or has left managed resources running.
     NodeUnresponsive = "node_unresponsive",
     /// Fencing is enabled without a fence device, so no resource starts.
     NoFenceDevice = "no_fence_device" in "fencing",

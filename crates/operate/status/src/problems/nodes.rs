@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
-use scheduler::ids::NodeIx;
+use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::NodeKind;
 
 use super::services::Service;
@@ -75,9 +75,21 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
     failures
 }
 
+/// The managed services that still run on a member whose Pacemaker was stopped in maintenance mode.
+fn left_running(view: &View, node: NodeIx, services: &[Service]) -> Vec<String> {
+    let sched = &view.sched;
+    let n = &sched.nodes[node];
+    if !n.pending || n.expected_up || n.unclean {
+        return Vec::new();
+    }
+    let is_left = |rsc: &RscIx| sched.rscs[*rsc].managed && sched.rscs[*rsc].active.contains(&node);
+    let left = services.iter().filter(|it| it.instances.iter().any(is_left));
+    left.filter(|it| !it.is_fence_device(sched)).map(|it| it.id.clone()).collect()
+}
+
 /// The problems other than lost nodes: nodes that are offline, in standby or in maintenance mode,
 /// or cannot save the CIB, links that are down, and node failures that would leave a resource stopped.
-pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
+pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
     let turn = Turn::of(&view.cib).unwrap_or_else(|job| {
@@ -90,9 +102,13 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let silent = observed.silent_nodes.iter().filter(|it| observed.silent_dc.as_ref() != Some(it));
     found.extend(silent.map(|node| Finding::SilentNode { node }));
     // Until a DC is elected, the CIB shows every node as offline.
-    for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
-    {
+    for at in sched.node_order.iter().copied().filter(|_| sched.dc.is_some()) {
+        let n = &sched.nodes[at];
         let node = n.name.as_str();
+        let resources = left_running(view, at, services);
+        if !resources.is_empty() && !observed.silent_nodes.iter().any(|it| it == node) {
+            found.push(Finding::LeftRunning { node, resources });
+        }
         // Its resources count as active after Pacemaker has stopped there.
         if n.pending && n.maintenance && !n.unclean {
             found.push(Finding::NodeMaintenance { node });

@@ -55,6 +55,7 @@ pub(super) enum Finding<'a> {
     NotSurvived(&'a NotSurvived),
     Sick(&'a Verdict<String>),
     SilentNode { node: &'a str },
+    LeftRunning { node: &'a str, resources: Vec<String> },
     SilentDc { node: &'a str, is_fenced: bool },
     NodeAbsent { node: &'a str },
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
@@ -289,6 +290,12 @@ impl Finding<'_> {
                     .now("The state of its resources is unknown, and their failures are not recovered.")
                     .help("Check the daemons and the disks of that node, or fence it.")
                     .command("crm node fence", Some(node))
+            }
+            Finding::LeftRunning { node, ref resources } => {
+                row(Act, Kind::NodeUnresponsive, on(node),
+                    format!("Pacemaker has stopped on {node}, and left {} running.", names(resources)))
+                    .now("Nothing monitors or stops resources there. A recovery that needs such a stop waits.")
+                    .help(format!("Run crm cluster start on {node}."))
             }
             Finding::SilentDc { node, is_fenced } => {
                 row(Act, Kind::NodeUnresponsive, on(node), format!("The DC {node} does not respond."))

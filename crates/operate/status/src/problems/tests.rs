@@ -21,6 +21,8 @@ struct Cluster {
     lost: Option<usize>,
     /// The number of a node that shut down cleanly.
     offline: Option<usize>,
+    /// The number of a member without a controller that has joined, and its `expected` state.
+    pending: Option<(usize, &'static str)>,
     observed: Observed,
 }
 
@@ -86,7 +88,11 @@ impl Cluster {
         let (member, controller, join, expected) = match Some(node) {
             node if node == self.lost => (false, "offline", "down", "member"),
             node if node == self.offline => (false, "offline", "down", "down"),
-            _ => (true, "online", "member", "member"),
+            _ => match self.pending.filter(|(it, _)| *it == node) {
+                Some((_, "down")) => (true, "offline", "down", "down"),
+                Some((_, expected)) => (true, "online", "pending", expected),
+                None => (true, "online", "member", "member"),
+            },
         };
         let mut entries = std::collections::BTreeMap::<&str, String>::new();
         for (_, id, entry) in self.history.iter().filter(|(on, ..)| *on == node) {
@@ -190,6 +196,26 @@ fn a_node_without_heartbeats_needs_action() {
         headline(&problems(Some(&electing), &cluster.observed)),
         "Pacemaker on n2 does not respond."
     );
+}
+
+#[test]
+fn a_stopped_pacemaker_needs_action_once_its_resources_are_managed_again() {
+    let lines = |cluster: Cluster, pending| Cluster { pending: Some(pending), ..cluster }.lines();
+    let running = || web().runs(2, "web");
+    assert_eq!(
+        lines(running(), (2, "down")),
+        ["act node_unresponsive:n2 Pacemaker has stopped on n2, and left web running."]
+    );
+    assert_eq!(
+        lines(running().option("maintenance-mode", "true"), (2, "down")),
+        ["watch maintenance:cluster The cluster is in maintenance mode and recovers nothing."]
+    );
+    assert_eq!(
+        lines(running().attribute(2, "maintenance", "true"), (2, "down")),
+        ["watch node_maintenance:n2 n2 is in maintenance mode."]
+    );
+    assert!(lines(running(), (3, "down")).is_empty(), "nothing runs there");
+    assert!(lines(running(), (2, "member")).is_empty(), "it only joins a new DC");
 }
 
 #[test]
