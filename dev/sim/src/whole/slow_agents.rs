@@ -19,7 +19,7 @@ use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 
 use super::cluster::{Cluster, Event};
-use super::commands::{has_failed_stop, is_unmanaged};
+use super::commands::{Setting, has_failed_stop, is_unmanaged};
 use super::coverage::Rare;
 use super::driver::Driver;
 use super::facts::{Facts, Nodes, has_joined, ring_of};
@@ -41,6 +41,8 @@ const KNOWN_AFTER: Duration = seconds(20);
 const QUORUM_DELAY: Duration = seconds(5);
 /// For the DC to find an action slow, and for a join.
 const REACTION_TIME: Duration = seconds(2);
+/// Clocks that differ by more have been stepped.
+const CLOCK_TOLERANCE_S: i64 = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Task {
@@ -303,14 +305,21 @@ impl SlowAgents {
         {
             return None;
         }
-        let input = Input { now: dc.clock.at(cluster.now()).unix_seconds, ..Input::default() };
+        let time_of = |at: usize| cluster.hosts[at].clock.at(cluster.now()).unix_seconds;
+        let input = Input { now: time_of(dc.at), ..Input::default() };
         let cib = Arc::new(dc.document()?.clone());
+        // Under a DC whose clock is ahead, a fatal failure can expire before it is counted. The
+        // stop then erases its record, and even an idle DC would not plan again.
+        let may_forget = Setting::InvalidParameter.is_on(&cib)
+            && ring.iter().any(|at| time_of(dc.at) - time_of(*at) > CLOCK_TOLERANCE_S);
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
         let fences = |it: &Item| matches!(it, Item::Node { task, .. } if task.starts_with("Fence"));
         let recovers = |it: &Item| matches!(it, Item::Rsc(it) if it.rsc == SERVICE && !it.blocked);
         let what = match plan.changes.iter().any(fences) {
             true => (!self.may_fencing_fail).then_some("fencing")?,
-            false => (plan.changes.iter().any(recovers) && !is_busy).then_some(SERVICE)?,
+            false => {
+                (plan.changes.iter().any(recovers) && !is_busy && !may_forget).then_some(SERVICE)?
+            }
         };
         Some(format!("{what} waits for {}", slow.describe()))
     }
