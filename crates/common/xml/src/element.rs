@@ -23,6 +23,22 @@ pub enum Node {
     Comment(EcoString),
 }
 
+impl Node {
+    /// A comment from any text. Control characters become octal escapes. A comment must not contain
+    /// `--` or end with `-`, so spaces are added there.
+    pub fn comment(text: impl Into<EcoString>) -> Node {
+        let text = sanitize(text.into(), base::text::for_xml);
+        let mut text = sanitize(text, base::text::escape_lines);
+        while text.contains("--") {
+            text = text.replace("--", "- -");
+        }
+        if text.ends_with('-') {
+            text.push(' ');
+        }
+        Node::Comment(text)
+    }
+}
+
 /// An XML element. Equality is by content and order, including the order of attributes.
 ///
 /// Input is sanitized: characters that are illegal in XML become octal escapes
@@ -299,16 +315,9 @@ impl Element {
         }
     }
 
-    /// Appends a comment. `--` is illegal in comments, so a space is inserted between dashes.
+    /// Appends a [`Node::comment`].
     pub fn push_comment(&mut self, text: impl Into<EcoString>) {
-        let mut text = sanitize(text.into(), base::text::for_xml);
-        while text.contains("--") {
-            text = text.replace("--", "- -");
-        }
-        if text.ends_with('-') {
-            text.push(' ');
-        }
-        self.push_node(Node::Comment(text));
+        self.push_node(Node::comment(text));
     }
 
     /// Keeps the child elements for which `keep` holds; text and comments stay.

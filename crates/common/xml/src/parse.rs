@@ -81,34 +81,35 @@ pub fn parse(text: &str) -> Result<Element, ParseError> {
 pub fn parse_counting_escapes(text: &str) -> Result<Parsed, ParseError> {
     // Do not sanitize input that is obviously not XML.
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
-        return build(text, References::Escape);
+        return build(text, Characters::Sanitize);
     }
     let escaped_count = base::text::count_illegal_xml_chars(text);
-    let mut parsed = build(&base::text::for_xml(text), References::Escape)?;
+    let mut parsed = build(&base::text::for_xml(text), Characters::Sanitize)?;
     parsed.escaped_count += escaped_count;
     Ok(parsed)
 }
 
-/// Parses a document and keeps illegal XML characters, which older versions of Quorate stored and
-/// signed. Use this only to verify a digest; otherwise use [`parse`].
+/// Parses a document and keeps what older versions of Quorate stored and signed: illegal XML
+/// characters, and carriage returns in comments. Use this only to verify a digest; otherwise use
+/// [`parse`].
 ///
 /// # Errors
 /// As [`parse`].
 pub fn parse_unsanitized(text: &str) -> Result<Element, ParseError> {
-    build(text, References::Keep).map(|parsed| parsed.root)
+    build(text, Characters::Keep).map(|parsed| parsed.root)
 }
 
-/// How to handle references to characters that are illegal in XML.
+/// How to handle characters that a tree must not contain.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum References {
-    Escape,
+enum Characters {
+    Sanitize,
     Keep,
 }
 
-fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
+fn build(text: &str, characters: Characters) -> Result<Parsed, ParseError> {
     let mut builder = Builder {
         text,
-        resolver: Resolver { references, escaped_count: 0 },
+        resolver: Resolver { characters, escaped_count: 0 },
         at: 0,
         lines: LineCounter { text: text.as_bytes(), at: 0, line: 1, line_start: 0 },
         packer: Packer::default(),
@@ -251,10 +252,13 @@ impl Builder<'_> {
                 self.add_text(&resolved)
             }
             Event::Comment(ref raw) => {
-                let raw: &str = raw;
+                let text = match self.resolver.characters {
+                    Characters::Sanitize => normalize_newlines(raw),
+                    Characters::Keep => Cow::Borrowed(&**raw),
+                };
                 self.end_text();
                 if let Some(parent) = self.open.last_mut() {
-                    parent.nodes_mut().push(Node::Comment(raw.into()));
+                    parent.nodes_mut().push(Node::Comment(text.into()));
                 }
                 Ok(())
             }
@@ -354,7 +358,7 @@ fn read_attrs(
 
 /// Expands entity and character references.
 struct Resolver {
-    references: References,
+    characters: Characters,
     /// The number of references to illegal characters.
     escaped_count: usize,
 }
@@ -397,7 +401,7 @@ impl Resolver {
             "quot" => '"',
             "apos" => '\'',
             _ => match character(name) {
-                Some(c) if base::text::is_xml_char(c) || self.references == References::Keep => c,
+                Some(c) if base::text::is_xml_char(c) || self.characters == Characters::Keep => c,
                 Some(c) => {
                     self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());
@@ -524,6 +528,9 @@ mod tests {
         let text = "<?xml version=\"1.0\"?>\r\n<a\r\n  b='1\r\n2'>\r\n  x\r\ny&#13;\r</a>\r\n";
         let root = parse(text).unwrap();
         assert_eq!((root.get("b"), root.text().as_str()), (Some("1 2"), "\n  x\ny\r\n"));
+        let text = "<a><!--x\r\ny\r--></a>";
+        assert_eq!(parse(text).unwrap().nodes()[0], Node::Comment("x\ny\n".into()));
+        assert_eq!(parse_unsanitized(text).unwrap().nodes()[0], Node::Comment("x\r\ny\r".into()));
     }
 
     #[test]

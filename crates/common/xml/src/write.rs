@@ -1,5 +1,6 @@
 //! Serializes a tree, byte for byte as Pacemaker does.
 
+use std::borrow::Cow;
 use std::fmt::{self, Write as _};
 
 use crate::element::{Element, Node};
@@ -70,11 +71,19 @@ impl Element {
         out
     }
 
-    /// Serializes with one tag per line, two-space indentation and a final newline. Used for
-    /// display and files.
+    /// Serializes for display, with one tag per line, two-space indentation and a final newline.
+    /// XML does not expand references in comments, so terminal controls there become octal escapes.
     pub fn to_pretty(&self) -> String {
         let mut out = String::new();
         self.write_pretty(&mut out, 0);
+        out
+    }
+
+    /// Like [`to_pretty`](Self::to_pretty), but keeps comments unchanged, because a file's signature
+    /// covers them.
+    pub fn to_stored(&self) -> String {
+        let mut out = String::new();
+        self.write_indented(&mut out, 0, base::text::for_xml);
         out
     }
 
@@ -102,7 +111,7 @@ impl Element {
             match node {
                 Node::Element(child) => child.write_compact(out),
                 Node::Text(text) => escape_text(text, out),
-                Node::Comment(text) => write_comment(text, out),
+                Node::Comment(text) => write_comment(&base::text::for_xml(text), out),
             }
         }
         self.write_end(out);
@@ -110,6 +119,15 @@ impl Element {
 
     /// Appends [`to_pretty`](Self::to_pretty)'s form to `out`, indented by `depth` levels.
     pub fn write_pretty(&self, out: &mut String, depth: usize) {
+        self.write_indented(out, depth, base::text::escape_lines);
+    }
+
+    fn write_indented(
+        &self,
+        out: &mut String,
+        depth: usize,
+        escape_comment: fn(&str) -> Cow<'_, str>,
+    ) {
         indent(out, depth);
         self.write_tag(out);
         if self.nodes().is_empty() {
@@ -126,7 +144,7 @@ impl Element {
         out.push_str(">\n");
         for node in self.nodes() {
             match node {
-                Node::Element(child) => child.write_pretty(out, depth + 1),
+                Node::Element(child) => child.write_indented(out, depth + 1, escape_comment),
                 Node::Text(text) => {
                     indent(out, depth + 1);
                     escape_text(text.trim(), out);
@@ -134,7 +152,7 @@ impl Element {
                 }
                 Node::Comment(text) => {
                     indent(out, depth + 1);
-                    write_comment(text, out);
+                    write_comment(&escape_comment(text), out);
                     out.push('\n');
                 }
             }
@@ -153,8 +171,7 @@ impl Element {
 
 fn write_comment(text: &str, out: &mut String) {
     out.push_str("<!--");
-    // XML does not expand character references in comments, so they cannot be used here.
-    out.push_str(&base::text::escape_lines(text));
+    out.push_str(text);
     out.push_str("-->");
 }
 
@@ -207,7 +224,20 @@ mod tests {
             element.push_text(value.as_str());
             let read = parse(&element.to_text()).unwrap();
             assert_eq!((read.get("b"), read.text().as_str()), (Some(&*value), &*value));
+            let commented = parse(&format!("<a><!--{value}--></a>")).unwrap();
+            assert_eq!(parse(&commented.to_text()).unwrap(), commented);
+            assert_eq!(parse(&commented.to_stored()).unwrap(), commented);
         }
+    }
+
+    #[test]
+    fn shown_and_new_comments_have_no_terminal_controls() {
+        let read = parse("<a><!--\u{9b}2J--></a>").unwrap();
+        assert_eq!(read.to_pretty(), "<a>\n  <!--\\302\\2332J-->\n</a>\n");
+        let mut built = Element::new("a");
+        built.push_comment("\u{9b}\r\u{1b}\u{ffff}\n");
+        assert_eq!(built.to_text(), "<a><!--\\302\\233\\015\\033\\357\\277\\277\n--></a>");
+        assert_eq!(parse(&built.to_text()).unwrap(), built);
     }
 
     #[test]

@@ -287,7 +287,7 @@ impl Store {
     }
 
     fn save(&self, document: &Element) -> io::Result<()> {
-        let text = document.to_pretty();
+        let text = document.to_stored();
         let (path, signature) = (self.path(), self.signature());
         let tmp = self.temporary("cib", &text, OWNER_ONLY)?;
         // Use the escaping of the release that wrote the document, which may run here next.
@@ -346,11 +346,8 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, StoreError> {
         Err(error) => return Err(StoreError::Io(error)),
     };
     let is_of = |document: &Element| digest::is_v1(document, signature.trim());
-    // Older versions included illegal XML characters in the digest.
-    if is_of(&read.root)
-        || (read.escaped_count > 0
-            && xml::parse_unsanitized(&text).is_ok_and(|document| is_of(&document)))
-    {
+    // Older versions signed characters that the parser now replaces.
+    if is_of(&read.root) || xml::parse_unsanitized(&text).is_ok_and(|document| is_of(&document)) {
         Ok(read)
     } else {
         Err(StoreError::Modified)

@@ -165,7 +165,7 @@ pub fn save(path: &Path, document: &Element) -> Result<(), ResultCode> {
     match locked {
         Ok(mut locked) => write_into(&mut locked, path, document),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let bytes = source::encode_file(path, document.to_pretty());
+            let bytes = source::encode_file(path, document.to_stored());
             bytes
                 .and_then(|bytes| in_place::create(path, &bytes))
                 .map_err(|error| unwritable(path, &error))
@@ -175,7 +175,7 @@ pub fn save(path: &Path, document: &Element) -> Result<(), ResultCode> {
 }
 
 fn write_into(locked: &mut LockedFile, path: &Path, document: &Element) -> Result<(), ResultCode> {
-    source::encode_file(path, document.to_pretty())
+    source::encode_file(path, document.to_stored())
         .and_then(|bytes| locked.replace(&bytes))
         .and_then(|()| sign(path, document))
         .map_err(|error| unwritable(path, &error))

@@ -92,20 +92,8 @@ fn add_comments(definition: &mut Definition, lines: &[String]) {
 
 /// Inserts lines as XML comments before an element's children.
 pub fn prepend(element: &mut Element, lines: &[String]) {
-    let comments = lines.iter().map(|line| Node::Comment(xml_comment_text(line).into()));
+    let comments = lines.iter().map(|line| Node::comment(line.as_str()));
     element.nodes_mut().splice(0..0, comments);
-}
-
-/// Adds spaces where needed, because an XML comment must not contain `--` or end with `-`.
-fn xml_comment_text(line: &str) -> String {
-    let mut text = line.to_owned();
-    while text.contains("--") {
-        text = text.replace("--", "- -");
-    }
-    if text.ends_with('-') {
-        text.push(' ');
-    }
-    text
 }
 
 /// The lines of an element's direct comments, each starting with `#`.
@@ -113,7 +101,7 @@ pub fn comments_in(element: &Element) -> Vec<String> {
     lines_of(element.nodes())
 }
 
-/// The comment lines in a list of XML nodes.
+/// The comment lines in a list of XML nodes, with terminal controls escaped.
 pub fn lines_of<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Vec<String> {
     let comments = nodes.into_iter().filter_map(|node| match node {
         Node::Comment(text) => Some(text.trim()),
@@ -121,7 +109,8 @@ pub fn lines_of<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Vec<String> {
     });
     let lines = comments.flat_map(str::lines).map(str::trim).filter(|line| !line.is_empty());
     lines
-        .map(|line| if line.starts_with('#') { line.to_owned() } else { format!("# {line}") })
+        .map(base::text::escape_lines)
+        .map(|line| if line.starts_with('#') { line.into_owned() } else { format!("# {line}") })
         .collect()
 }
 

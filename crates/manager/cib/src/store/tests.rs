@@ -104,6 +104,30 @@ fn illegal_characters_are_escaped_once() {
 }
 
 #[test]
+fn signed_comments_with_control_characters_are_loaded_and_saved() {
+    for (raw, kept) in [
+        // As Pacemaker writes them.
+        ("\u{7f} \u{85} \u{202b}", "\u{7f} \u{85} \u{202b}"),
+        // Our first release kept and signed carriage returns.
+        ("a\r\nb\rc", "a\nb\nc"),
+    ] {
+        let dir = Dir::new("comments");
+        let text = empty(5).to_pretty().replace("<nodes/>", &format!("<nodes/><!--{raw}-->"));
+        let signature = digest::v1(&xml::parse_unsanitized(&text).unwrap(), Escaping::Old);
+        fs::write(dir.0.join("cib.xml"), text).unwrap();
+        fs::write(dir.0.join("cib.xml.sig"), signature).unwrap();
+        let store = Store::new(&dir.0, None);
+        for _ in 0..2 {
+            let loaded = store.load().unwrap();
+            assert_eq!((loaded.source, loaded.notes), (Source::File, Vec::new()), "{raw:?}");
+            store.write(&loaded.document, "then").unwrap();
+            let text = fs::read_to_string(store.path()).unwrap();
+            assert!(text.contains(&format!("<!--{kept}-->")), "{text:?}");
+        }
+    }
+}
+
+#[test]
 fn errors_include_their_cause() {
     let dir = Dir::new("reasons");
     let store = Store::new(&dir.0, None);

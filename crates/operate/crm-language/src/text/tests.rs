@@ -348,3 +348,9 @@ fn load_twice(count: usize) {
 fn loading_is_linear() {
     growth::assert_linear(100, load_twice);
 }
+
+#[test]
+fn comment_lines_have_no_terminal_controls() {
+    let element = xml::parse("<a><!-- x\u{9b}2J\r\n# y --></a>").unwrap();
+    assert_eq!(super::comments_in(&element), ["# x\\302\\2332J", "# y"]);
+}
