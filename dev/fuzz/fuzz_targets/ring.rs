@@ -22,6 +22,14 @@ const NODES: usize = 3;
 const HOP: Duration = Duration::from_micros(100);
 /// More outputs than one packet can legitimately cause.
 const OUTPUTS_MAX: usize = 100_000;
+/// The steps in which the nodes must form a ring and send their messages.
+const SETTLE_STEPS: u32 = 20_000;
+/// More steps than one rotation of the token takes, with its repetitions and requests.
+const ROTATION_STEPS: u32 = 32;
+
+fn config() -> Config {
+    Config { send_join: Duration::ZERO, ..Config::with_token(200) }
+}
 
 struct World {
     now: Time,
@@ -41,8 +49,7 @@ struct World {
 
 impl World {
     fn new(has_jitter: bool) -> World {
-        let config = Config { send_join: Duration::ZERO, ..Config::with_token(200) };
-        let node = |id: u32| Srp::new(config.clone(), NodeId(id), 0, u64::from(id));
+        let node = |id: u32| Srp::new(config(), NodeId(id), 0, u64::from(id));
         let mut world = World {
             now: Time::from_millis(100),
             nodes: (1..=NODES as u32).map(node).collect(),
@@ -133,7 +140,10 @@ impl World {
 
     /// Runs until all nodes are in one ring and have sent all their messages.
     fn settle(&mut self) -> bool {
-        for _ in 0..20_000 {
+        // A forged token can count frames that no node has. The members cannot tell that from loss,
+        // and request them for `fail_recv_const` rotations.
+        let rotations = if self.is_forged { config().fail_recv_const } else { 0 };
+        for _ in 0..SETTLE_STEPS + rotations * ROTATION_STEPS {
             let is_done = self.nodes.iter().all(|node| {
                 let is_up = node.state() == State::Operational && node.members().len() == NODES;
                 is_up && node.ring_id() == self.nodes[0].ring_id() && !node.has_unsent()

@@ -219,3 +219,36 @@ fn requests_for_unsent_messages_are_dropped() {
     let Some(Ok((_, Message::Token(passed_on)))) = stored else { panic!("no token") };
     assert_eq!(passed_on.rtr, []);
 }
+
+/// The members cannot tell such frames from lost ones, so only `fail_recv_const` ends the wait.
+#[test]
+fn a_token_that_counts_unsent_frames_leads_to_a_new_ring() {
+    for fcc in [0, 129] {
+        let mut bench = TestRing::new(3);
+        bench.run(1000);
+        let now = bench.now;
+        let one = &mut bench.nodes[0];
+        let (ring_id, config) = (one.ring_id, one.config.clone());
+        let token = wire::Token {
+            seq: one.store.high_seq.wrapping_add(29),
+            token_seq: one.rotation.token_seq.wrapping_add(5),
+            aru: one.store.aru,
+            ring_id,
+            fcc,
+            ..wire::Token::default()
+        };
+        take_token(one, now, token);
+        bench.drain();
+        bench.send(2, b"behind the gap");
+        bench.run(1000);
+        assert_eq!(bench.delivered(2).len(), 0, "fcc {fcc}");
+        bench.run_for(config.hold * config.fail_recv_const + config.token * 10);
+        bench.send(3, b"in the new ring");
+        bench.run(1000);
+        assert_eq!(bench.delivered(2).len(), 2, "fcc {fcc}");
+        for node in &bench.nodes {
+            assert_eq!(node.members(), [NodeId(1), NodeId(2), NodeId(3)], "fcc {fcc}");
+            assert!(node.ring_id().seq > ring_id.seq, "fcc {fcc}");
+        }
+    }
+}
