@@ -6,13 +6,15 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate
 # Debian's systems, our earlier releases and, for a new clone, the compiled crates of other projects.
 use_cache() {
     local folder
+    # Several runs of `make release` can start in one clone.
+    flock 9 || return
     for folder in systems machines released; do
         [ -e target/$folder ] || { mkdir -p "$cache/$folder" && ln -sfn "$cache/$folder" target/$folder; } || return
     done
     folder=$(crates_folder)
     [ -e target/debug ] || [ ! -d "$folder" ] ||
         { rm -rf target/copy && cp -a "$folder" target/copy && mv target/copy target/debug; }
-}
+} 9>target/cache.lock
 
 # Cargo decides what it can reuse. The name changes only so that outdated files do not accumulate.
 crates_folder() {
