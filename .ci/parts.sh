@@ -144,9 +144,11 @@ with_fresh_seed() { # FILE FUNCTION
 }
 
 # Each of these takes the first seed.
-ring_runs() {
-    checked_runs "$1" 100000 && checked_runs "$1" 10000 --knet && checked_runs "$1" 300 --nodes 64 &&
-        checked_runs "$1" 6 --nodes 3 --faults 2400 && checked_runs "$1" 2 --knet --nodes 3 --faults 2400
+ring_runs() { checked_runs "$1" 100000; }
+knet_runs() { checked_runs "$1" 10000 --knet; }
+large_runs() {
+    checked_runs "$1" 300 --nodes 64 && checked_runs "$1" 6 --nodes 3 --faults 2400 &&
+        checked_runs "$1" 2 --knet --nodes 3 --faults 2400
 }
 gray_runs() { checked_runs "$1" 20000 --gray; }
 stack_runs() { checked_runs "$1" 1500 --stack && checked_runs "$1" 3000 --stack --fencing; }
