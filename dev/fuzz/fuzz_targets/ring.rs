@@ -140,7 +140,7 @@ impl World {
 
     /// Runs until all nodes are in one ring and have sent all their messages.
     fn settle(&mut self) -> bool {
-        // A forged token can count frames that no node has. The members cannot tell that from loss,
+        // A forged token can count frames that no node has. The members treat them as lost,
         // and request them for `fail_recv_const` rotations.
         let rotations = if self.is_forged { config().fail_recv_const } else { 0 };
         for _ in 0..SETTLE_STEPS + rotations * ROTATION_STEPS {

@@ -220,7 +220,7 @@ fn requests_for_unsent_messages_are_dropped() {
     assert_eq!(passed_on.rtr, []);
 }
 
-/// The members cannot tell such frames from lost ones, so only `fail_recv_const` ends the wait.
+/// To the members, such frames look like lost ones, so only `fail_recv_const` ends the wait.
 #[test]
 fn a_token_that_counts_unsent_frames_leads_to_a_new_ring() {
     for fcc in [0, 129] {
