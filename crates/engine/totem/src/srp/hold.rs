@@ -121,7 +121,16 @@ impl Hold {
             && !ring.send.waiting_trans_ack()
             && ring.send.backlog() < BATCH_FRAMES;
         let rotation = if is_batching { Self::batch_rotation(ring) } else { Duration::ZERO };
-        back_off_until.max(self.sent_at + rotation.max(self.token_delay))
+        back_off_until.max(self.sent_at + rotation.max(self.flow_control_delay(ring)))
+    }
+
+    /// Only an operational ring accepts new messages, so a delay in RECOVERY would help no client.
+    fn flow_control_delay(&self, ring: &RingView<'_>) -> Duration {
+        if !ring.is_operational {
+            return Duration::ZERO;
+        }
+        let members = u32::try_from(ring.members).unwrap_or(u32::MAX).max(1);
+        self.token_delay.min(ring.config.token / 2 / members)
     }
 
     fn batch_rotation(ring: &RingView<'_>) -> Duration {

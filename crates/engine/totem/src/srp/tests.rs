@@ -471,6 +471,36 @@ fn a_token_delay_slows_the_ring_until_cleared() {
     assert!(spin(&mut bench, 200) > 100);
 }
 
+#[test]
+fn the_cap_of_a_token_delay_follows_the_size_of_the_ring() {
+    let mut bench = TestRing::new(5);
+    assert!(bench.nodes[2].members().len() < 2);
+    bench.nodes[2].set_token_delay(Duration::from_secs(9));
+    bench.run(10_000);
+    assert_eq!(bench.nodes[2].members().len(), 5);
+    // Each member may use a fifth of half the token timeout: 100 ms.
+    for sent in 1..=10 {
+        bench.send(2, b"x");
+        bench.run(110);
+        assert_eq!(bench.delivered(2).len(), sent);
+    }
+}
+
+#[test]
+fn a_token_delay_does_not_slow_the_recovery() {
+    let mut bench = TestRing::new(3);
+    bench.run(2000);
+    bench.nodes[1].set_token_delay(Duration::from_millis(150));
+    bench.up[2] = false;
+    let mut recovering_ms = 0;
+    for _ in 0..5000 {
+        bench.run(1);
+        recovering_ms += u32::from(bench.nodes[1].state() == State::Recovery);
+    }
+    assert_eq!(bench.nodes[1].members(), [NodeId(1), NodeId(2)]);
+    assert!(recovering_ms < 50, "{recovering_ms}");
+}
+
 /// A flood is batched; single messages are not delayed.
 #[test]
 fn only_a_flood_is_batched() {

@@ -259,10 +259,9 @@ impl Srp {
     }
 
     /// Sets the minimum interval at which this node forwards the token; 0 disables it. The value is
-    /// capped so that the token is not considered lost even if all members delay it.
+    /// capped so that the token is not considered lost even if all members delay it. It does not
+    /// apply while a ring forms.
     pub fn set_token_delay(&mut self, token_delay: Duration) {
-        let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
-        let token_delay = token_delay.min(self.config.token / 2 / members);
         if self.hold.set_token_delay(token_delay) {
             self.timers.set(Timer::TokenHold, Time::ZERO);
         }
