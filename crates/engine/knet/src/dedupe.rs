@@ -8,7 +8,7 @@ use std::time::Duration;
 
 const SLOTS: u16 = 4096;
 const WORDS: usize = SLOTS as usize / 64;
-/// A ping may arrive this long after a later one.
+/// A ping may arrive this long after a later packet.
 const REORDER_TIME: Duration = Duration::from_secs(2);
 
 /// Selects one of the two bitmaps.
@@ -25,7 +25,7 @@ pub enum Bitmap {
 pub struct Window {
     newest: u16,
     bitmaps: [[u64; WORDS]; 2],
-    /// The highest number in the peer's periodic pings, and when it last arrived.
+    /// The number that the peer's next periodic ping should reach, and when it was set.
     announced: Option<(u16, Time)>,
 }
 
@@ -82,12 +82,15 @@ impl Window {
     /// A node that was paused may have missed the pings with the number 0, which announce a restart.
     /// It would then drop the peer's new messages as duplicates.
     pub fn shows_restart(&mut self, now: Time, seq: u16) -> bool {
+        let is_ahead = |number: u16| (1..=SLOTS).contains(&number.wrapping_sub(seq));
         if let Some((highest, at)) = self.announced
-            && (1..=SLOTS).contains(&highest.wrapping_sub(seq))
+            && is_ahead(highest)
         {
             return now.since(at) > REORDER_TIME;
         }
-        self.announced = Some((seq, now));
+        // The peer may have ended before a ping had the number of its last message.
+        let highest = if self.newest != 0 && is_ahead(self.newest) { self.newest } else { seq };
+        self.announced = Some((highest, now));
         false
     }
 
@@ -150,6 +153,17 @@ mod tests {
         let pings = [(0, 345), (5000, 345), (5100, 340), (6000, 17), (7100, 30)];
         let shown = pings.map(|(at, seq)| window.shows_restart(Time::from_millis(at), seq));
         assert_eq!(shown, [false, false, false, false, true]);
+    }
+
+    #[test]
+    fn pings_that_stay_behind_the_messages_show_a_restart() {
+        for (later, is_restart) in [(30, true), (300, false)] {
+            let mut window = Window::default();
+            assert!(!window.shows_restart(Time::ZERO, 5));
+            assert!((6..=300).all(|seq| see(&mut window, seq)));
+            assert!(!window.shows_restart(Time::from_millis(1000), 17), "it may be late");
+            assert_eq!(window.shows_restart(Time::from_millis(3100), later), is_restart);
+        }
     }
 
     #[test]

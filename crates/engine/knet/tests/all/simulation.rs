@@ -133,22 +133,20 @@ fn icmp_unreachable_takes_the_link_down() {
 
 #[test]
 fn messages_of_a_restarted_host_are_accepted() {
-    let mut world = World::new(2, 1, 5, |_| {});
-    world.run(ms(3000));
-    for n in 0..100u8 {
-        assert!(world.send(1, To::All, &[n; 10]));
+    // Without a wait, all pings of the first run have the number 0.
+    for wait in [300, 0] {
+        let mut world = World::new(2, 1, 5, |_| {});
+        world.run(ms(3000));
+        assert!((0..100u8).all(|n| world.send(1, To::All, &[n; 10])));
         world.run(ms(1));
-    }
-    assert_eq!(world.take_received(2).len(), 100);
-    // A restart is only detected if a ping carried the old sequence number first.
-    world.run(ms(300));
-    world.start(config(1), 2, 1);
-    world.run(ms(3000));
-    for n in 0..10u8 {
-        assert!(world.send(1, To::All, &[n; 10]));
+        assert_eq!(world.take_received(2).len(), 100);
+        world.run(ms(wait));
+        world.start(config(1), 2, 1);
+        world.run(ms(3000));
+        assert!((0..10u8).all(|n| world.send(1, To::All, &[n; 10])));
         world.run(ms(1));
+        assert_eq!(world.take_received(2).len(), 10, "after a wait of {wait} ms");
     }
-    assert_eq!(world.take_received(2).len(), 10, "its numbers began at one again");
 }
 
 #[test]
