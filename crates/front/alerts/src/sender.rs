@@ -13,7 +13,7 @@ use pacemaker_client::attrd::{Attrd, Update, Which};
 use programs::wait;
 use status::View;
 use status::incident::{self, Incident};
-use status::problems::{Kind, Level, Problem};
+use status::problems::{Kind, Level, OUTAGE_MAX_S, Problem};
 
 use crate::config::{Alert, Entry, Name};
 use crate::ledger::{Claim, Decision, Due, Ledger};
@@ -37,8 +37,8 @@ const AFTER_FAILURE: Duration = Duration::from_secs(900);
 const REPEAT: Duration = Duration::from_secs(45);
 /// A problem that the cluster is solving is sent only if it lasts this long.
 const WAIT_LASTED: Duration = Duration::from_secs(60);
-/// An incident is sent this long after its last event, even if the cluster is still recovering.
-const UNFINISHED_MAX_MS: i64 = 120_000;
+/// An incident is sent this long after its first event, even if the cluster is still recovering.
+const UNFINISHED_MAX_MS: i64 = OUTAGE_MAX_S * 1000;
 /// Older incidents are not sent.
 const INCIDENT_AGE_MAX_MS: u64 = 3_600_000;
 const INCIDENTS_MAX: usize = 5;
@@ -131,11 +131,8 @@ impl Sender {
         }
         let is_busy = problems.iter().any(|problem| problem.level == Level::Wait);
         let mut incidents = self.unsent_incidents(name, &alert, &view);
-        let is_ready = |it: &Incident| {
-            let quiet_ms = At::now().0 - it.last_recorded.0;
-            !is_busy && it.finished && quiet_ms >= 1000
-                || !(0..UNFINISHED_MAX_MS).contains(&quiet_ms)
-        };
+        let now = At::now();
+        let is_ready = |it: &Incident| is_ready(it, is_busy, now);
         let is_waiting = !incidents.iter().all(is_ready);
         incidents.retain(is_ready);
         complete(&mut incidents, &view, &problems);
@@ -242,6 +239,13 @@ impl Sender {
         unsent.truncate(INCIDENTS_MAX);
         unsent
     }
+}
+
+/// Whether to send the incident now. `is_busy` means that the cluster is solving a problem.
+fn is_ready(incident: &Incident, is_busy: bool, now: At) -> bool {
+    let is_quiet = now.0 - incident.last_recorded.0 >= 1000;
+    !is_busy && incident.finished && is_quiet
+        || !(0..UNFINISHED_MAX_MS).contains(&(now.0 - incident.first_recorded.0))
 }
 
 /// The recent incidents that the alert has not reported, oldest first.
@@ -418,6 +422,15 @@ impl Store<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_incident_is_sent_after_two_minutes_although_its_attempts_continue() {
+        let at = |seconds: i64| At(seconds * 1000);
+        let incident =
+            Incident { first_recorded: at(100), last_recorded: at(210), ..Incident::default() };
+        assert!(!is_ready(&incident, true, at(219)));
+        assert!(is_ready(&incident, true, at(220)));
+    }
 
     #[test]
     fn a_delivery_is_retried_after_5_30_and_120_seconds_or_as_the_receiver_asks() {

@@ -169,6 +169,7 @@ fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Prob
         readings.incidents = Arc::new(incident::all(&events));
         readings.observed.ran_twice = incident::ran_twice(&events);
         readings.observed.lost = incident::lost_nodes(&readings.incidents);
+        readings.observed.outages = incident::outages(&readings.incidents);
         let last = Journal::local().tail(1).unwrap_or_default().pop();
         readings.cursor = last.map(|record| record.event.id).unwrap_or_default();
     }

@@ -126,6 +126,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator, incide
         let before = std::mem::replace(&mut readings.incidents, incidents.latest());
         if before != readings.incidents {
             readings.observed.lost = status::incident::lost_nodes(&readings.incidents);
+            readings.observed.outages = status::incident::outages(&readings.incidents);
             is_changed = true;
         }
         let before = std::mem::replace(&mut readings.observed.ran_twice, incidents.ran_twice());

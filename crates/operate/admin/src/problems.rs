@@ -42,14 +42,19 @@ pub fn read(
 /// Lists the problems in `view`, without secrets. For the running local cluster, this also queries
 /// the daemons.
 pub fn of(view: &View) -> Vec<Problem> {
-    list(view, &observe(view).observed)
+    list_with_incidents(view, &mut observe(view).observed)
 }
 
 /// Like [`of`]. In a quorate cluster that is not recovering, it also simulates the loss of each node.
 pub fn with_node_losses(view: &View) -> Vec<Problem> {
     let mut readings = observe(view);
-    let found = list(view, &readings.observed);
-    if found.iter().any(|it| it.level == Level::Wait || it.kind == Kind::NoQuorum) {
+    let found = list_with_incidents(view, &mut readings.observed);
+    let outages = &readings.observed.outages;
+    let is_recovering = |it: &Problem| {
+        it.level == Level::Wait
+            || outages.iter().any(|down| it.unavailable.contains(&down.resource))
+    };
+    if found.iter().any(|it| is_recovering(it) || it.kind == Kind::NoQuorum) {
         return found;
     }
     let survival =
@@ -58,10 +63,14 @@ pub fn with_node_losses(view: &View) -> Vec<Problem> {
     list(view, &readings.observed)
 }
 
+/// A remote node has neither corosync nor daemons of its own.
+fn has_local_daemons(view: &View) -> bool {
+    view.live.as_ref().is_some_and(|live| live.pacemakerd.is_some())
+}
+
 fn observe(view: &View) -> Readings {
     let (mut observed, mut engine) = (Observed::default(), None);
-    // A remote node has neither corosync nor daemons of its own.
-    if view.live.as_ref().is_some_and(|live| live.pacemakerd.is_some()) {
+    if has_local_daemons(view) {
         // The CIB identifies a cluster node by its corosync id.
         let name = |id: u32| {
             let node = view.sched.nodes.iter().find(|node| node.id == id.to_string())?;
@@ -74,12 +83,21 @@ fn observe(view: &View) -> Readings {
         observed.ran_twice = ran_twice();
         observed.node_job = crate::node_job::current();
         observed.daemons_outdated = daemons_outdated();
-        if view.sched.nodes.iter().any(|node| !node.online && node.kind == NodeKind::Cluster) {
-            let events = timeline::read(&Filter::default()).unwrap_or_default().events;
-            observed.lost = incident::lost_nodes(&incident::all(&events));
-        }
     }
     Readings { observed, engine, ..Readings::default() }
+}
+
+/// Reading the journals of all nodes is slow, so this does it only if a node or a service is down.
+fn list_with_incidents(view: &View, observed: &mut Observed) -> Vec<Problem> {
+    let found = list(view, observed);
+    let lacks_node = view.sched.nodes.iter().any(|it| !it.online && it.kind == NodeKind::Cluster);
+    if !has_local_daemons(view) || !lacks_node && !found.iter().any(Problem::awaits_recovery) {
+        return found;
+    }
+    let incidents = incident::all(&timeline::read(&Filter::default()).unwrap_or_default().events);
+    observed.lost = incident::lost_nodes(&incidents);
+    observed.outages = incident::outages(&incidents);
+    list(view, observed)
 }
 
 fn list(view: &View, observed: &Observed) -> Vec<Problem> {

@@ -21,7 +21,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::model::Time;
-use crate::problems::LostNode;
+use crate::problems::{LostNode, Outage};
 use crate::words;
 pub use cause::{CauseKind, IncidentCause};
 pub use remaining::still_wrong;
@@ -66,6 +66,9 @@ pub struct Incident {
     pub still_wrong: Option<Vec<String>>,
     /// The number of events. `/events?since=…&until=…` lists them.
     pub events: usize,
+    /// The time of the first event on the clock that recorded it.
+    #[serde(skip)]
+    pub first_recorded: At,
     /// The time of the last event on the clock that recorded it. It differs from `until` after a
     /// clock step.
     #[serde(skip)]
@@ -127,6 +130,9 @@ pub struct Downtime {
     pub at_least_s: Option<f64>,
     /// True if no last sign of life is recorded, so that the downtime counts from the detection.
     pub from_detection: bool,
+    /// While it is down: the beginning of its [`Outage`], which may lie in an earlier incident.
+    #[serde(skip)]
+    pub down_since: Option<Time>,
 }
 
 /// The incidents, oldest first. `events` must be in causal order.
@@ -168,6 +174,17 @@ pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
         }));
     }
     lost
+}
+
+/// The services that have not run again since these incidents.
+pub fn outages(incidents: &[Incident]) -> Vec<Outage> {
+    let all = incidents.iter().flat_map(|incident| {
+        incident.services.iter().filter_map(|it| {
+            let (resource, since) = (it.resource.clone(), it.down_since?);
+            Some(Outage { resource, since, last_event: incident.until })
+        })
+    });
+    all.collect()
 }
 
 impl Incident {

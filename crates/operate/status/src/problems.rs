@@ -16,6 +16,7 @@ use crate::View;
 mod cluster;
 pub mod evidence;
 mod kind;
+mod lasting;
 mod nodes;
 mod observed;
 mod resources;
@@ -29,7 +30,8 @@ mod waiting;
 
 pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
-pub use observed::{Link, LostNode, NotSurvived, Observed, Votes, Witness};
+pub use lasting::OUTAGE_MAX_S;
+pub use observed::{Link, LostNode, NotSurvived, Observed, Outage, Votes, Witness};
 pub use services::{Service, is_serving, services};
 pub use table::names;
 
@@ -103,6 +105,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
         }
     };
     waiting::add(&mut found, view, plan, &services);
+    lasting::raise(&mut found, view, observed, &services);
     found.extend(resources::others(view, &services));
     found.extend(twice::problems(view, observed, &services, &found));
     found.extend(cluster::others(view, observed));
@@ -170,6 +173,11 @@ impl Problem {
     /// Whether it has this kind, or includes a problem of this kind.
     pub fn includes(&self, kind: Kind) -> bool {
         self.kind == kind || self.consequences.iter().any(|(it, _)| *it == kind)
+    }
+
+    /// Whether a service is down, and the cluster is expected to recover it.
+    pub fn awaits_recovery(&self) -> bool {
+        self.level == Level::Wait && !self.unavailable.is_empty()
     }
 
     /// Whether a resource is only starting or being promoted, without a failure.

@@ -43,6 +43,7 @@ mod mixed;
 mod monitoring;
 mod node_jobs;
 mod nozzle;
+mod outage;
 mod pages;
 mod planned;
 mod pload;
@@ -96,6 +97,7 @@ const SCENARIOS: &[Scenario] = &[
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a DC", events::run),
     ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
+    ("outage", "a service that fails on every node is reported after two minutes", outage::run),
     ("merges", "healing of partitions", merges::run),
     ("gray", "a node that pauses leaves and returns; a lossy link is named", gray::run),
     ("sick-dc", "a DC whose disk hangs, and one that does not respond", gray::sick_dc),

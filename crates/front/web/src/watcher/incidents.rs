@@ -10,6 +10,7 @@ use admin::history::timeline;
 use events::{ActionResult, Event, EventData, Filter};
 use status::incident::{self, Incident, RanTwice};
 
+/// Older incidents are kept, too, while one of their services is down.
 const KEPT: usize = 50;
 /// For so many seconds after a failure, its incident may not be among the latest yet.
 const UNREAD_MAX: Duration = Duration::from_secs(60);
@@ -51,8 +52,10 @@ impl Incidents {
                     incident::ran_twice(&events);
                 drop(events);
                 let rereads = all.last().is_some_and(is_open) && last_event.elapsed() < UNREAD_MAX;
-                *latest.lock().unwrap_or_else(PoisonError::into_inner) =
-                    Arc::new(all.split_off(all.len().saturating_sub(KEPT)));
+                let recent = all.split_off(all.len().saturating_sub(KEPT));
+                all.retain(Incident::has_open_downtime);
+                all.extend(recent);
+                *latest.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(all);
                 // A full journal takes long to read. To limit the load on the processor, collect
                 // the events of a pause.
                 let earliest = Instant::now() + PAUSE_MIN.max(3 * began.elapsed());

@@ -20,6 +20,8 @@ const GAP_MS: i64 = 60_000;
 const SAME_LOSS_MS: i64 = 3000;
 /// A configuration change at most this long before an incident may have caused it.
 const RECENT_CHANGE_MS: i64 = 3_600_000;
+/// A service that is down again this soon after its start has not recovered from its outage.
+const BRIEF_RUN_MS: i64 = 30_000;
 /// A new failure is compared with this many incidents.
 const RELATED_MAX: usize = 16;
 
@@ -51,6 +53,17 @@ struct Service {
     stopped: Option<Stop>,
     /// The incident that it is down in.
     down_in: Option<usize>,
+    /// When its current outage began, or the one that its last start has ended.
+    down_since: Option<i64>,
+}
+
+impl Service {
+    /// Notes that it is down in incident `at`. It was certainly down at the time `since`.
+    fn go_down(&mut self, at: usize, since: i64) {
+        let ran_briefly = self.up.is_some_and(|up| since - up <= BRIEF_RUN_MS);
+        self.down_since = self.down_since.filter(|_| ran_briefly).or(Some(since));
+        self.down_in = Some(at);
+    }
 }
 
 #[derive(Default)]
@@ -85,7 +98,9 @@ impl Tracker {
     pub(super) fn into_incidents(self, evidence: &Evidence<'_>) -> Vec<Incident> {
         let services = &self.services;
         let is_service = |id: &str| services[id].provision != Provision::FenceDevice;
-        self.cases.into_iter().map(|case| case.into_incident(evidence, is_service)).collect()
+        let down_since = |id: &str| services[id].down_since;
+        let cases = self.cases.into_iter();
+        cases.map(|case| case.into_incident(evidence, is_service, down_since)).collect()
     }
 
     pub(super) fn push(&mut self, event: &Event, now: i64) {
@@ -229,6 +244,7 @@ impl Tracker {
         for (id, service) in &mut self.services {
             if let Some(at) = service.down_in.take_if(|_| !down.contains(id)) {
                 self.cases[at].end_outage(id, None, now);
+                service.down_since = None;
             }
         }
         self.cases.iter_mut().rev().take(RELATED_MAX).for_each(Case::note_settled);
@@ -289,7 +305,7 @@ impl Tracker {
                     service.serving.extend(others.cloned());
                     if !service.serving.is_empty() {
                         case.outages.remove(resource);
-                        service.down_in = None;
+                        (service.down_in, service.down_since) = (None, None);
                     }
                 }
                 Some(_) => {}
@@ -345,7 +361,7 @@ impl Tracker {
             && service.down_in.is_none()
         {
             case.begin_outage(id, nodes, since.not_before(service.up));
-            service.down_in = Some(at);
+            service.go_down(at, since.latest);
         }
     }
 
@@ -358,7 +374,7 @@ impl Tracker {
         {
             let nodes = Vec::from_iter(std::mem::take(&mut service.serving));
             case.begin_outage(id, nodes, Since::exactly(case.first));
-            service.down_in = Some(at);
+            service.go_down(at, case.first);
         }
     }
 
@@ -395,6 +411,8 @@ impl Tracker {
                 if owner != Some(down_in) {
                     self.cases[down_in].count(event, now);
                 }
+            } else {
+                service.down_since = None;
             }
             return;
         }
@@ -409,7 +427,7 @@ impl Tracker {
         match owner {
             Some(at) => {
                 self.cases[at].begin_outage(id, from, Since::exactly(begun));
-                service.down_in = Some(at);
+                service.go_down(at, begun);
             }
             None => {
                 service.stopped = Some(Stop {
@@ -494,7 +512,10 @@ impl Tracker {
             self.cases[at].begin_outage(other, vec![stop.node], Since::exactly(stop.begun));
             match stop.resumed {
                 Some((up, node)) => self.cases[at].end_outage(other, Some(&node), up),
-                None => (service.down_in, service.serving) = (Some(at), BTreeSet::new()),
+                None => {
+                    service.serving.clear();
+                    service.go_down(at, stop.begun);
+                }
             }
         }
     }

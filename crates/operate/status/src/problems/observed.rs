@@ -30,6 +30,8 @@ pub struct Observed {
     pub not_survived: Vec<NotSurvived>,
     /// The nodes that an incident took away, latest first.
     pub lost: Vec<LostNode>,
+    /// The services that have not run since an incident.
+    pub outages: Vec<Outage>,
     /// The resources that ran on several nodes, and were not cleaned up since.
     pub ran_twice: Vec<crate::incident::RanTwice>,
     /// The nodes and links that the engine has found to be sick.
@@ -121,6 +123,16 @@ pub struct LostNode {
     pub is_fenced: bool,
     /// False if it was a member until it was fenced.
     pub was_lost: bool,
+}
+
+/// The time since a service has failed. Failed attempts to start it do not end an outage, nor does a
+/// start after which it soon fails again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outage {
+    pub resource: String,
+    pub since: crate::model::Time,
+    /// The latest event of its incident, on the same clock as `since`.
+    pub last_event: crate::model::Time,
 }
 
 /// The state of votequorum.

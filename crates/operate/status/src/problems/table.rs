@@ -61,6 +61,7 @@ pub(super) enum Finding<'a> {
     Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
     StartsNowhere { resource: &'a str, failure: &'a Failure },
     StartsLater { resource: &'a str, failure: &'a Failure, at: i64, is_soon: bool },
+    StaysDown { resource: &'a str, runs: bool },
     NotAllowed { resource: &'a str },
     Promoting { resource: &'a str, node: Option<&'a str> },
     NotPromoted { resource: &'a str, has_failed: bool },
@@ -342,6 +343,15 @@ impl Finding<'_> {
                     .now(format!("The cluster tries again at {}.", time_of_day(at.saturating_mul(1000))));
                 if is_soon { row.help(NOTHING_YET) }
                 else { row.help(CLEAN_UP).command("crm resource cleanup", Some(resource)) }
+            }
+            Finding::StaysDown { resource, runs } => {
+                let (kind, text) = match runs {
+                    true => (Kind::NotPromoted, format!("{resource} stays without a promoted instance.")),
+                    false => (Kind::ResourceStopped, format!("{resource} stays down.")),
+                };
+                row(Act, kind, of(resource), text)
+                    .help("The recovery has not succeeded within two minutes. Find out what fails or takes so much time, and fix it.")
+                    .command("quorate incident", None)
             }
             Finding::NotAllowed { resource } => {
                 row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot run on any node."))

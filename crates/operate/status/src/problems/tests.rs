@@ -672,3 +672,52 @@ fn packet_loss_of_a_member_needs_action_while_the_dc_is_lost() {
         assert_eq!(lossy.unwrap().level, level, "{absent}");
     }
 }
+
+/// Lets `resource` be down since `age_s` seconds.
+fn down_for(mut cluster: Cluster, resource: &str, age_s: i64) -> Cluster {
+    let [since, last_event] = [age_s, 5].map(|it| crate::model::Time::from_s(NOW - it));
+    cluster.observed.outages.push(Outage { resource: resource.into(), since, last_event });
+    cluster
+}
+
+#[test]
+fn an_outage_that_lasts_needs_action_although_the_cluster_keeps_trying() {
+    let retrying = || web().failed_start(1, "web", "no database");
+    let young = down_for(retrying(), "web", 119).problems().remove(0);
+    assert_eq!((young.level, young.since), (Level::Wait, Some(NOW - 119)));
+
+    let old = down_for(retrying(), "web", 120);
+    assert_eq!(old.lines(), ["act resource_stopped:web web stays down."]);
+    let problem = old.problems().remove(0);
+    assert_eq!((problem.since, problem.reason.as_deref()), (Some(NOW - 120), Some("no database")));
+    assert_eq!(problem.command.as_deref(), Some("quorate incident"));
+
+    // All failures have just expired.
+    assert_eq!(down_for(web(), "web", 600).lines(), old.lines());
+    assert_eq!(down_for(web().runs(2, "web"), "web", 600).problems(), []);
+}
+
+#[test]
+fn a_lasting_outage_keeps_its_id_while_the_other_members_of_its_group_restart() {
+    for attempt in [group(""), group("").runs(1, "ip"), group("").runs(1, "ip").runs(1, "fs")] {
+        let cluster = down_for(down_for(attempt, "ip", 3), "web", 300);
+        assert_eq!(cluster.lines(), ["act resource_stopped:web web stays down."]);
+    }
+}
+
+#[test]
+fn a_lasting_outage_needs_action_whatever_the_recovery_waits_for() {
+    let fencing = || Cluster { lost: Some(2), ..web().runs(2, "web") };
+    assert_eq!(down_for(fencing(), "web", 10).problems()[0].level, Level::Wait);
+    let problem = down_for(fencing(), "web", 200).problems().remove(0);
+    assert_eq!((problem.level, &*problem.id), (Level::Act, "node_lost:n2"));
+    assert!(!problem.help.contains("Nothing to do"), "{}", problem.help);
+}
+
+#[test]
+fn a_clock_that_is_ahead_hides_no_lasting_outage() {
+    let mut cluster = web();
+    let [since, last_event] = [7000, 7200].map(|it| crate::model::Time::from_s(NOW + it));
+    cluster.observed.outages.push(Outage { resource: "web".into(), since, last_event });
+    assert_eq!(cluster.problems()[0].level, Level::Act);
+}

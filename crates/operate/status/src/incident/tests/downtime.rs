@@ -68,3 +68,41 @@ fn a_service_that_is_already_down_is_named() {
     let all = incidents("0 n1 start web n1; 100 n2 lost n1; 900 n2 lost n3");
     assert!(all[1].summary.ends_with("web had been down since an earlier incident."));
 }
+
+/// The second at which each open outage began.
+fn outages_of(lines: &str) -> Vec<(String, i64)> {
+    let all = outages(&incidents(lines)).into_iter();
+    all.map(|it| (it.resource, (it.since.ms() - START_MS) / 1000)).collect()
+}
+
+#[test]
+fn an_outage_begins_with_the_failure_and_outlasts_every_attempt() {
+    let failure = "0 n1 start web n1; 100 n1 failed monitor web n1; \
+        100 n1 decide recover:web:n1 web=n1; 100 n1 stop web n1";
+    let attempts = (1..40).map(|round| {
+        let (at, node) = (100 + 27 * round, 1 + round % 3);
+        format!(
+            "; {at} n1 failed start web n{node}; {at} n1 decide recover:web:n{node}; \
+             {at} n1 stop web n{node}; {at} n1 settled web"
+        )
+    });
+    let lines = format!("{failure}{}", String::from_iter(attempts));
+    assert_eq!(outages_of(&lines), [("web".into(), 100)]);
+    assert_eq!(outages_of(&format!("{lines}; 2000 n1 start web n1")), []);
+    assert_eq!(outages_of(&format!("{lines}; 2000 n1 settled")), [], "it was disabled");
+}
+
+#[test]
+fn a_service_that_dies_just_after_its_start_has_not_recovered() {
+    let crash = |at: i64, node: &str| {
+        format!(
+            "{at} n1 failed monitor web {node}; {at} n1 decide recover:web:{node} web={node}; \
+             {at} n1 stop web {node}"
+        )
+    };
+    let first = format!("0 n1 start web n1; {}; 200 n1 start web n2", crash(100, "n1"));
+    assert_eq!(outages_of(&format!("{first}; {}", crash(202, "n2"))), [("web".into(), 100)]);
+    assert_eq!(outages_of(&format!("{first}; {}", crash(300, "n2"))), [("web".into(), 300)]);
+    let moved = format!("{first}; 900 n1 stop web n2; 901 n1 start web n1; {}", crash(902, "n1"));
+    assert_eq!(outages_of(&moved), [("web".into(), 902)]);
+}

@@ -95,7 +95,9 @@ pub(super) struct Case {
 impl Case {
     pub fn new(event: &Event, now: i64, change: Option<String>, down_before: Vec<String>) -> Case {
         let (id, headline) = (event.id.to_string(), event.text.clone());
-        let record = Incident { id, headline, change, down_before, ..Incident::default() };
+        let first_recorded = event.at;
+        let record =
+            Incident { id, headline, change, down_before, first_recorded, ..Incident::default() };
         Case { record, offset: event.at.0 - now, first: now, last: now, ..Case::default() }
     }
 
@@ -382,6 +384,7 @@ impl Case {
         self,
         evidence: &Evidence<'_>,
         is_service: impl Fn(&str) -> bool,
+        down_since: impl Fn(&str) -> Option<i64>,
     ) -> Incident {
         let (since, until) = (self.time(self.first), self.time(self.last));
         let is_fencing = self.fencing.keys().any(|node| self.is_fencing(node));
@@ -389,7 +392,9 @@ impl Case {
             self.pending.is_empty() && !is_fencing && !(self.awaits_decision && self.has_reset());
         let downtime = |(resource, outage): (String, Outage)| {
             let seconds = |ms: i64| outage.since.is_none().then_some(ms as f64 / 1000.0);
+            let open_since = outage.since.and(down_since(&resource));
             Downtime {
+                down_since: open_since.map(|it| Time::from_ms(it + self.offset)),
                 resource,
                 down_s: seconds(outage.at_most_ms),
                 at_least_s: seconds(outage.at_least_ms),
