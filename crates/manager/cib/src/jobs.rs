@@ -8,6 +8,8 @@ use xml::Element;
 
 pub const ELEMENT: &str = "quorate_jobs";
 pub const RECORD: &str = "job";
+/// The id of a record is this, followed by the name of its [`Kind`].
+pub const PREFIX: &str = "quorate-job-";
 /// A controller sets this node attribute if its node keeps the records and finishes their jobs.
 pub const SUPPORT_ATTRIBUTE: &str = "#job-records";
 /// Is `1` in the registration reply and in the `node_state` of a remote node that reads the records.
@@ -21,6 +23,58 @@ pub const SUMMARY: &str = "summary";
 pub const SECTIONS: &str = "sections";
 /// The name of the pair that lists the resources which a job takes over from the hosts.
 pub const ADOPTED: &str = "adopted";
+
+/// The types of jobs. A cluster has at most one job of each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Turn,
+    Move,
+    Trial,
+    Units,
+    Test,
+}
+
+/// What a user's roles must allow, to write the record of a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Needs {
+    /// To write these sections completely.
+    Sections(&'static [&'static str]),
+    /// To write each section that the job's change has touched.
+    ChangedSections,
+}
+
+impl Kind {
+    const ALL: [Kind; 5] = [Kind::Turn, Kind::Move, Kind::Trial, Kind::Units, Kind::Test];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Kind::Turn => "turn",
+            Kind::Move => "move",
+            Kind::Trial => "trial",
+            Kind::Units => "units",
+            Kind::Test => "test",
+        }
+    }
+
+    pub fn needs(self) -> Needs {
+        match self {
+            Kind::Turn => Needs::Sections(&["nodes"]),
+            Kind::Move => Needs::Sections(&["constraints"]),
+            Kind::Trial => Needs::ChangedSections,
+            Kind::Units => Needs::Sections(&["resources"]),
+            Kind::Test => Needs::Sections(&["constraints", "resources"]),
+        }
+    }
+
+    /// The id of its record.
+    pub fn id(self) -> String {
+        format!("{PREFIX}{}", self.name())
+    }
+
+    pub fn of_id(id: &str) -> Option<Kind> {
+        Kind::ALL.into_iter().find(|it| id.strip_prefix(PREFIX) == Some(it.name()))
+    }
+}
 
 /// Whether the resource is expected to run on several nodes, because the cluster is only taking it
 /// over. Next to older nodes, a job is an alert.

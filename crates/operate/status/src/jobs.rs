@@ -17,7 +17,7 @@ pub use cib::jobs::PROGRAM;
 pub use summaries::summaries;
 
 /// With a job's name, the id of its element.
-pub const PREFIX: &str = "quorate-job-";
+pub use cib::jobs::PREFIX;
 const OWNER: &str = "owner";
 const SINCE: &str = "since";
 const STUCK_AT: &str = "stuck_at";

@@ -80,6 +80,8 @@ fn roles(runner: &mut Runner) {
         .check();
     let line = format!("echo property batch-limit=7 | {ANN} apply --yes -");
     runner.step("  it cannot exceed its rights", 1, &line).has(&["your roles"]).fails().check();
+    let line = format!("{ANN} service test web --yes");
+    runner.step("  it tests the service", 1, &line).lacks(&["Permission denied"]).check();
     runner.step("  a backup is made", 1, "cibadmin -Q >/run/lab/idle.xml").check();
     runner.step("  the role drains a node", 1, &format!("{ANN} drain pacemaker03")).check();
 }

@@ -7,7 +7,7 @@ use xml::{Element, Node};
 
 use super::{Kind, entries, marks, may_write};
 use crate::document::find_or_make_section;
-use crate::jobs::{self, RECORD, SECTIONS};
+use crate::jobs::{self, Needs, RECORD, SECTIONS};
 
 const ALL_SECTIONS: [&str; 10] = [
     "crm_config",
@@ -51,7 +51,7 @@ fn is_well_formed(cib: &Element) -> bool {
 
 pub(super) fn may_change(old: &Element, new: &Element, entries: &[(Kind, String)]) -> bool {
     let writable = writable(old, entries);
-    let may_change_trial = |id| {
+    let may_write_changed_sections = |id: &str| {
         let is_touched = |name: &str| {
             let is_listed = |it: &Element| {
                 it.get(SECTIONS).is_none_or(|all| all.split(' ').any(|it| it == name))
@@ -64,13 +64,26 @@ pub(super) fn may_change(old: &Element, new: &Element, entries: &[(Kind, String)
             && !writable.is_empty()
             && ALL_SECTIONS.iter().all(|name| writable.contains(name) || !is_touched(name))
     };
+    let may_write_job = |kind: jobs::Kind| match kind.needs() {
+        Needs::Sections(all) => all.iter().all(|name| writable.contains(name)),
+        Needs::ChangedSections => may_write_changed_sections(&kind.id()),
+    };
     is_well_formed(new)
-        && jobs::changed(old, new).all(|id| match id {
-            "quorate-job-turn" => writable.contains(&"nodes"),
-            "quorate-job-move" => writable.contains(&"constraints"),
-            "quorate-job-trial" => may_change_trial(id),
-            _ => false,
+        && jobs::changed(old, new).map(jobs::Kind::of_id).all(|kind| match kind {
+            Some(jobs::Kind::Turn)
+                if may_write_job(jobs::Kind::Test) && is_turn_of_test(old, new) =>
+            {
+                true
+            }
+            Some(kind) => may_write_job(kind),
+            None => false,
         })
+}
+
+/// A failover test holds the turn from its first write to its last, and changes no node.
+fn is_turn_of_test(old: &Element, new: &Element) -> bool {
+    let has = |cib, kind: jobs::Kind| jobs::record(cib, &kind.id()).is_some();
+    [old, new].into_iter().all(|cib| has(cib, jobs::Kind::Turn) == has(cib, jobs::Kind::Test))
 }
 
 /// Limits the jobs whose records the user has written to the sections that the user may write.

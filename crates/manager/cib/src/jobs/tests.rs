@@ -91,6 +91,33 @@ fn a_job_can_do_no_more_than_the_role_that_wrote_it() {
 }
 
 #[test]
+fn a_role_that_may_write_everything_may_write_every_job() {
+    for kind in Kind::ALL {
+        let id = kind.id();
+        let written = write(&cluster(&[("write", "/cib")]), &id, Some(job(&id)), "ann");
+        assert!(written.is_ok(), "{id}");
+        assert!(write(&cluster(&[]), &id, Some(job(&id)), "ann").is_err(), "{id}");
+    }
+}
+
+#[test]
+fn a_failover_test_takes_the_turn_without_the_right_to_write_nodes() {
+    let idle = cluster(&[("write", "//resources"), ("write", "//constraints")]);
+    let test = Kind::Test.id();
+    let change = |cib: &Element, records: Vec<Element>| {
+        let mut wanted = cib.clone();
+        set(&mut wanted, records);
+        run(cib, Op::Patch, &crate::merge::patch(cib, &wanted).unwrap(), "ann")
+    };
+    let testing = change(&idle, vec![job(TURN), job(&test)]).unwrap();
+    assert!(change(&testing, Vec::new()).is_ok());
+    assert!(change(&idle, vec![job(TURN)]).is_err());
+
+    let draining = write(&idle, TURN, Some(job(TURN)), "root").unwrap();
+    assert!(change(&draining, vec![job(&test)]).is_err());
+}
+
+#[test]
 fn a_deny_hides_the_objects_of_a_trial() {
     let cib = cluster(&[("deny", "//nvpair[@name='passwd']")]);
     let cib = write(&cib, TRIAL, Some(job(TRIAL)), "root").unwrap();
