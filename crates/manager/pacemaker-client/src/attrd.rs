@@ -113,6 +113,8 @@ impl Attrd {
         match envelope::ack_status(&answer) {
             // 112 is `CRM_EX_INDETERMINATE`: the request was accepted.
             Some(0 | 112) | None => Ok(()),
+            // 4 is `CRM_EX_INSUFFICIENT_PRIV`.
+            Some(4) => Err(ClientError::Rc(cib::ResultCode::EACCES)),
             Some(status) => Err(ClientError::Protocol(format!(
                 "the attribute manager rejected the request with status {status}; see \
                  pacemaker-attrd's messages in the log"

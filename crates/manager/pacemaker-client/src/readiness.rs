@@ -78,6 +78,11 @@ impl Requests {
         }
     }
 
+    /// The highest of the counters.
+    pub fn highest(self) -> u64 {
+        self.host.max(self.fencing).max(self.logins)
+    }
+
     /// The counter that starts a round of this part.
     pub fn of(self, part: Part) -> u64 {
         match part {

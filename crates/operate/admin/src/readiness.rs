@@ -60,7 +60,10 @@ pub fn request(attrd: &mut Attrd, view: &View, scope: Scope) -> Result<Requests,
     // The counters are lost with their node, but the answers are not.
     let answers = reports.hosts.values().map(|it| it.answers);
     let answers = answers.chain(reports.fencing.values().map(|it| it.answers));
-    let next = answers.fold(old.host, u64::max).saturating_add(1);
+    // An attribute manager of 0.4.0 accepts the largest number from any user.
+    let next = answers.fold(old.host, u64::max).checked_add(1).ok_or_else(|| {
+        ClientError::Protocol(format!("the counter in {REQUESTS} cannot be raised"))
+    })?;
     let from = |least| if scope >= least { next } else { 0 };
     let wanted =
         Requests { host: next, fencing: from(Scope::Devices), logins: from(Scope::FailedDevices) };

@@ -163,6 +163,15 @@ fn roles(runner: &mut Runner) {
         .lacks(&["marker-of-helper"])
         .eventually()
         .check();
+    let forge = as_user("helper", "attrd_updater -p -N pacemaker02 -n '#readiness-host' -U forged");
+    let line = format!(
+        "{forge}; attrd_updater -n marker-of-root -U 2 --wait=cluster && attrd_updater -QA -n '#readiness-host'; echo done"
+    );
+    runner
+        .step("only root and hacluster write a node's readiness", 1, &line)
+        .has(&["Permission denied"])
+        .lacks(&["value=\"forged"])
+        .check();
     let line = r#"cibadmin --modify --xml-text '<acl_permission id="operator-reads" xpath="//configuration | //status"/>'"#;
     runner.step("the role may not read the root element", 1, line).check();
     runner

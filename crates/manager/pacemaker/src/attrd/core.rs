@@ -7,6 +7,7 @@
 //! Source: `spec/pacemaker-cluster.md` §13, `spec/pacemaker-ipc.md` §5.
 
 mod peers;
+mod reserved;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -38,6 +39,8 @@ const ELECTION_PERIOD: Duration = Duration::from_secs(120);
 pub(super) const WRITE_RETRY: Duration = Duration::from_secs(2);
 /// Exit status of an accepted update (`CrmExit::Indeterminate`): it may not be in the CIB yet.
 const ACCEPTED: i32 = 112;
+/// Exit status of an update that its user may not make (`CrmExit::InsufficientPriv`).
+const FORBIDDEN: i32 = 4;
 /// Exit status of an update that not all nodes confirmed in time.
 const TIMED_OUT: i32 = 124;
 
@@ -281,7 +284,19 @@ impl Attrd {
             "update" | "update-both" | "update-delay" => {
                 needs_ack = true;
                 let messages = self.updates(request.clone());
-                self.broadcast_update(now, messages, SyncPoint::of(request))
+                let user = reserved::restricted_user(request);
+                match user.and_then(|user| Some((user, self.forbidden(now, user, &messages)?))) {
+                    None => self.broadcast_update(now, messages, SyncPoint::of(request)),
+                    Some((user, name)) => {
+                        let text = format!(
+                            "Rejecting the update of {name:?} by {user}: only root and hacluster \
+                             may make it"
+                        );
+                        self.log(base::log::Priority::Warning, text);
+                        status = FORBIDDEN;
+                        None
+                    }
+                }
             }
             "query" => return self.outputs.push_back(Output::Respond(caller, self.query(request))),
             "refresh" => {
@@ -368,8 +383,12 @@ impl Attrd {
                 self.log(base::log::Priority::Warning, text);
                 return Vec::new();
             };
-            let names: Vec<String> =
-                self.attributes.keys().filter(|name| expression.is_match(name)).cloned().collect();
+            let is_restricted = reserved::restricted_user(&request).is_some();
+            let names = self.attributes.keys().filter(|name| expression.is_match(name));
+            let names: Vec<String> = names
+                .filter(|name| !is_restricted || !reserved::is_reserved(name))
+                .cloned()
+                .collect();
             if names.is_empty() {
                 return Vec::new();
             }

@@ -570,3 +570,54 @@ fn updates_and_delays_are_logged_with_their_sender() {
         assert!(log[3].starts_with("Could not update the delay of b"), "{log:?}");
     }
 }
+
+/// The exit status of a private update by `user`.
+fn write_as(cluster: &mut Cluster, user: &str, attributes: &str) -> String {
+    let update = format!("<u task='update' attr_is_private='1' attr_user='{user}' {attributes}/>");
+    cluster.ask(0, &update).unwrap().get("status").unwrap().to_owned()
+}
+
+#[test]
+fn only_root_and_hacluster_write_the_state_of_our_programs() {
+    let mut cluster = Cluster::new(2);
+    for name in ["#readiness-host", "#readiness-asking", "quorate-alert-mail", "#transition-brake"]
+    {
+        let set = |value: &str| format!("attr_name='{name}' attr_host='n2' attr_value='{value}'");
+        assert_eq!(write_as(&mut cluster, "hacluster", &set("real")), "112");
+        assert_eq!(write_as(&mut cluster, "reader", &set("forged")), "4");
+        assert_eq!(
+            write_as(&mut cluster, "reader", &format!("attr_name='{name}' attr_host='n2'")),
+            "4"
+        );
+        write_as(&mut cluster, "reader", "attr_regex='.*' attr_host='n2' attr_value='forged'");
+        let list = format!(
+            "<u task='update' attr_user='reader'><op task='update' attr_name='own' attr_value='1'/>\
+             <op task='update' attr_user='root' {}/></u>",
+            set("forged")
+        );
+        cluster.ask(0, &list);
+        assert_eq!(cluster.value(1, name, "n2").as_deref(), Some("real"), "{name}");
+    }
+    assert_eq!(write_as(&mut cluster, "reader", "attr_name='own' attr_value='1'"), "112");
+}
+
+#[test]
+fn a_remote_node_writes_only_its_own_readiness() {
+    let mut cluster = Cluster::new(2);
+    for (host, status) in [("rem1", "112"), ("n2", "4")] {
+        let report = format!(
+            "attr_name='#readiness-host' attr_host='{host}' attr_is_remote='1' attr_value='x'"
+        );
+        assert_eq!(write_as(&mut cluster, "rem1", &report), status);
+    }
+}
+
+#[test]
+fn any_user_may_ask_for_new_reports_but_cannot_exhaust_the_counter() {
+    let mut cluster = Cluster::new(2);
+    for (count, status) in [(1, "112"), (1000, "112"), (1001, "112"), (1003, "4"), (u64::MAX, "4")]
+    {
+        let request = format!("attr_name='#readiness-requests' attr_value='0,{count},0'");
+        assert_eq!(write_as(&mut cluster, "reader", &request), status, "{count}");
+    }
+}
