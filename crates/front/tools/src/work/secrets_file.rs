@@ -23,7 +23,7 @@ pub(super) fn read(
             Some(("export", name)) => name.trim(),
             _ => name.trim(),
         };
-        let value = unquoted(value.trim()).unwrap_or_else(|| value.trim().to_owned());
+        let value = unquoted(value.trim()).unwrap_or_else(|| without_comment(value).to_owned());
         if value.is_empty() || !used.contains(name) {
             values.remove(name);
             ignored.push((number, name));
@@ -49,6 +49,12 @@ pub(super) fn read(
         }
     };
     ignored.into_iter().map(warning).collect()
+}
+
+/// As in a shell, `#` begins a comment only after white space.
+fn without_comment(value: &str) -> &str {
+    let mut signs = value.match_indices('#').map(|(at, _)| &value[..at]);
+    signs.find(|before| before.ends_with(char::is_whitespace)).unwrap_or(value).trim()
 }
 
 /// The text between the quotes, if they enclose all of `value` but a comment.
@@ -84,7 +90,10 @@ mod tests {
     #[test]
     fn usual_spellings_give_the_value() {
         for (content, value) in [
-            ("DB_PASSWORD=a b #=c", "a b #=c"),
+            ("DB_PASSWORD=a b#=c", "a b#=c"),
+            ("DB_PASSWORD=tulip77 # rack 2", "tulip77"),
+            ("DB_PASSWORD=#a#b\t#note", "#a#b"),
+            ("DB_PASSWORD='a #b' # it's new", "a #b"),
             ("  # note\r\nexport  DB_PASSWORD=new \r\n", "new"),
             ("DB_PASSWORD = \"new\" # note", "new"),
             (r#"DB_PASSWORD=' "a\" '"#, r#" "a\" "#),
@@ -105,6 +114,7 @@ mod tests {
             ("OTHER=new", "f:1: the configuration uses no secret OTHER"),
             ("DB_PASSWORD=new\nDB2_PASSWORD=x", "f:2: the configuration uses no secret DB2_"),
             ("DB_PASSWORD=''", "f:1: DB_PASSWORD is empty"),
+            ("DB_PASSWORD= # later", "f:1: DB_PASSWORD is empty"),
             ("hunter+2==", "f:1: the name is invalid"),
         ] {
             assert!(password(content).unwrap().1.starts_with(warning), "{content}");
