@@ -199,30 +199,66 @@ pub fn is_listed(uid: u32, gid: u32, has: impl Fn(UidGidEntry) -> bool) -> bool 
     uid == 0 || gid == 0 || has(UidGidEntry::User(uid)) || has(UidGidEntry::Group(gid))
 }
 
-/// The policy of the first service that rejected this process.
-static REFUSED_BY: OnceLock<AllowedCallers> = OnceLock::new();
+/// Why the first service that denied access to this process did so.
+static REFUSAL: OnceLock<Refusal> = OnceLock::new();
 
-/// Records that a service rejected this process, for [`advice`].
-pub(crate) fn note_refusal(service: &str) {
-    if let Some(rule) = RULES.iter().find(|rule| rule.service == service) {
-        // Keep the first rejection, which is the cause of the failure.
-        let _ = REFUSED_BY.set(rule.callers);
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Refusal {
+    /// The service does not admit this user.
+    NotAmong(AllowedCallers),
+    /// The service admits this user, so something else has denied the access.
+    SecurityPolicy,
+}
+
+impl Refusal {
+    /// `is_member` means that the process has the cluster's group.
+    fn of(callers: AllowedCallers, uid: u32, gid: u32, is_member: bool) -> Refusal {
+        let is_admitted = match callers {
+            AllowedCallers::UidGid => is_listed(uid, gid, |_| false),
+            AllowedCallers::ClusterGroup => uid == 0 || is_member,
+        };
+        if is_admitted { Refusal::SecurityPolicy } else { Refusal::NotAmong(callers) }
+    }
+
+    fn advice(self) -> &'static str {
+        match self {
+            Refusal::NotAmong(AllowedCallers::UidGid) => {
+                "Only root may use corosync by default. Other users need a `uidgid` entry in \
+                 corosync.conf or, once Pacemaker has started, haclient as their primary group."
+            }
+            Refusal::NotAmong(AllowedCallers::ClusterGroup) => {
+                "Only root and members of group haclient may use the cluster. Ask an administrator \
+                 to run `usermod -aG haclient USER`, then log in again."
+            }
+            Refusal::SecurityPolicy => {
+                "This user may use the cluster, so a security policy such as SELinux or AppArmor \
+                 has denied the access. Find the denial with `ausearch -m avc -ts recent` or \
+                 `journalctl -k`, and allow the access in the policy."
+            }
+        }
     }
 }
 
-/// If a daemon has rejected this process, explains how to get access. Tools print this after their
-/// error message.
+/// Whether this process has the cluster's group. Logging in again adds a new group to a process.
+fn is_in_cluster_group() -> bool {
+    use nix::unistd::{Group, getegid, getgroups};
+    let Ok(Some(group)) = Group::from_name("haclient") else { return false };
+    getegid() == group.gid || getgroups().is_ok_and(|all| all.contains(&group.gid))
+}
+
+/// Records that access to a service was denied to this process, for [`advice`].
+pub(crate) fn note_refusal(service: &str) {
+    if let Some(rule) = RULES.iter().find(|rule| rule.service == service) {
+        let (uid, gid) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+        // Keep the first rejection, which is the cause of the failure.
+        REFUSAL.get_or_init(|| Refusal::of(rule.callers, uid, gid, is_in_cluster_group()));
+    }
+}
+
+/// If access to a daemon was denied to this process, explains how to get it. Tools print this after
+/// their error message.
 pub fn advice() -> Option<&'static str> {
-    REFUSED_BY.get().map(|callers| match callers {
-        AllowedCallers::UidGid => {
-            "Only root may use corosync by default. Other users need a `uidgid` entry in \
-             corosync.conf or, once Pacemaker has started, haclient as their primary group."
-        }
-        AllowedCallers::ClusterGroup => {
-            "Only root and members of group haclient may use the cluster. Ask an administrator to \
-             run `usermod -aG haclient USER`, then log in again."
-        }
-    })
+    REFUSAL.get().map(|it| it.advice())
 }
 
 #[cfg(test)]
@@ -266,6 +302,18 @@ mod tests {
         }
         assert!(is_listed(7, 8, |entry| entry == UidGidEntry::User(7)));
         assert!(!is_listed(7, 8, |entry| entry == UidGidEntry::User(8)));
+    }
+
+    #[test]
+    fn a_user_whom_the_service_admits_is_not_advised_to_join_a_group() {
+        for (name, uid, gid, groups, role, _) in CALLERS {
+            let is_member = *gid == CLUSTER.gid || groups.contains(&CLUSTER.gid);
+            let advice = Refusal::of(AllowedCallers::ClusterGroup, *uid, *gid, is_member).advice();
+            assert_eq!(advice.contains("security policy"), role.may_connect(), "{name}");
+            assert_eq!(advice.contains("usermod"), !role.may_connect(), "{name}");
+        }
+        assert_eq!(Refusal::of(AllowedCallers::UidGid, 0, 0, false), Refusal::SecurityPolicy);
+        assert!(Refusal::of(AllowedCallers::UidGid, 7, 7, true).advice().contains("uidgid"));
     }
 
     #[test]
