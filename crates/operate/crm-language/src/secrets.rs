@@ -1,7 +1,7 @@
 //! Masks secret values. `configure show` prints `******` for them, while `save` and `edit` use the
 //! real values. Loading a masked value keeps the existing one (`spec/crmsh.md` §6).
 
-use base::secrets::HIDDEN;
+use base::secrets::{HIDDEN, has_mask, is_mask_of};
 use xml::Element;
 
 use crate::session::{EditError, Session, section_of};
@@ -47,8 +47,7 @@ pub fn masked(session: &Session, patterns: &[String]) -> Session {
 
 /// Replaces each mask with the existing value from `session`. Fails if there is none.
 pub fn restore(element: &mut Element, session: &Session) -> Result<(), EditError> {
-    let has_mask = |element: &Element| element.get("value") == Some(HIDDEN);
-    if !element.descendants().any(has_mask) {
+    if !element.descendants().filter_map(|it| it.get("value")).any(has_mask) {
         return Ok(());
     }
     let id = element.id().unwrap_or("").to_owned();
@@ -59,8 +58,14 @@ pub fn restore(element: &mut Element, session: &Session) -> Result<(), EditError
 fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Result<(), EditError> {
     let scope = scope_of(element);
     for child in element.children_mut() {
-        if child.name() == "nvpair" && child.get("value") == Some(HIDDEN) {
-            let value = existing_value(session, owner, child.get("name").unwrap_or(""), &scope)?;
+        if let Some(shown) =
+            child.get("value").filter(|it| child.name() == "nvpair" && has_mask(it))
+        {
+            let name = child.get("name").unwrap_or("");
+            let value = existing_value(session, owner, name, &scope)?;
+            if !is_mask_of(shown, value) {
+                return Err(EditError::ChangedAroundMask { id: owner.into(), name: name.into() });
+            }
             child.set("value", value);
             continue;
         }
@@ -160,5 +165,25 @@ mod tests {
         );
         let error = restore(&mut other, &session).unwrap_err();
         assert!(error.to_string().contains("new") && error.to_string().contains("password"));
+    }
+
+    #[test]
+    fn a_mask_within_a_command_is_never_stored() {
+        let check = |command: &str| {
+            xml::parse(&format!(
+                "<primitive id='check'><instance_attributes id='a'>\
+                 <nvpair id='c' name='command' value='{command}'/></instance_attributes></primitive>"
+            ))
+            .unwrap()
+        };
+        let real = check("PGPASSWORD=x psql");
+        let resources = Element::new("resources").with_child(real.clone());
+        let configuration = Element::new("configuration").with_child(resources);
+        let session = Session::new(Element::new("cib").with_child(configuration));
+        let mut back = check("PGPASSWORD=****** psql");
+        restore(&mut back, &session).unwrap();
+        assert_eq!(back, real);
+        let error = restore(&mut check("PGPASSWORD=****** psql -l"), &session).unwrap_err();
+        assert!(error.to_string().contains("enter the real"), "{error}");
     }
 }

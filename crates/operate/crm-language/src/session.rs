@@ -67,6 +67,10 @@ pub enum EditError {
     #[error("{id} has several values of {name}, so ****** is ambiguous: enter the real value")]
     AmbiguousMask { id: String, name: String },
     #[error(
+        "{id}: the value of {name} has changed, but still contains ******: enter the real secret"
+    )]
+    ChangedAroundMask { id: String, name: String },
+    #[error(
         "the CIB has no configuration section; use a complete CIB file, or an ACL role that may \
          read the configuration"
     )]

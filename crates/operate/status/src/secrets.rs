@@ -1,8 +1,9 @@
 //! Finds and masks the secrets of a configuration.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use base::secrets::HIDDEN;
+use base::secrets::{labelled_values, mask_labelled};
 use events::{Event, EventData};
 use xml::Element;
 
@@ -12,21 +13,30 @@ pub struct Secrets {
     /// The parameters that an agent marks as private.
     marked: BTreeSet<String>,
     values: Vec<String>,
+    /// The values that contain a secret, such as a command with a password, and their masked forms.
+    containing: BTreeMap<String, String>,
 }
 
 impl Secrets {
     pub fn new(cib: &Element, marked: BTreeSet<String>) -> Secrets {
-        Secrets { marked, values: Vec::new() }.and_those_of(cib)
+        Secrets { marked, ..Secrets::default() }.and_those_of(cib)
     }
 
     /// Adds the values of another version of the configuration.
     #[must_use]
     pub fn and_those_of(mut self, cib: &Element) -> Secrets {
         let all = cib.child("configuration").into_iter().flat_map(Element::descendants);
-        let secret = all.filter(|element| self.masked_value(element).is_some());
-        let values = secret.filter_map(|element| element.get("value"));
-        let values: Vec<String> = values.map(str::to_owned).collect();
-        self.values.extend(values);
+        for element in all {
+            let Some((value, masked)) = element.get("value").zip(self.masked_value(element)) else {
+                continue;
+            };
+            if element.name() == "nvpair" && masked != HIDDEN {
+                self.values.extend(labelled_values(value).into_iter().map(str::to_owned));
+                self.containing.insert(value.to_owned(), masked);
+            } else {
+                self.values.push(value.to_owned());
+            }
+        }
         self.values.sort();
         self.values.dedup();
         self
@@ -39,16 +49,31 @@ impl Secrets {
 
     /// The value to show for a parameter or attribute.
     pub fn shown(&self, name: &str, value: &str) -> String {
-        if self.is_secret(name) && !value.is_empty() { HIDDEN } else { value }.to_owned()
+        self.masked(name, value).unwrap_or_else(|| value.to_owned())
+    }
+
+    fn masked(&self, name: &str, value: &str) -> Option<String> {
+        match self.is_secret(name) && !value.is_empty() {
+            true => Some(HIDDEN.to_owned()),
+            false => mask_labelled(value),
+        }
     }
 
     /// Masks the secret values in free text, such as an agent's exit reason.
     pub fn redact(&self, text: &str) -> String {
-        base::secrets::redact(text, &self.values)
+        // Within the value that labels it, even a very short secret can be found.
+        let all = self.containing.iter();
+        let text = all.fold(text.to_owned(), |text, (real, masked)| text.replace(real, masked));
+        base::secrets::redact(&text, &self.values)
     }
 
     pub fn values(&self) -> &[String] {
         &self.values
+    }
+
+    /// The values that contain a secret, and their masked forms.
+    pub fn containing(&self) -> &BTreeMap<String, String> {
+        &self.containing
     }
 
     pub fn redact_event(&self, event: &mut Event) {
@@ -76,11 +101,11 @@ impl Secrets {
         }
     }
 
-    /// What replaces the element's `value`, if that is secret.
+    /// What replaces the element's `value`, if that is a secret or contains one.
     pub fn masked_value(&self, element: &Element) -> Option<String> {
         let value = element.get("value").filter(|value| !value.is_empty())?;
         match element.name() {
-            "nvpair" => self.is_secret(element.get("name")?).then(|| HIDDEN.to_owned()),
+            "nvpair" => self.masked(element.get("name")?, value),
             "recipient" => masked_address(value),
             _ => None,
         }

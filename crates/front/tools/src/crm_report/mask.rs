@@ -179,7 +179,12 @@ impl Masker {
     }
 
     pub fn mask(&self, text: &str) -> String {
-        let mut text = self.mask_segments(text, &mut |_| ());
+        let mut text = Cow::Borrowed(text);
+        for (real, masked) in self.secrets.iter().flat_map(Secrets::containing) {
+            let in_xml = text.replace(&xml_escaped(real), &xml_escaped(masked));
+            text = in_xml.replace(real, masked).into();
+        }
+        let mut text = self.mask_segments(&text, &mut |_| ());
         // Replace longer values first, since one may contain another.
         let mut known: Vec<&String> = self.known.iter().collect();
         known.sort_by_key(|value| std::cmp::Reverse(value.len()));
@@ -245,6 +250,12 @@ impl Masker {
     }
 }
 
+/// The text as it is written in the value of an attribute.
+fn xml_escaped(text: &str) -> String {
+    let element = xml::Element::new("a").with("v", text).to_text();
+    element.split('"').nth(1).unwrap_or_default().to_owned()
+}
+
 fn unquoted(value: &str) -> &str {
     value.trim_matches(['"', '\''])
 }
@@ -255,6 +266,22 @@ mod tests {
     use rand::{RngExt, SeedableRng};
 
     use super::*;
+
+    #[test]
+    fn a_secret_within_a_command_is_masked() {
+        let cib = |command: &str| {
+            format!(
+                "<cib epoch=\"1\"><configuration><nvpair name=\"command\" value=\"{command}\"/>\
+                 </configuration></cib>"
+            )
+        };
+        let real = cib("curl &quot;localhost/?token=x&amp;a=1&quot;");
+        let mut masker = Masker::new([]).unwrap();
+        masker.learn(&real);
+        assert_eq!(masker.mask(&real), real.replace("=x", "=******"));
+        let logged = "running curl \"localhost/?token=x&a=1\"";
+        assert_eq!(masker.mask(logged), logged.replace("=x", "=******"));
+    }
 
     #[test]
     fn only_secrets_are_masked() {

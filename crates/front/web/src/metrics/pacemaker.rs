@@ -75,9 +75,8 @@ fn nodes(out: &mut Exposition, view: &View) {
     for node in sched.node_order.iter().copied().filter(|node| sched.nodes[*node].online) {
         for (name, value, _) in view.attributes(node) {
             // Secrets are masked, because the metrics port needs no login.
-            let value =
-                if base::secrets::is_secret(&name) { base::secrets::HIDDEN } else { &value };
-            family.add(&[("name", &name), ("node", &sched.nodes[node].name), ("value", value)], 1);
+            let value = status::secrets::Secrets::default().shown(&name, &value);
+            family.add(&[("name", &name), ("node", &sched.nodes[node].name), ("value", &value)], 1);
         }
     }
 }

@@ -17,13 +17,14 @@ const SECRET: &str = "canary";
 const HIDDEN: &str = "vault";
 
 const SETUP: &str = "printf '%s\\n' \
-    'primitive db ocf:pacemaker:Dummy params passwd=canary-old' \
+    'primitive db ocf:pacemaker:Dummy params passwd=canary-old fake=\"PGPASSWORD=canary-6 psql\"' \
     'primitive hidden-vault ocf:pacemaker:Dummy params passwd=canary-2' \
     | crm configure load update - && \
     cibadmin -M -o configuration -X '<configuration><alerts><alert id=\"hook\" path=\"/bin/true\">\
     <recipient id=\"hook-to\" value=\"https://chat.invalid/canary-3\"/></alert></alerts></configuration>' && \
     crm_attribute -N pacemaker01 -n site-secret -v canary-4 && \
     attrd_updater -n db-password -U canary-5 && \
+    crm_resource -r db -p fake -v 'https://:443/?token=canary-7' && \
     crm_resource -r db -p passwd -v canary-new && crm_resource --wait && \
     crm_resource --fail -r hidden-vault -N $(crm_resource -QWr hidden-vault) && \
     crm_resource --wait";
