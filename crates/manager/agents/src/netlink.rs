@@ -115,21 +115,6 @@ impl Netlink {
         Ok(Netlink { socket, sequence: 0 })
     }
 
-    /// Opens a socket for the notifications of these groups (`RTMGRP_…`).
-    pub(crate) fn subscribe(groups: u32) -> io::Result<Netlink> {
-        let netlink = Netlink::open()?;
-        let address = rustix::net::netlink::SocketAddrNetlink::new(0, groups);
-        rustix::net::bind(&netlink.socket, &address)?;
-        Ok(netlink)
-    }
-
-    /// Waits for notifications, and returns the type and body of each.
-    pub(crate) fn receive<'a>(&self, buffer: &'a mut [u8]) -> io::Result<Vec<(u16, &'a [u8])>> {
-        let (read, _) = rustix::net::recv(&self.socket, &mut *buffer, RecvFlags::empty())?;
-        let all = std::iter::successors(next_message(&buffer[..read]), |it| next_message(it.3));
-        Ok(all.map(|(kind, _, body, _)| (kind, body)).collect())
-    }
-
     /// Sends a request and returns the type and body of each reply.
     ///
     /// # Errors

@@ -1,13 +1,13 @@
-//! Reports changes on this host that may mean that a resource has failed.
+//! Reports the ends of the resources' processes, and the states of their systemd units.
 //!
-//! A report is only a reason to run the monitor, so a wrong one costs one run of the agent, and a
-//! missing one costs time. Each source has a thread that starts with its first subject: the bus, a
-//! pid file and parts of `/proc` can block, and the executor must not.
+//! Links, addresses and mounts are not watched. They change mostly in the middle of an
+//! administrator's command, and a recovery at that time does harm.
+//!
+//! Each source has a thread that starts with its first subject: the bus, a pid file and parts of
+//! `/proc` can block, and the executor must not.
 
 mod daemons;
 mod exits;
-mod mounts;
-mod network;
 mod report;
 mod subject;
 
@@ -46,8 +46,6 @@ pub struct Watcher {
     resources: BTreeMap<String, Watched>,
     by_subject: BTreeMap<Subject, BTreeSet<String>>,
     exits: Exits,
-    has_network: bool,
-    has_mounts: bool,
     units: Option<Sender<String>>,
     searches: Option<Sender<Search>>,
 }
@@ -64,8 +62,6 @@ impl Watcher {
             resources: BTreeMap::new(),
             by_subject: BTreeMap::new(),
             exits: Exits::within_limit(),
-            has_network: false,
-            has_mounts: false,
             units: None,
             searches: None,
         })
@@ -153,22 +149,8 @@ impl Watcher {
     }
 
     fn subscribe(&mut self, resource: &str, subject: &Subject) {
-        match subject {
-            Subject::Processes(_) => return,
-            Subject::Address(_) | Subject::Link(_) => {
-                if !std::mem::replace(&mut self.has_network, true) {
-                    start(&self.inbox, "network", network::follow);
-                }
-            }
-            Subject::Mount(_) => {
-                if !std::mem::replace(&mut self.has_mounts, true) {
-                    start(&self.inbox, "mounts", mounts::follow);
-                }
-            }
-            Subject::Unit(name) => {
-                _ = self.units.get_or_insert_with(|| follow_units(&self.inbox)).send(name.clone());
-            }
-        }
+        let Subject::Unit(name) = subject else { return };
+        _ = self.units.get_or_insert_with(|| follow_units(&self.inbox)).send(name.clone());
         self.by_subject.entry(subject.clone()).or_default().insert(resource.to_owned());
     }
 }

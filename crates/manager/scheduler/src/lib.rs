@@ -24,6 +24,7 @@ pub mod constraints;
 pub mod decision;
 pub mod digest;
 pub mod drain;
+pub mod early_monitor;
 pub mod explain;
 pub mod fence_devices;
 pub mod held;

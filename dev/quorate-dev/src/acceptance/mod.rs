@@ -115,7 +115,7 @@ const SCENARIOS: &[Scenario] = &[
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("incidents", "all outputs give the downtime that a client saw, and no secret", web::incidents::run),
     ("engine-death", "a host reports its dead engine, on each transport and next to Debian's", engine_death::run),
-    ("host-events", "a lost process, address, link or mount runs the monitor at once", remote::host_events::run),
+    ("host-events", "a crash runs the monitor at once, and work on the host does not", remote::host_events::run),
     ("lost-nodes", "incidents name why a node was lost, and a service that ran twice", lost_nodes::run),
     ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),

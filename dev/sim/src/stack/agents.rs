@@ -126,7 +126,8 @@ impl Running {
         if matches!(call.action.as_str(), systemd::WATCH | systemd::FIND_COPY) {
             // As for a unit that was found running, no drop-in marks the cluster's own copy.
             let runs = self.has_copy(&call.resource) || self.resources.contains(&call.resource);
-            let is_ok = runs || call.action == systemd::WATCH;
+            // Only a watch that a fault has prolonged sees the unit's end.
+            let is_ok = runs || call.action == systemd::WATCH && self.fault(call).is_none();
             return Outcome::new(if is_ok { ocf::OK } else { ocf::NOT_RUNNING }, ExecStatus::Done);
         }
         if call.params.get("CRM_meta_interval").is_none_or(|interval| interval == "0") {

@@ -74,6 +74,7 @@ impl Host {
         hosts: usize,
     ) {
         let setup = Setup {
+            local_offset: |_| 0,
             te_uuid: format!("{:08}-0000-4000-8000-{pid:012}", self.at + 1),
             version: "2.1.5-simulated".into(),
             cluster_name: Some("simulated".into()),

@@ -24,7 +24,7 @@ fn draw_change(random: &mut StdRng, mix: &Mix) -> Change {
     use Change::*;
     match mix.has_unit {
         true => pick(random, &[UnitFailed, UnitFailed, UnitInactive, UnitActive]),
-        false => pick(random, &[ProcessEnded, ProcessEnded, AddressRemoved, Link, Unmounted]),
+        false => ProcessEnded,
     }
 }
 

@@ -126,7 +126,7 @@ impl Rtnetlink {
 }
 
 /// Parses a reply whose `body` is a `struct ifinfomsg` (16 bytes) followed by attributes.
-pub(crate) fn link(kind: u16, body: &[u8]) -> Option<Interface> {
+fn link(kind: u16, body: &[u8]) -> Option<Interface> {
     if kind != RTM_NEWLINK {
         return None;
     }
@@ -155,7 +155,7 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
 }
 
 /// Parses a reply whose `body` is a `struct ifaddrmsg` (8 bytes) followed by attributes.
-pub(crate) fn address(kind: u16, body: &[u8]) -> Option<Address> {
+fn address(kind: u16, body: &[u8]) -> Option<Address> {
     if kind != RTM_NEWADDR {
         return None;
     }

@@ -1,6 +1,5 @@
 //! Derives from a resource's agent and parameters what to watch.
 
-use std::net::IpAddr;
 use std::path::PathBuf;
 
 use crate::call::Call;
@@ -13,10 +12,6 @@ const ADDRESS_AGENTS: [&str; 3] = ["IPaddr", "IPaddr2", "IPv6addr"];
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     Unit(String),
-    /// An address, and the link that has it.
-    Address(IpAddr),
-    Link(String),
-    Mount(PathBuf),
     Processes(PidFiles),
 }
 
@@ -30,12 +25,9 @@ pub struct PidFiles {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Change {
     ProcessEnded,
-    AddressRemoved,
-    /// It went down or up.
-    Link,
-    Unmounted,
     /// systemd may repeat each of these three without a change.
     UnitActive,
+    /// It has ended without an error, or after a request to stop it.
     UnitInactive,
     UnitFailed,
 }
@@ -46,31 +38,19 @@ impl Subject {
             .then(|| Subject::Unit(unit_name(&agent.kind)))
     }
 
-    /// Parameters count by their names. A service that merely uses an address or a folder must not
-    /// be checked when the cluster moves that.
+    /// The parameters for pid files are recognized by their names.
     pub fn all_of(monitor: &Call) -> Vec<Subject> {
         let Call { agent, resource, params, .. } = monitor;
         let mut all = Vec::from_iter(Subject::unit(agent));
         if !matches!(agent.class, Class::Ocf | Class::Lsb | Class::Service) {
             return all;
         }
-        let mut configured = Vec::new();
-        for (name, value) in params {
-            match name.to_ascii_lowercase().as_str() {
-                "ip" | "ipv6addr" => {
-                    let address = value.split('/').next().and_then(|it| it.trim().parse().ok());
-                    all.extend(address.map(Subject::Address));
-                }
-                "nic" | "interface" => all.push(Subject::Link(value.clone())),
-                "directory" | "mountpoint" => all.push(Subject::Mount(value.into())),
-                name if value.starts_with('/')
-                    && ["pid", "pidfile", "pid_file"].iter().any(|it| name.ends_with(it)) =>
-                {
-                    configured.push(value.into());
-                }
-                _ => {}
-            }
-        }
+        let is_pid_file = |(name, value): &(&String, &String)| {
+            let name = name.to_ascii_lowercase();
+            value.starts_with('/')
+                && ["pid", "pidfile", "pid_file"].iter().any(|it| name.ends_with(it))
+        };
+        let configured = params.iter().filter(is_pid_file).map(|it| it.1.into()).collect();
         let kind = agent.kind.as_str();
         if !ADDRESS_AGENTS.contains(&kind) {
             let usual = [kind, &format!("{kind}/{kind}"), &format!("{kind}_{resource}")]

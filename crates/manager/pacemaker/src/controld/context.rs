@@ -52,6 +52,8 @@ pub struct Setup {
     pub pid: u32,
     /// pacemakerd restarted this daemon, so resources may be running.
     pub respawned: bool,
+    /// The time zone's offset at a Unix time, for rules. The simulator has a fixed one.
+    pub local_offset: fn(i64) -> i32,
 }
 
 /// The state machine's flags (upstream's input register). Handlers can only read them.

@@ -157,6 +157,7 @@ impl Controller {
             CibCall::SecondCopy { node, rsc } => {
                 self.operations().judge_copy(&node, &rsc, output.filter(|_| rc == 0))
             }
+            CibCall::Crashes => self.operations().judge_crashes(output.filter(|_| rc == 0)),
             CibCall::Executor { node, kind } => self.operations().on_cib_reply(&node, kind, rc),
         }
         let readiness = self.readiness();

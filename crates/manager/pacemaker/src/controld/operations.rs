@@ -5,6 +5,7 @@
 
 mod cleanup;
 mod copies;
+mod crashes;
 mod remote;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use super::outbox::CibCall;
 use super::output::{CibRequest, Output, RemoteAction, Requester, cib_option};
 use crate::alerts;
 use crate::cluster::envelope;
+use crashes::Crashes;
 use remote::ConnectionHost;
 
 /// The executors of this controller, and what it knows about remote nodes.
@@ -37,6 +39,7 @@ pub(super) struct Operations {
     /// Set while an output of a remote connection is performed, to prevent re-entry.
     in_connection_output: bool,
     monitors_stopped: bool,
+    crashes: Crashes,
 }
 
 impl Operations {
@@ -47,6 +50,7 @@ impl Operations {
             remote_hosts: BTreeMap::new(),
             in_connection_output: false,
             monitors_stopped: false,
+            crashes: Crashes::default(),
         }
     }
 
@@ -203,7 +207,7 @@ impl OperationsHandler<'_> {
     pub fn on_executor_notification(&mut self, event: &Element) {
         let node = self.cx.own_name().to_owned();
         self.check_for_copy(&node, event);
-        self.state.executors.local.handle_notification(self.cx.now, event);
+        self.pass_on_or_judge(&node, event);
         self.drain_outputs();
     }
 
@@ -231,7 +235,7 @@ impl OperationsHandler<'_> {
                 Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.cx.now),
                 _ if remote.connection.is_handed_over() => {}
                 _ => {
-                    remote.executor.handle_notification(self.cx.now, event);
+                    self.pass_on_or_judge(node, event);
                     self.check_for_copy(node, event);
                 }
             }

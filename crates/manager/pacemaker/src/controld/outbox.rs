@@ -43,6 +43,8 @@ pub(super) enum CibCall {
     Rejoined { node: String },
     /// Reads the whole CIB in order to decide on a unit that was started outside the cluster.
     SecondCopy { node: String, rsc: String },
+    /// Reads the whole CIB in order to decide on the crashes that executors have reported.
+    Crashes,
     /// A request on behalf of a node's executor.
     Executor { node: String, kind: CibRequestKind },
 }

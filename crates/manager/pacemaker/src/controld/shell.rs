@@ -134,6 +134,7 @@ fn setup() -> Setup {
             .map_or(1, |n| u32::try_from(n.get()).unwrap_or(1)),
         pid: std::process::id(),
         respawned: env("PCMK_respawned").is_some_and(|value| value == "true"),
+        local_offset: crate::schedulerd::shell::local_offset,
     }
 }
 

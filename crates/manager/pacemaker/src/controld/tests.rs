@@ -77,6 +77,7 @@ impl Node {
         let mut group = Group::new(address, &format!("n{id}"), false);
         group.set_names(names);
         let setup = Setup {
+            local_offset: |_| 0,
             te_uuid: format!("0000000{id}-0000-4000-8000-000000000000"),
             version: "2.1.5-test".into(),
             cluster_name: Some("c".into()),

@@ -18,12 +18,21 @@ pub struct JobId(pub u64);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
     Request,
-    /// A change of the host has advanced this run of a monitor from its `regular` time.
-    Change {
+    /// A crash has advanced this run of a monitor from its `regular` time.
+    Crash {
         regular: Time,
     },
     /// It stops a copy that the cluster has not started.
     Copy,
+}
+
+/// A crash for which a monitor runs early, if the controller agrees.
+#[derive(Clone, Copy, Debug)]
+pub struct Crash {
+    /// `None` after the report to the controller.
+    pub report_at: Option<Time>,
+    /// The time of the early run.
+    pub due: Time,
 }
 
 /// A requested action. A recurring one is kept between runs.
@@ -59,6 +68,7 @@ pub struct Cmd {
     /// The action was cancelled while running.
     pub cancelled: bool,
     pub cause: Cause,
+    pub crash: Option<Crash>,
 
     /// Result of the last run.
     pub outcome: Outcome,
@@ -108,6 +118,7 @@ impl Cmd {
             job: None,
             cancelled: false,
             cause: Cause::Request,
+            crash: None,
             outcome: Outcome::new(ocf::OK, ExecStatus::Unknown),
             output: String::new(),
             run_epoch: 0,
@@ -135,9 +146,15 @@ impl Cmd {
         self.interval_ms > 0 && matches!(self.action.as_str(), "monitor" | "status")
     }
 
+    /// Whether this queued action waits for a unit to finish starting or stopping.
+    pub fn is_polling(&self) -> bool {
+        self.started_at.is_some() && self.not_before.is_some()
+    }
+
     /// Records the start of a run.
     pub fn begin(&mut self, now: Now, job: JobId) {
         self.not_before = None;
+        self.crash = None;
         self.queue_time = now.mono.since(self.queued_at);
         self.started_at = Some(now.mono);
         self.run_epoch = now.unix_seconds;

@@ -15,8 +15,7 @@ use base::Now;
 use super::command::{Cause, Cmd, JobId};
 use super::core::{Core, Output};
 use super::event_state::{CopyState, RESOURCE_RATE, Standby};
-use super::units::UNEXPECTED_EVENT_KEY;
-use super::wire;
+use super::wire::{self, UNEXPECTED_EVENT_KEY};
 
 /// A copy that stays is checked again, because maintenance or the unit that uses it may end.
 const RETRY_MIN: Duration = Duration::from_secs(1);

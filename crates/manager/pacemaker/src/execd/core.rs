@@ -194,6 +194,7 @@ impl Core {
                 expire(now, cmd, &mut self.outputs);
             }
             self.run_next(now, &id);
+            self.report_crash(now, &id);
             self.check_copy(now, &id);
         }
         for cmd in &mut self.orphans {
@@ -361,6 +362,10 @@ impl Core {
                 Some(rsc) => {
                     self.stop_copy(now, Cmd::from_request(now, client, call_id, request, rsc))
                 }
+                None => rc = EINVAL,
+            },
+            wire::ADVANCE_MONITOR => match rsc {
+                Some(rsc) => self.advance_monitor(rsc_id, wire::number(rsc, "lrmd_rsc_interval")),
                 None => rc = EINVAL,
             },
             "lrmd_rsc_poke" => notify = true,

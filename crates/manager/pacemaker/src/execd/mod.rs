@@ -4,7 +4,7 @@
 //! Recurring actions repeat until cancelled. Clients are notified of each completion.
 //!
 //! [`core`] is the pure state machine, with the parts [`queue`], [`resources`], [`units`], [`clients`].
-//! [`triggers`] and [`copies`] are its reactions to changes of the host.
+//! [`triggers`] and [`copies`] are its reactions to a crash and to a unit's second copy.
 //! [`wire`] builds and parses its messages. [`runner`] runs the agents, [`fencer`] passes actions
 //! on fence devices to the fencer, and [`secrets`] reads parameters that are stored outside the
 //! CIB. The event loop is [`shell`] on cluster nodes and [`crate::remoted`] on remote nodes.

@@ -105,13 +105,11 @@ impl Core {
                 self.on_copy_stopped(now, cmd);
             }
             // An early run must not start the timeout for a unit that is restarting.
-            Cause::Change { regular }
-                if outcome.status == ExecStatus::Pending && !cmd.cancelled =>
-            {
+            Cause::Crash { regular } if outcome.status == ExecStatus::Pending && !cmd.cancelled => {
                 (cmd.not_before, cmd.job) = (Some(regular), None);
                 rsc.recurring.push(cmd);
             }
-            Cause::Request | Cause::Change { .. } => self.conclude(now, cmd, outcome, output),
+            Cause::Request | Cause::Crash { .. } => self.conclude(now, cmd, outcome, output),
         }
         self.follow_up(now, &id);
         self.run_next(now, &id);

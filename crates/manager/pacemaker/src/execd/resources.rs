@@ -65,7 +65,9 @@ impl Resource {
         };
         let first = first.map(|cmd| cmd.not_before.unwrap_or_default());
         let copy = self.events.standby.as_ref().and_then(|it| it.due());
-        waiting.chain(late).chain(first).chain(copy).min()
+        let monitors = self.recurring.iter().chain(self.pending.front());
+        let crashes = monitors.filter_map(|cmd| cmd.crash?.report_at);
+        waiting.chain(late).chain(first).chain(copy).chain(crashes).min()
     }
 }
 

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use agents::call::{Command, Step};
 use agents::exit_status::{ExecStatus, Rules, ocf};
 use agents::watch::Watcher;
-use agents::{AgentDirs, Call, Outcome, Plan};
+use agents::{AgentDirs, Call, Class, Outcome, Plan};
 use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
@@ -59,12 +59,14 @@ pub enum Output {
     },
 }
 
-/// What a timeout report needs from a running operation.
+/// What a timeout report and the watcher need from a running operation.
 struct Operation {
     resource: String,
     action: String,
     /// The values to mask in the agent's output.
     secrets: Vec<String>,
+    /// The processes of a unit are not watched, because they also end in a clean stop.
+    is_unit: bool,
 }
 
 pub struct Runner {
@@ -230,14 +232,16 @@ impl Runner {
         self.labels.insert(job.0, label);
         self.jobs.insert(job.0, Job::new(&call, &self.agent_dirs));
         let secrets = secret_names.iter().filter_map(|name| call.params.remove(name)).collect();
-        let operation = Operation { resource: call.resource, action: call.action, secrets };
+        let is_unit = self.agent_dirs.resolve(&call.agent).class == Class::Systemd;
+        let operation =
+            Operation { resource: call.resource, action: call.action, secrets, is_unit };
         self.operations.insert(job.0, operation);
         self.on_job(job.0);
     }
 
     /// Logs and records what an agent is waiting for, before it is killed.
     fn report_timeout(&mut self, job: JobId) {
-        let Some(Operation { resource, action, secrets }) = self.operations.get(&job.0) else {
+        let Some(Operation { resource, action, secrets, .. }) = self.operations.get(&job.0) else {
             return;
         };
         let Some(stall) = self.jobs.get_mut(&job.0).and_then(|job| job.examine(secrets)) else {
@@ -276,13 +280,14 @@ impl Runner {
             Some(mut end) => {
                 self.jobs.remove(&number);
                 // What the agent printed goes into logs, the CIB and events.
-                if let Some(Operation { resource, action, secrets }) =
+                if let Some(Operation { resource, action, secrets, is_unit }) =
                     self.operations.remove(&number)
                 {
                     for text in end.outcome.reason.iter_mut().chain([&mut end.stderr]) {
                         *text = base::secrets::redact(text, &secrets);
                     }
-                    let watcher = self.watcher.as_mut().filter(|_| is_running(end.outcome.rc));
+                    let watcher =
+                        self.watcher.as_mut().filter(|_| !is_unit && is_running(end.outcome.rc));
                     match (watcher, action.as_str(), before) {
                         (Some(it), "start" | "migrate_from", Some(pid)) => {
                             it.note_start(&resource, pid)

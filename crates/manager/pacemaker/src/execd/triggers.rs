@@ -1,7 +1,9 @@
-//! Runs a recurring monitor early when its resource may have failed.
+//! Runs a recurring monitor early after a crash: a process has ended, or a unit has failed.
 //!
-//! A change of the host only moves the monitor's next run. The result is reported as usual, so
-//! controllers of any release act on it.
+//! Only the CIB shows whether the resource is managed and what its failure causes, and both can
+//! change while the monitor recurs. So the executor reports each crash to its controller, and
+//! advances the monitor only on that controller's request. Other controllers than ours send none.
+//! The monitor's result is reported as usual.
 
 use std::time::Duration;
 
@@ -10,15 +12,17 @@ use agents::exit_status::ocf;
 use agents::watch::{Change, Subject};
 use base::Now;
 
-use super::command::{Cause, Cmd};
+use super::command::{Cause, Cmd, Crash};
 use super::core::{Core, Output};
 use super::event_state::{RESOURCE_RATE, Rate};
+use super::wire;
 
-/// For each kind of change on a node. A link with many addresses must not delay other recoveries.
+/// For all processes of a node, and for all its units.
 const NODE_RATE: Rate = Rate { burst: 20, period: Duration::from_millis(100) };
-/// Lets the parent reap a process, and a successor write its pid file.
+/// Lets the parent reap a process, and a successor write its pid file. The controller answers
+/// during this time.
 const SHORT_DELAY: Duration = Duration::from_millis(50);
-/// For states that an administrator's next command often ends, as in `umount; mount`.
+/// For a crash that the monitor may have missed, or that the cluster itself may have caused.
 const LONG_DELAY: Duration = Duration::from_secs(1);
 
 impl Core {
@@ -48,16 +52,23 @@ impl Core {
         if rsc.events.standby.is_some() {
             return self.on_standby_change(now, id, change);
         }
-        // A monitor that polls a restarting unit could otherwise meet one restart after the other.
-        if let Some(polling) = rsc.pending.front_mut().filter(|cmd| cmd.started_at.is_some()) {
-            polling.not_before = polling.not_before.min(Some(now.mono + SHORT_DELAY));
-            return;
+        match change {
+            Change::ProcessEnded | Change::UnitFailed => {
+                rsc.events.has_lost_process |= change == Change::ProcessEnded;
+                // A stop can take a neighbour down whose own stop is about to be requested.
+                let delay = if self.is_stopping_any() { LONG_DELAY } else { SHORT_DELAY };
+                self.note_crash(now, id, change, delay);
+            }
+            // A monitor that polls a restarting unit could otherwise meet one restart after the
+            // other.
+            Change::UnitActive => {
+                if let Some(polling) = rsc.pending.front_mut().filter(|cmd| cmd.is_polling()) {
+                    polling.not_before = polling.not_before.min(Some(now.mono + SHORT_DELAY));
+                }
+            }
+            // An administrator or a package has stopped it, and may be about to start it again.
+            Change::UnitInactive => {}
         }
-        rsc.events.has_lost_process |= change == Change::ProcessEnded;
-        let is_final = !matches!(change, Change::Link | Change::Unmounted | Change::UnitInactive);
-        // A stop can take a neighbour down whose own stop is about to be requested.
-        let delay = if is_final && !self.is_stopping_any() { SHORT_DELAY } else { LONG_DELAY };
-        self.advance_monitor(now, id, change, delay);
     }
 
     /// Call when a run has ended, and a recurring action is waiting again.
@@ -66,7 +77,7 @@ impl Core {
         let missed = rsc.events.missed.take();
         // The agent may still have seen the process, its workers, or a container's old state.
         if std::mem::take(&mut rsc.events.has_lost_process) {
-            self.advance_monitor(now, id, Change::ProcessEnded, LONG_DELAY);
+            self.note_crash(now, id, Change::ProcessEnded, LONG_DELAY);
         }
         if let Some(change) = missed {
             self.on_change(now, id, change);
@@ -80,25 +91,60 @@ impl Core {
     }
 
     /// Of several monitors, only the most frequent one runs: the others are usually expensive.
-    fn advance_monitor(&mut self, now: Now, id: &str, change: Change, delay: Duration) {
+    fn note_crash(&mut self, now: Now, id: &str, change: Change, delay: Duration) {
         let Some(rsc) = self.resources.get_mut(id) else { return };
-        // A queued monitor is due, or waits for its `start-delay`.
-        let monitors = rsc.recurring.iter_mut().filter(|cmd| cmd.is_recurring_monitor());
-        let Some(monitor) = monitors.min_by_key(|cmd| cmd.interval_ms) else { return };
-        let is_known = match (change, monitor.last_rc) {
-            (Change::Link, _) | (_, None) => false,
-            (Change::UnitActive, Some(rc)) => rc == ocf::OK,
-            (_, Some(rc)) => !is_running(rc),
-        };
+        // Any other queued monitor is due, or waits for its `start-delay`.
+        let polling = rsc.pending.front_mut().filter(|cmd| cmd.is_polling());
+        let waiting = rsc.recurring.iter_mut().filter(|cmd| cmd.is_recurring_monitor());
+        let Some(monitor) = polling.or(waiting.min_by_key(|cmd| cmd.interval_ms)) else { return };
         let node_budget = self.budgets.entry(change).or_default();
         let wait = rsc.events.budget.wait(now.mono, RESOURCE_RATE);
-        let due = now.mono + delay.max(wait).max(node_budget.wait(now.mono, NODE_RATE));
-        let Some(regular) = monitor.not_before.filter(|at| due < *at && !is_known) else { return };
-        monitor.not_before = Some(due);
-        if monitor.cause == Cause::Request {
-            monitor.cause = Cause::Change { regular };
-            rsc.events.budget.spend(now.mono, RESOURCE_RATE);
-            node_budget.spend(now.mono, NODE_RATE);
+        let wait = delay.max(wait).max(node_budget.wait(now.mono, NODE_RATE));
+        let due = now.mono + wait;
+        let is_known = monitor.last_rc.is_some_and(|rc| !is_running(rc));
+        if is_known || monitor.not_before.is_none_or(|at| at <= due) {
+            return;
+        }
+        // An earlier answer could be outdated when the monitor runs.
+        let crash = Crash { report_at: Some(now.mono + wait.saturating_sub(SHORT_DELAY)), due };
+        match monitor.crash.filter(|it| it.report_at.is_some() || it.due > now.mono) {
+            Some(earlier) if earlier.due <= due => return,
+            Some(_) => {}
+            None => {
+                rsc.events.budget.spend(now.mono, RESOURCE_RATE);
+                node_budget.spend(now.mono, NODE_RATE);
+            }
+        }
+        monitor.crash = Some(crash);
+    }
+
+    /// Reports the resource's crash to the controller, if that is due.
+    pub(super) fn report_crash(&mut self, now: Now, id: &str) {
+        let Some(rsc) = self.resources.get_mut(id) else { return };
+        let mut all = rsc.recurring.iter_mut().chain(rsc.pending.front_mut());
+        let due = all.find_map(|cmd| {
+            cmd.crash.as_mut()?.report_at.take_if(|at| *at <= now.mono).map(|_| cmd.interval_ms)
+        });
+        if let Some(interval_ms) = due {
+            self.broadcast(&wire::crash(id, interval_ms));
+        }
+    }
+
+    /// Handles the controller's request. It is void if the monitor has run since the crash.
+    pub(super) fn advance_monitor(&mut self, id: &str, interval_ms: u32) {
+        let Some(rsc) = self.resources.get_mut(id) else { return };
+        let waiting = rsc.recurring.iter_mut().map(|cmd| (cmd, true));
+        for (monitor, is_waiting) in waiting.chain(rsc.pending.front_mut().map(|cmd| (cmd, false)))
+        {
+            if monitor.interval_ms == interval_ms
+                && let Some(Crash { due, .. }) = monitor.crash.take()
+                && let Some(regular) = monitor.not_before.filter(|at| due < *at)
+            {
+                monitor.not_before = Some(due);
+                if is_waiting && monitor.cause == Cause::Request {
+                    monitor.cause = Cause::Crash { regular };
+                }
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 //! For most units, systemd reports a start as soon as it has created the process. Waiting for that
 //! process to prove itself would delay everything that is ordered after it. So the start succeeds
 //! at once, and a job outside the queue watches the unit. If the unit dies, the start gets a second
-//! result, a failure.
+//! result, a failure. The controller drops that result if the resource is unmanaged by then.
 
 use agents::class::Class;
 use agents::exit_status::{ExecStatus, ocf};
@@ -13,9 +13,7 @@ use base::Now;
 use super::command::{Cmd, JobId};
 use super::core::{Core, Output};
 use super::unit_state::UnitState;
-
-/// The DC ignores a second result for a start. Transition -1 marks an event outside its graph.
-pub(super) const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+use super::wire::UNEXPECTED_EVENT_KEY;
 
 impl Core {
     /// Updates the state after the result of `cmd` was reported.

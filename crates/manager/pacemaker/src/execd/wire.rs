@@ -65,6 +65,30 @@ pub fn resource_with_copy(event: &Element) -> Option<&str> {
     event.get("lrmd_rsc_id").filter(|_| event.has(COPY_FOUND))
 }
 
+/// The request to run a monitor early. Only an executor that has sent [`crash`] receives it.
+pub const ADVANCE_MONITOR: &str = "quorate_advance_monitor";
+const CRASH: &str = "quorate_crash";
+
+/// Reports a crash, with the interval of the monitor that could confirm it. Other controllers than
+/// ours read it as they read [`copy_found`].
+pub fn crash(rsc: &str, interval_ms: u32) -> Element {
+    generic_notify(0, 0, "lrmd_rsc_register", rsc).with(CRASH, interval_ms.to_string())
+}
+
+/// The interval in a report of [`crash`].
+pub fn monitor_for_crash(event: &Element) -> Option<u32> {
+    event.get(CRASH)?.parse().ok()
+}
+
+/// The DC ignores a second result for a start. Transition -1 marks an event outside its graph.
+pub(super) const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+/// Whether the event says that a unit has ended just after its successful start.
+pub fn revokes_start(event: &Element) -> bool {
+    event.get("lrmd_rsc_action") == Some("start")
+        && event.get("lrmd_rsc_userdata_str") == Some(UNEXPECTED_EVENT_KEY)
+}
+
 /// Sent to all other clients when a controller connects over the network.
 pub fn new_client() -> Element {
     Element::new("lrmd_notify")

@@ -1,4 +1,5 @@
-//! Unmodified agents recover without their monitors' intervals, which are longer than any wait.
+//! A crash of an unmodified agent's process is recovered without the monitor's interval, which is
+//! longer than any wait. An administrator's work on the host runs no monitor.
 
 use std::io;
 
@@ -23,30 +24,47 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     step.has(&["Online: [ pacemaker01 pacemaker02 ]"]).eventually().check();
     configure(runner);
 
-    let kill = |name: &str| format!("kill -KILL $(cat /run/{name}.pid)");
     recovers(runner, "the process of a pid file", 1, "named", &kill("named"));
     recovers(runner, "a process that the start left", 1, "left", &kill("quorate-Web-left"));
     recovers(runner, "a process that was found running", 1, "found", &kill("quorate-Web-found"));
     recovers(runner, "a process on a remote node", REMOTE_HOST, "away", &kill("anything_away"));
-    recovers(runner, "an address", 1, "ip", "ip address del 192.168.100.80/16 dev eth0");
 
-    let line = "mount -o remount,size=2m /run/data && old=$(cat /run/forks.pid) && \
+    let line = "old=$(cat /run/forks.pid) && \
                 until [ -e /run/ready.$old ]; do sleep 0.1; done && kill -USR1 $old && sleep 3 && \
                 [ $old != $(cat /run/forks.pid) ] && cibadmin -Q -o status";
-    let step = runner.step("a remount and a new main process are not failures", 1, line);
-    step.lacks(&["fail-count-data", "fail-count-forks"]).check();
+    let step = runner.step("a new main process is not a failure", 1, line);
+    step.lacks(&["fail-count-forks"]).check();
     recovers(runner, "that new process", 1, "forks", &kill("forks"));
-    recovers(runner, "a mount", 1, "data", "umount /run/data");
-
-    runner.step("a link goes down", 1, "ip link set there down").check();
-    let step = runner.step("  its attribute follows", 1, "attrd_updater -Q -n ethmonitor-here");
-    step.has(&["value=\"0\""]).eventually().check();
+    work_by_hand(runner);
     Ok(())
+}
+
+fn kill(name: &str) -> String {
+    format!("kill -KILL $(cat /run/{name}.pid)")
+}
+
+fn work_by_hand(runner: &mut Runner) {
+    let line = "crm_resource -r away -m -p is-managed -v false && crm_resource --wait";
+    runner.step("the resource on the remote node is unmanaged", 1, line).check();
+    runner.step("  its process is killed", REMOTE_HOST, &kill("anything_away")).check();
+    let line = format!(
+        "{} && umount /run/data && ip address flush dev here && ip link set here down && \
+         sleep 3 && ip link set here up && mount -t tmpfs data /run/data",
+        kill("blocks")
+    );
+    let what = "a process with on-fail=block, a mount, an address and a link are lost";
+    runner.step(what, 1, &line).check();
+    let line = "grep 'keeps its interval' /var/log/pacemaker/pacemaker.log";
+    let step = runner.step("  the log has the reason", 1, line);
+    step.has(&["blocks may have ended*would block"]).eventually().check();
+    let step = runner.step("  no monitor has run", 1, "crm_mon -1f");
+    step.lacks(&["data: migration", "ip: migration", "blocks: migration", "fail-count=2"]).check();
 }
 
 fn configure(runner: &mut Runner) {
     let line = "ip link add here type veth peer name there && ip link set here up && \
-                ip link set there up && mkdir /run/data && OCF_RESOURCE_INSTANCE=found \
+                ip link set there up && ip address add 10.98.0.1/24 dev here && \
+                mkdir /run/data && OCF_RESOURCE_INSTANCE=found \
                 OCF_RESKEY_port=8082 /usr/lib/ocf/resource.d/quorate/Web start";
     runner.step("a link is added, and a service is started by hand", 1, line).check();
     let mut lines = "'property stonith-enabled=false symmetric-cluster=false'".to_owned();
@@ -55,27 +73,25 @@ fn configure(runner: &mut Runner) {
         ("away", SLEEPS),
         ("named", &format!("{SLEEPS} pidfile=/run/named.pid")),
         ("forks", "ocf:heartbeat:anything params binfile=/usr/bin/forks pidfile=/run/forks.pid"),
+        ("blocks", &format!("{SLEEPS} pidfile=/run/blocks.pid")),
         ("left", "ocf:quorate:Web params port=8081"),
         ("found", "ocf:quorate:Web params port=8082"),
-        ("ip", "ocf:heartbeat:IPaddr2 params ip=192.168.100.80 nic=eth0 cidr_netmask=16"),
+        ("ip", "ocf:heartbeat:IPaddr2 params ip=10.98.0.100 cidr_netmask=24"),
         ("data", "ocf:heartbeat:Filesystem params device=data directory=/run/data/ fstype=tmpfs"),
-        (
-            "link",
-            "ocf:heartbeat:ethmonitor params interface=here link_status_only=true repeat_count=1",
-        ),
     ] {
         let node = if id == "away" { "far" } else { "pacemaker01" };
+        let on_fail = if id == "blocks" { "block" } else { "restart" };
         lines += &format!(
-            " 'primitive {id} {definition} op monitor interval=1h' \
+            " 'primitive {id} {definition} op monitor interval=1h on-fail={on_fail}' \
              'location {id}-home {id} resource-discovery=exclusive inf: {node}'"
         );
     }
     let line = format!(
         "printf '%s\\n' {lines} 'op_defaults timeout=120s' | crm -F configure load update - && \
-         crm_resource --wait && crm_mon -1rA"
+         crm_resource --wait && crm_mon -1r"
     );
     let step = runner.step("resources with hourly monitors start", 1, &line);
-    step.has(&["ethmonitor-here*: 1"]).lacks(&["Stopped", "Failed"]).check();
+    step.lacks(&["Stopped", "Failed"]).check();
 }
 
 fn recovers(runner: &mut Runner, what: &str, host: usize, id: &str, fault: &str) {

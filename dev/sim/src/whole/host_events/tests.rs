@@ -1,7 +1,14 @@
 use std::time::Duration;
 
+use agents::systemd::WATCH;
+use generate::parts::{element, list, pairs};
+use pacemaker_client::cib::Op;
+use xml::Element;
+
 use super::*;
+use crate::stack::admin;
 use crate::stack::agents::AgentFault;
+use crate::stack::host::ADMIN;
 use crate::whole::cib_jobs::CibJobs;
 use crate::whole::commands::Setting;
 use crate::whole::faults::Fault;
@@ -42,6 +49,72 @@ fn a_reported_crash_does_not_wait_for_the_interval() {
         run.run_for(seconds(3));
         assert!(!run.cluster.runs(0, SERVICE));
         assert_eq!(run.end(), None);
+    }
+}
+
+/// Changes the service's definition. The monitor keeps running unless its interval changes.
+fn configure(run: &mut Run<CibJobs>, part: Element) {
+    let service = element("primitive", &[("id", SERVICE)]).with_child(part);
+    run.cluster.with_host(1, |host, env| {
+        admin::configure(host, env, ADMIN, Op::Modify, "resources", service)
+    });
+    run.run_for(seconds(2));
+}
+
+fn is_managed(value: &str) -> Element {
+    pairs("meta_attributes", "managed", &[("is-managed", value)])
+}
+
+/// The service's configured monitor, with a long interval.
+fn monitor(run: &Run<CibJobs>, on_fail: &str) -> Element {
+    let path = ["configuration", "resources", "primitive", "operations", "op"];
+    let op = run.cluster.hosts[0].document().unwrap().at(&path).unwrap().clone();
+    list("operations", [op.with("interval", "1h").with("on-fail", on_fail)])
+}
+
+fn failed_actions(run: &Run<CibJobs>) -> Vec<&str> {
+    let all = run.cluster.hosts[1].document().unwrap().descendants();
+    let failures = all.filter(|it| it.id() == Some("a_last_failure_0"));
+    failures.filter_map(|it| it.get("operation")).collect()
+}
+
+#[test]
+fn no_failure_is_recorded_early_where_an_administrator_may_be_at_work() {
+    use Change::*;
+    for (change, managed, on_fail, is_early) in [
+        (UnitFailed, "true", "restart", true),
+        (UnitInactive, "true", "restart", false),
+        (UnitFailed, "false", "restart", false),
+        (ProcessEnded, "false", "fence", false),
+        (ProcessEnded, "true", "fence", false),
+    ] {
+        let mut run = cluster(change != ProcessEnded);
+        // The executor receives neither the second nor the third change.
+        for value in ["restart", on_fail] {
+            let op = monitor(&run, value);
+            configure(&mut run, op);
+        }
+        configure(&mut run, is_managed(managed));
+        happen(&mut run, HostEvent::Crash(change), seconds(3));
+        let is_noticed = !failed_actions(&run).is_empty() || !run.cluster.responds(0);
+        assert_eq!(is_noticed, is_early, "{change:?} {managed} {on_fail}");
+    }
+}
+
+#[test]
+fn the_end_of_a_unit_just_after_its_start_fails_the_start_unless_it_is_unmanaged() {
+    for (managed, failed) in [("true", &["start"][..]), ("false", &[])] {
+        let mut run = cluster(true);
+        let op = monitor(&run, "restart");
+        configure(&mut run, op);
+        run.inject(Fault::Agent(1, SERVICE, WATCH, AgentFault::Slow(seconds(6))), seconds(20));
+        run.inject(Fault::Setting(Setting::Standby(2)), seconds(60));
+        run.inject(Fault::Setting(Setting::Standby(0)), seconds(60));
+        run.wait_for(|it| it.cluster.runs(1, SERVICE));
+        run.run_for(seconds(1));
+        configure(&mut run, is_managed(managed));
+        happen(&mut run, HostEvent::Crash(Change::UnitInactive), seconds(5));
+        assert_eq!(failed_actions(&run), failed, "{managed}");
     }
 }
 

@@ -492,6 +492,14 @@ impl Executor {
         self.command(crate::execd::wire::STOP_COPY, 0, stop, Call::Plain);
     }
 
+    /// Lets the daemon run a monitor early after the crash that it has reported.
+    pub fn advance_monitor(&mut self, rsc: &str, interval_ms: u32) {
+        let monitor = Element::new("lrmd_rsc")
+            .with("lrmd_rsc_id", rsc)
+            .with("lrmd_rsc_interval", interval_ms.to_string());
+        self.command(crate::execd::wire::ADVANCE_MONITOR, 0, monitor, Call::Plain);
+    }
+
     fn register(&mut self, info: &RscInfo) {
         let mut register = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_register_rsc")

@@ -1,7 +1,5 @@
 //! Answers an executor that has found a second copy of a systemd unit (`execd/copies.rs`).
 
-use std::sync::Arc;
-
 use super::*;
 use crate::execd::wire;
 
@@ -16,9 +14,8 @@ impl OperationsHandler<'_> {
 
     pub fn judge_copy(&mut self, node: &str, rsc: &str, cib: Option<&Element>) {
         let Some(cib) = cib.filter(|_| self.has_current_cib()) else { return };
-        let input = scheduler::Input { now: self.cx.now.unix_seconds, ..Default::default() };
-        let state = scheduler::status(&Arc::new(cib.clone()), input.in_cluster(cib));
-        let Some(stop) = scheduler::second_copy::stop(&state, rsc, node) else {
+        let policy = self.policy(cib);
+        let Some(stop) = scheduler::second_copy::stop(policy.cluster(), rsc, node) else {
             let text = format!(
                 "Not stopping {rsc}, which was started on {node} outside the cluster: the cluster \
                  does not manage and monitor a single healthy copy elsewhere"
