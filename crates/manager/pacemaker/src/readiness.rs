@@ -2,6 +2,7 @@
 //!
 //! Each round is a process, so a check that hangs or crashes affects no daemon. Its last report
 //! then becomes too old, and counts as unknown. A round ends when its standard input is closed.
+//! After a success, its output identifies the failures in its report.
 
 mod schedule;
 
@@ -87,11 +88,15 @@ impl Rounds {
             return None;
         };
         let output = self.running.take()?.stdout;
+        let output = output.and_then(|it| std::io::read_to_string(it).ok());
         let failure = status.ok().filter(|it| !it.success());
         self.schedule.handle_end(now(), failure.is_some());
-        let (status, output) = failure.zip(output)?;
+        let Some(status) = failure else {
+            self.schedule.handle_report(&output.unwrap_or_default());
+            return None;
+        };
         base::info!("The checks for {} have failed ({status}); retrying", self.part.attribute());
-        std::io::read_to_string(output).ok()
+        output
     }
 
     fn begin_if_due(&mut self, requests: Requests, env: &Env) {

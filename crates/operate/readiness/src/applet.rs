@@ -67,7 +67,10 @@ fn run(part: Part, requests: Requests) -> Option<()> {
     found.surveys = survey::answers(&mut round);
     let has_new_files =
         before.hosts.remove(&round.node).is_some_and(|it| it.found.files != found.files);
+    // The daemon soon starts another round for failures that are new.
+    let failures = found.failures_key();
     round.publish(part, &Report { at, answers, found })?;
+    failures.inspect(|key| print!("{key}"));
     // The files may have changed on all nodes.
     if has_new_files && !is_requested {
         request(&mut round.attrd, &round.view, Scope::Hosts).ok()?;

@@ -13,6 +13,8 @@ const SHARE: u32 = 200;
 const INTERVAL_MAX: Duration = Duration::from_secs(480);
 /// After a change, a round waits for the CIB to be quiet, but no longer than this.
 const WAIT_MAX: Duration = Duration::from_secs(30);
+/// The shortest time until a round confirms a new failure.
+const RECHECK_MIN: Duration = Duration::from_secs(2);
 const ROUND_MAX: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,6 +34,8 @@ pub(super) struct Schedule {
     is_requested: bool,
     began: Time,
     took: Duration,
+    /// Identifies the failures in the last report, and says since when they exist.
+    failures: Option<(String, Time)>,
 }
 
 impl Schedule {
@@ -46,6 +50,7 @@ impl Schedule {
             is_requested: false,
             began: Time::ZERO,
             took: Duration::ZERO,
+            failures: None,
         }
     }
 
@@ -76,6 +81,11 @@ impl Schedule {
             // Some agents change an attribute in every monitor.
             Some((Change::Status, _)) => INTERVAL.min(self.took * 60),
         };
+        // A round may have met a link that was down for a second. The CIB does not show its return.
+        let recheck = self.failures.as_ref().map_or(pause, |(_, since)| {
+            self.began.since(*since).max(RECHECK_MIN).max(self.took * 5)
+        });
+        let pause = pause.min(recheck);
         let is_busy = self.change.is_some_and(|(_, since)| {
             now.since(self.updated) < self.quiet_time && now.since(since) < WAIT_MAX
         });
@@ -91,6 +101,13 @@ impl Schedule {
             self.change.get_or_insert((Change::Status, now));
         }
         self.took = now.since(self.began);
+    }
+
+    /// `failures` is empty if the round has published none.
+    pub fn handle_report(&mut self, failures: &str) {
+        if self.failures.as_ref().is_none_or(|(known, _)| known != failures) {
+            self.failures = (!failures.is_empty()).then(|| (failures.to_owned(), self.began));
+        }
     }
 
     pub fn is_overdue(&self, now: Time) -> bool {
@@ -128,6 +145,21 @@ mod tests {
         assert_eq!(rounds(500, |_| (0, 0, 0)), [1, 241, 481]);
         assert_eq!(rounds(50, |s| (s / 20, 0, 0)), [1, 21, 41]);
         assert_eq!(rounds(50, |s| (0, 0, (3..9).contains(&s).into())), [1, 3]);
+    }
+
+    #[test]
+    fn a_failure_is_checked_again_soon_and_then_less_often() {
+        let rounds = |failures: fn(u64) -> &'static str| {
+            let mut schedule = Schedule::new(Part::Host);
+            let begins = |second: &u64| {
+                let now = Time::ZERO + Duration::from_secs(*second);
+                schedule.begin(now).then(|| schedule.handle_report(failures(*second))).is_some()
+            };
+            Vec::from_iter((240..740).filter(begins).map(|it| it - 240))
+        };
+        assert_eq!(rounds(|s| if s == 240 { "ip" } else { "" }), [0, 2, 242, 482]);
+        assert_eq!(rounds(|_| "ip"), [0, 2, 4, 8, 16, 32, 64, 128, 256, 496]);
+        assert_eq!(rounds(|s| if s < 256 { "db" } else { "db ip" })[4..7], [16, 18, 20]);
     }
 
     #[test]

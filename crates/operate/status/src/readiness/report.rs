@@ -1,6 +1,7 @@
 //! What a node publishes about its readiness. Nodes of different releases exchange these as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde::{Deserialize, Serialize};
 
@@ -76,6 +77,20 @@ pub struct Host {
     /// By the id of the question.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub surveys: BTreeMap<String, Survey>,
+}
+
+impl Host {
+    /// Identifies how many checks of which resources have failed; `None` if no check has. The texts
+    /// do not count, because a program may print another one each time.
+    pub fn failures_key(&self) -> Option<u64> {
+        let of_resources = self.resources.iter().map(|(id, notes)| (Some(id), notes));
+        let failed = of_resources.chain([(None, &self.rejoin)]).flat_map(|(id, notes)| {
+            notes.iter().filter(|it| it.verdict == Verdict::Fails).map(move |_| id)
+        });
+        let (failed, mut hasher) = (Vec::from_iter(failed), DefaultHasher::new());
+        failed.hash(&mut hasher);
+        (!failed.is_empty()).then(|| hasher.finish())
+    }
 }
 
 /// The answer about a service that is not committed yet.
