@@ -6,9 +6,11 @@
 //! one process without blocking, for daemons; [`run`] runs a whole plan synchronously, for tools.
 //! [`unit`] controls systemd units over D-Bus. [`stall`] finds out why an agent has timed out.
 //! [`watch`] reports changes of the host that are a reason to run a monitor.
+//! [`boot`] finds what starts a unit at boot.
 //!
 //! Source: `spec/agents.md`.
 
+pub mod boot;
 pub mod builtin;
 pub mod call;
 pub mod class;
@@ -27,6 +29,7 @@ pub mod stall;
 pub mod start;
 pub mod systemd;
 pub mod unit;
+pub mod units;
 pub mod watch;
 
 pub use call::{Call, Plan};

@@ -68,16 +68,31 @@ impl Task {
     /// A sentence, unless the task has succeeded.
     pub fn failure(&self) -> Option<String> {
         let (command, node) = (format!("systemctl {} {}", self.verb(), self.unit), &self.node);
+        let unit = &self.unit;
         match &self.result {
             Some(Ok(())) => None,
+            // `systemctl disable` can remove the unit, so the text does not advise it.
+            result if self.action == Action::Disable => {
+                let why = result.clone().and_then(|it| it.err());
+                Some(format!(
+                    "{unit} may still start at boot on {node}: {}. Run `quorate doctor`.",
+                    why.as_deref().unwrap_or("the node has not answered")
+                ))
+            }
             Some(Err(why)) => Some(format!("`{command}` has failed on {node}: {why}.")),
             None => Some(format!("{node} has not confirmed `{command}`. Check it there.")),
         }
     }
 
-    fn run(&self) -> std::result::Result<(), String> {
+    fn run(&self, cib: &Element) -> std::result::Result<(), String> {
         let program = Program::new("systemctl").args([self.verb(), "--", &unit_name(&self.unit)]);
         let short = |text: String| text.trim_end_matches(['.', '\n']).chars().take(300).collect();
+        if self.action == Action::Disable {
+            let all = cib.at(&["configuration", "resources"]).into_iter();
+            let units = all.flat_map(cib::document::primitives).filter(|it| !it.has("provider"));
+            let managed = Vec::from_iter(units.filter_map(|it| it.get("type")).map(unit_name));
+            return agents::boot::disable(&unit_name(&self.unit), &managed).map_err(short);
+        }
         program.text(COMMAND_TIMEOUT).map(drop).map_err(|it| short(it.cause.to_string()))
     }
 }
@@ -99,6 +114,9 @@ impl Job for UnitTasks {
     fn summary(&self) -> String {
         match (self.deadline, self.open().next()) {
             (None, _) => "The nodes wait for the end of the trial.".into(),
+            (_, Some(it)) if it.action == Action::Disable => {
+                format!("{} disables {} at boot.", it.node, it.unit)
+            }
             (_, Some(it)) => format!("{} runs systemctl {} {}.", it.node, it.verb(), it.unit),
             _ => "The nodes have run systemctl.".into(),
         }
@@ -164,7 +182,7 @@ pub fn perform(node: &str) -> Result<()> {
     while let Some(mut task) =
         UnitTasks::due(&watch.seen.cib, node).filter(|_| watch.seen.can_decide())
     {
-        task.result = Some(task.run());
+        task.result = Some(task.run(&watch.seen.cib));
         while !watch.write(&UnitTasks::report(&watch.seen.cib, &task))? {}
     }
     Ok(())

@@ -8,6 +8,7 @@ use admin::validate_all;
 use agents::builtin::{Network, address_in};
 use agents::secrets::{self, SECRETS_DIR};
 use agents::systemd::unit_name;
+use agents::units::Units;
 use agents::{AgentDirs, AgentName, Class};
 use status::problems::Problem;
 use status::readiness::Verdict::{Fails, Hint, Passed, Risk, Unchecked};
@@ -16,8 +17,7 @@ use xml::Element;
 
 use crate::files::{self, Surroundings, guess};
 use crate::results::Results;
-use crate::units::{self, Units};
-use crate::{Resource, addresses, commands, resources, validation};
+use crate::{Resource, addresses, boot, commands, resources, units, validation};
 
 /// Agents that make block devices appear.
 const ACTIVATORS: &str = "LVM LVM-activate Raid1 crypt drbd iscsi mdraid";
@@ -159,7 +159,7 @@ impl<'a> Checker<'a> {
             _ => Fails.note(format!("the agent {agent} is missing; install its package")),
         }];
         if let Some(name) = unit_of(it, &self.installed) {
-            found.extend(self.units.check(&name, around, &self.results));
+            found.extend(units::check(&self.units, &name, around, &self.results));
             let unit = self.units.get(&name).unwrap_or_default();
             found.extend(unit.mount.as_ref().and_then(|(device, _)| self.device(device, at)));
             found.extend(it.options.files.iter().filter_map(|it| units::denial(&unit, it, around)));
@@ -286,10 +286,26 @@ impl<'a> Checker<'a> {
     }
 }
 
+/// The path of a device that may be named by a tag, as in fstab(5).
 pub(crate) fn device_path(name: &str) -> String {
-    let forms = [("UUID=", "uuid"), ("-U", "uuid"), ("LABEL=", "label"), ("-L", "label")];
-    let link =
-        |(start, by)| Some(format!("/dev/disk/by-{by}/{}", name.strip_prefix(start)?.trim()));
+    let forms = [
+        ("UUID=", "uuid"),
+        ("-U", "uuid"),
+        ("LABEL=", "label"),
+        ("-L", "label"),
+        ("PARTUUID=", "partuuid"),
+        ("PARTLABEL=", "partlabel"),
+        ("ID=", "id"),
+    ];
+    // udev escapes the other characters in the names of its links.
+    let escape = |it: char| match it {
+        _ if it.is_ascii_alphanumeric() || !it.is_ascii() || "#+-.:=@_".contains(it) => it.into(),
+        _ => format!("\\x{:02x}", u32::from(it)),
+    };
+    let link = |(start, by)| {
+        let value = name.strip_prefix(start)?.trim().trim_matches(['"', '\'']);
+        Some(format!("/dev/disk/by-{by}/{}", String::from_iter(value.chars().map(escape))))
+    };
     forms.into_iter().find_map(link).unwrap_or_else(|| name.trim().into())
 }
 
@@ -331,8 +347,15 @@ fn risks(it: &Resource, units: &Units, installed: &AgentDirs) -> Vec<Note> {
             "its operation `readiness` ignores `{name}`; use command, files or validate"
         ))
     });
-    let of_unit = |name: String| units::risks(&name, units, it);
-    unknown.chain(unit_of(it, installed).into_iter().flat_map(of_unit)).collect()
+    let unit = unit_of(it, installed);
+    // systemd makes a unit of each init script.
+    let is_script = installed.resolve(&it.agent).class == Class::Lsb && !it.kind().contains('/');
+    let booted = unit.clone().or_else(|| is_script.then(|| unit_name(it.kind())));
+    let may_run_twice = it.config.is_cloned && it.config.is_allowed;
+    let booted = booted.filter(|name| !may_run_twice && units.get(name).is_ok());
+    let at_boot = booted.into_iter().flat_map(|name| boot::risks(units, &name));
+    let timeouts = unit.into_iter().flat_map(|name| units::risks(&name, units, it));
+    unknown.chain(at_boot).chain(timeouts).collect()
 }
 
 /// The risks that this node sees in the new or changed resources, before they are committed.

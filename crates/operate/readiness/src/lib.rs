@@ -6,6 +6,7 @@
 
 mod addresses;
 mod applet;
+mod boot;
 mod checker;
 mod commands;
 mod digests;
@@ -13,6 +14,7 @@ mod fence_devices;
 mod fence_pace;
 mod files;
 mod host;
+mod mounts;
 mod rejoin;
 mod resource;
 mod results;

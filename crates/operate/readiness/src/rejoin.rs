@@ -1,5 +1,6 @@
 //! Checks whether this node would join the cluster after a reboot.
 
+use agents::units::Units;
 use base::paths::COROSYNC_CONF;
 use corosync_client::cmap::{self, Cmap};
 use corosync_conf::cmap::Map;
@@ -8,8 +9,6 @@ use corosync_conf::machine::{Machine, read_config};
 use corosync_conf::{fingerprint, totem};
 use status::readiness::Note;
 use status::readiness::Verdict::{Fails, Hint, Risk, Unchecked};
-
-use crate::units::Units;
 
 pub(crate) fn check(units: &Units, is_remote: bool) -> Vec<Note> {
     let mut found = enabled_units(units, is_remote);
@@ -40,7 +39,11 @@ fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
     ];
     let mut found = Vec::new();
     for (name, _, verdict) in needed.into_iter().filter(|it| it.1) {
-        if units.get(&format!("{name}.service")).is_ok_and(|it| !it.is_enabled) {
+        let unit = format!("{name}.service");
+        // An enabled sbd starts with the cluster, also if that is started by hand.
+        if units.get(&unit).is_ok_and(|it| !it.is_enabled)
+            && agents::boot::starts(units, &unit, &[]).unwrap_or_default().is_empty()
+        {
             found.push(
                 verdict
                     .note(format!("{name} is not enabled at boot; run `systemctl enable {name}`")),

@@ -7,16 +7,16 @@ use agents::AgentDirs;
 use agents::builtin::{Endpoint, HEALTH_CHECK, Network, address_in};
 use agents::systemd::unit_name;
 use agents::unit::Definition;
+use agents::units::Units;
 use plans::service::survey::{Question, questions};
 use plans::service::{Mount, Parts, define, group_of};
 use status::readiness::Verdict::{Fails, Risk};
 use status::readiness::{Note, Survey, Unit, UnitLimits};
 
-use crate::checker::device_path;
+use crate::mounts::NewMount;
 use crate::results::Results;
 use crate::round::Round;
-use crate::units::{Units, enabled_at_boot};
-use crate::{Resource, addresses, files, host, resources};
+use crate::{Resource, addresses, boot, host, resources};
 
 /// Replaces a timeout of infinity.
 const UNLIMITED_S: u32 = 1200;
@@ -29,7 +29,9 @@ pub(crate) fn answers(round: &mut Round) -> BTreeMap<String, Survey> {
 fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let (cib, name) = (&round.view.cib, &question.name);
     let (old, parts) = (Parts::of(cib, name).unwrap_or_default(), question.trusted_parts(cib));
-    let mut survey = of_units(&old, &parts);
+    let has_systemd = AgentDirs::system().has_systemd;
+    let units = Units::new(has_systemd);
+    let mut survey = of_units(&units, &old, &parts);
     let limits = survey.units.iter().map(|(name, it)| (name.clone(), it.limits)).collect();
     let draft = define(cib, name, &parts, &limits).ok()?;
     let group = group_of(&draft, name)?;
@@ -61,17 +63,33 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
         .refusals
         .extend(checks.filter_map(|it| asks_this_node(it, &parts, &round.node, &network)));
     let [was, mount] = [&old, &question.parts].map(|it| Mount::parse(it.mount.as_ref()?));
-    for (table, effect) in [
-        ("/proc/self/mounts", "is mounted; unmount it first"),
-        (&*base::paths::FSTAB, "is in fstab, and a second mount destroys data; remove it there"),
-    ] {
-        let text = String::from_utf8_lossy(&std::fs::read(table).unwrap_or_default()).into_owned();
-        let used = mount.filter(|_| was != mount).and_then(|it| listed(&text, it, was));
-        survey.refusals.extend(used.map(|it| Fails.note(format!("{it} {effect}"))));
+    let mut members = all.iter().filter(|it| is_member(it));
+    if let Some(mount) = mount.filter(|_| was != mount) {
+        let (refusals, errors) = NewMount::new(mount, was).conflicts(has_systemd.then_some(&units));
+        survey.refusals.extend(refusals);
+        // With roles, the draft lacks the mount.
+        let member = members.clone().find(|it| it.kind() == "Filesystem").or(members.next());
+        match member {
+            Some(it) => survey.found.resources.entry(it.id().into()).or_default().extend(errors),
+            None => survey.refusals.extend(errors),
+        }
     }
-    let enabled = survey.units.iter().filter(|it| it.1.is_enabled);
-    let solved: Vec<Note> = enabled.map(|it| enabled_at_boot(&unit_name(it.0))).collect();
-    survey.found.resources.values_mut().for_each(|notes| notes.retain(|it| !solved.contains(it)));
+    let new = Vec::from_iter(survey.units.keys().filter(|it| !old.units.contains(it)).cloned());
+    let new_names = Vec::from_iter(new.iter().map(|it| unit_name(it)));
+    for (key, name) in new.iter().zip(&new_names) {
+        let (is_enabled, notes) = boot::takeover(&units, name, &new_names);
+        survey.units.entry(key.clone()).and_modify(|it| it.is_enabled = is_enabled);
+        let replaced = boot::risks(&units, name);
+        let Some(member) = all.iter().find(|it| is_member(it) && unit_name(it.kind()) == *name)
+        else {
+            survey.refusals.extend(notes.into_iter().filter(|it| it.verdict == Fails));
+            continue;
+        };
+        let found = survey.found.resources.entry(member.id().into()).or_default();
+        found.retain(|it| !replaced.contains(it));
+        found.extend(notes);
+        found.sort_by_key(|it| (it.is_guess, it.verdict));
+    }
     round.mask(survey.refusals.iter_mut().chain(survey.found.resources.values_mut().flatten()));
     Some(survey)
 }
@@ -97,8 +115,8 @@ fn asks_this_node(check: &Resource, parts: &Parts, node: &str, network: &Network
     })
 }
 
-fn of_units(old: &Parts, parts: &Parts) -> Survey {
-    let (units, mut survey) = (Units::new(AgentDirs::system().has_systemd), Survey::default());
+fn of_units(units: &Units, old: &Parts, parts: &Parts) -> Survey {
+    let mut survey = Survey::default();
     for name in &parts.units {
         let Some(unit) = units.get(&unit_name(name)).ok().filter(|it| it.load_error.is_none())
         else {
@@ -111,10 +129,9 @@ fn of_units(old: &Parts, parts: &Parts) -> Survey {
         }
         let others = unit.stopped_with_it.iter().filter_map(|it| units.get(it).ok());
         let stop_s = others.map(|it| limits(&it).stop_s).fold(limits(&unit).stop_s, u32::max);
-        let is_new = !old.units.contains(name);
-        let (is_active, is_enabled) = (is_new && unit.is_active, is_new && unit.is_enabled);
+        let is_active = unit.is_active && !old.units.contains(name);
         let limits = UnitLimits { stop_s, ..limits(&unit) };
-        survey.units.insert(name.clone(), Unit { is_active, is_enabled, limits });
+        survey.units.insert(name.clone(), Unit { is_active, limits, ..Unit::default() });
     }
     survey
 }
@@ -129,46 +146,5 @@ fn limits(unit: &Definition) -> UnitLimits {
             .start_timeout
             .or(unit.names_start_timeout.then_some(start))
             .and_then(finite),
-    }
-}
-
-/// The mount's folder or block device, if a table in the format of fstab(5) has it. `own` is the
-/// service's current mount.
-fn listed<'a>(table: &str, mount: Mount<'a>, own: Option<Mount<'_>>) -> Option<&'a str> {
-    let path =
-        |name: &str| files::resolved(device_path(&name.replace("\\040", " ").replace('"', "")));
-    let (device, folder) = (path(mount.device), path(mount.folder));
-    table.lines().find_map(|line| {
-        let fields = Vec::from_iter(line.split_whitespace());
-        let [source, target, rest @ ..] = &fields[..] else { return None };
-        // Resolving the folder of an unrelated mount could hang.
-        let target = target.replace("\\040", " ");
-        let is_at = |it: &std::path::Path| it == std::path::Path::new(&target);
-        let is_manual = rest.get(1).is_some_and(|it| it.split(',').any(|it| it == "noauto"));
-        match () {
-            () if source.starts_with('#') || is_manual => None,
-            () if own.is_some_and(|it| is_at(&path(it.folder))) => None,
-            () if is_at(&folder) || is_at(mount.folder.as_ref()) => Some(mount.folder),
-            () => (device.starts_with("/dev") && path(source) == device).then_some(mount.device),
-        }
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_second_mount_is_found_in_any_spelling() {
-        let mount = Mount::parse("/dev/disk/by-label/shop:/no where:ext4").unwrap();
-        for (line, found) in [
-            ("LABEL=\"shop\"\t/mnt ext4 defaults 0 2\r", Some(mount.device)),
-            ("/dev/sdz /no\\040where/ xfs", Some(mount.folder)),
-            ("LABEL=shop /mnt ext4 ro,noauto", None),
-            ("#LABEL=shop /no\\040where", None),
-        ] {
-            assert_eq!(listed(line, mount, None), found, "{line}");
-        }
-        assert_eq!(listed("LABEL=shop /old", mount, Mount::parse("LABEL=shop:/old:ext4")), None);
     }
 }

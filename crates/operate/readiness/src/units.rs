@@ -1,11 +1,10 @@
 //! Checks what a systemd unit needs.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use agents::unit::{Definition, Definitions};
+use agents::unit::Definition;
+use agents::units::Units;
 use status::readiness::Note;
 use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
 
@@ -21,66 +20,40 @@ const VOLATILE: [&str; 7] =
 /// A service usually writes to what it names here.
 const DATA: [&str; 5] = ["/srv", "/var/cache", "/var/lib", "/var/log", "/var/spool"];
 
-/// The definitions, each read once.
-pub(crate) struct Units {
-    systemd: RefCell<Result<Definitions, String>>,
-    known: RefCell<BTreeMap<String, Result<Rc<Definition>, String>>>,
-}
-
-impl Units {
-    pub fn new(has_systemd: bool) -> Units {
-        let systemd = match has_systemd {
-            true => Definitions::connect().map_err(|it| it.to_string()),
-            false => Err("systemd does not run".into()),
+/// Checks a unit, and the services that it requires.
+pub(crate) fn check(
+    units: &Units,
+    name: &str,
+    around: Surroundings<'_>,
+    results: &Results,
+) -> Vec<Note> {
+    let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![name.to_owned()]);
+    while let Some(name) = open.pop() {
+        let unit = match units.get(&name) {
+            Ok(unit) => unit,
+            Err(why) => return vec![Unchecked.note(format!("the unit {name}: {why}"))],
         };
-        Units { systemd: systemd.into(), known: RefCell::default() }
-    }
-
-    pub fn get(&self, name: &str) -> Result<Rc<Definition>, String> {
-        let read = || match &mut *self.systemd.borrow_mut() {
-            Ok(systemd) => systemd.read(name).map(Rc::new).map_err(|it| it.to_string()),
-            Err(why) => Err(why.clone()),
+        let is_own = |it: &&String| {
+            [".service", ".socket"].iter().any(|end| it.ends_with(end))
+                && !it.starts_with("systemd-")
         };
-        self.known.borrow_mut().entry(name.into()).or_insert_with(read).clone()
+        let required = unit.required.iter().filter(is_own);
+        let maker = required.clone().find(|it| units.get(it).is_ok_and(|it| it.is_oneshot));
+        let unmounted = |name: &String| {
+            let (_, folder) = units.get(name).ok().filter(|it| !it.is_active)?.mount.clone()?;
+            Some((folder.into(), name.clone()))
+        };
+        let own = unit.required.iter().filter(|it| it.ends_with(".mount")).filter_map(unmounted);
+        let mounts = &Vec::from_iter(around.mounts.iter().cloned().chain(own));
+        let around = Surroundings { maker: around.maker.or(maker.map(|it| &**it)), mounts };
+        let notes = needs(&name, &unit, around, results);
+        // A required unit whose condition is false is skipped.
+        let is_first = seen.is_empty() || unit.load_error.is_some();
+        found.extend(notes.into_iter().map(|it| if is_first { it } else { guess(it) }));
+        seen.insert(name);
+        open.extend(required.filter(|it| !seen.contains(*it)).cloned());
     }
-
-    /// The enabled unit that starts this one at boot. It may be the same.
-    fn starter(&self, name: &str, unit: &Definition) -> Option<String> {
-        let mut all = std::iter::once(name).chain(unit.starters.iter().map(String::as_str));
-        all.find(|it| self.get(it).is_ok_and(|it| it.is_enabled)).map(str::to_owned)
-    }
-
-    /// Checks a unit, and the services that it requires.
-    pub fn check(&self, name: &str, around: Surroundings<'_>, results: &Results) -> Vec<Note> {
-        let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![name.to_owned()]);
-        while let Some(name) = open.pop() {
-            let unit = match self.get(&name) {
-                Ok(unit) => unit,
-                Err(why) => return vec![Unchecked.note(format!("the unit {name}: {why}"))],
-            };
-            let is_own = |it: &&String| {
-                [".service", ".socket"].iter().any(|end| it.ends_with(end))
-                    && !it.starts_with("systemd-")
-            };
-            let required = unit.required.iter().filter(is_own);
-            let maker = required.clone().find(|it| self.get(it).is_ok_and(|it| it.is_oneshot));
-            let unmounted = |name: &String| {
-                let (_, folder) = self.get(name).ok().filter(|it| !it.is_active)?.mount.clone()?;
-                Some((folder.into(), name.clone()))
-            };
-            let own =
-                unit.required.iter().filter(|it| it.ends_with(".mount")).filter_map(unmounted);
-            let mounts = &Vec::from_iter(around.mounts.iter().cloned().chain(own));
-            let around = Surroundings { maker: around.maker.or(maker.map(|it| &**it)), mounts };
-            let notes = needs(&name, &unit, around, results);
-            // A required unit whose condition is false is skipped.
-            let is_first = seen.is_empty() || unit.load_error.is_some();
-            found.extend(notes.into_iter().map(|it| if is_first { it } else { guess(it) }));
-            seen.insert(name);
-            open.extend(required.filter(|it| !seen.contains(*it)).cloned());
-        }
-        found
-    }
+    found
 }
 
 /// The absolute paths in arguments such as `--config=/etc/a.conf`, except after `>`.
@@ -207,22 +180,10 @@ pub(crate) fn needs(
     found
 }
 
-pub(crate) fn enabled_at_boot(unit: &str) -> Note {
-    let word = base::text::shell_word(unit);
-    Risk.note(format!(
-        "{unit} is enabled at boot, so it can run twice; run `systemctl disable {word}`"
-    ))
-}
-
-/// What does not prevent a start, but does harm at a boot or a stop.
+/// What does not prevent a start, but does harm if a start or a stop is slow.
 pub(crate) fn risks(name: &str, units: &Units, it: &Resource) -> Vec<Note> {
     let Ok(unit) = units.get(name) else { return Vec::new() };
     let (config, mut found) = (&it.config, Vec::new());
-    if let Some(starter) =
-        units.starter(name, &unit).filter(|_| !(config.is_cloned && config.is_allowed))
-    {
-        found.push(enabled_at_boot(&starter));
-    }
     // A unit of type oneshot has no start timeout by default.
     let start = unit.start_timeout.filter(|it| *it != Duration::MAX);
     for (task, setting, own, limit, effect) in [

@@ -2,6 +2,7 @@
 //!
 //! Source: org.freedesktop.systemd1(5).
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use dbus::{Bus, CallError, Value};
@@ -12,12 +13,27 @@ use super::{MANAGER, OBJECT, PROPERTIES, SYSTEMD};
 /// It omits what the unit marks as optional.
 #[derive(Clone, Debug, Default)]
 pub struct Definition {
+    /// Its real name.
+    pub id: String,
+    /// That name, and its aliases.
+    pub names: Vec<String>,
+    /// The path of its unit file.
+    pub file: String,
+    /// A generator has made it from an init script.
+    pub is_init_script: bool,
     /// `LoadState`, unless that is `loaded`.
     pub load_error: Option<String>,
+    /// The unit may start at boot without this; see [`crate::boot`].
     pub is_enabled: bool,
     pub is_active: bool,
-    /// The units that start it.
+    /// The units that start it with themselves.
     pub starters: Vec<String>,
+    /// The socket, timer, path and automount units that start it.
+    pub triggers: Vec<String>,
+    /// The units that it starts with itself.
+    pub dependencies: Vec<String>,
+    /// The units whose stop also stops it.
+    pub stops_with: Vec<String>,
     pub working_folder: Option<String>,
     pub is_oneshot: bool,
     pub remains_after_exit: bool,
@@ -69,6 +85,20 @@ impl Definitions {
         };
         let defaults = [default("DefaultTimeoutStartUSec")?, default("DefaultTimeoutStopUSec")?];
         Ok(Definitions { bus, defaults })
+    }
+
+    /// The folders in which systemd looks for units, by precedence.
+    pub(crate) fn search_path(&mut self) -> Result<Vec<PathBuf>, CallError> {
+        let which = [MANAGER, "UnitPath"].map(|it| Value::Str(it.into()));
+        let answer = self.bus.call(SYSTEMD, OBJECT, Some(PROPERTIES), "Get", &which)?;
+        Ok(answer.iter().flat_map(elements).filter_map(Value::text).map(PathBuf::from).collect())
+    }
+
+    /// The names of the loaded mount units. They include all that a boot starts.
+    pub(crate) fn mounts(&mut self) -> Result<Vec<String>, CallError> {
+        let answer = self.bus.call(SYSTEMD, OBJECT, Some(MANAGER), "ListUnits", &[])?;
+        let names = answer.iter().flat_map(elements).filter_map(|it| elements(it).first()?.text());
+        Ok(names.filter(|it| it.ends_with(".mount")).map(str::to_owned).collect())
     }
 
     /// systemd loads an inactive unit again for each call, so this makes only one.
@@ -156,10 +186,17 @@ fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
     groups.extend(text("Group").filter(|_| has_fixed_user));
     let steps = ["ExecCondition", "ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"];
     Definition {
+        id: all.text("Id").into(),
+        names: texts(&["Names"]),
+        file: all.text("FragmentPath").into(),
+        is_init_script: all.text("SourcePath").contains("/init.d/"),
         load_error: text("LoadState").filter(|it| it != "loaded"),
         is_enabled: all.text("UnitFileState") == "enabled",
         is_active: all.text("ActiveState") == "active",
-        starters: texts(&["WantedBy", "RequiredBy", "TriggeredBy"]),
+        starters: texts(&["WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "OnSuccessOf"]),
+        triggers: texts(&["TriggeredBy"]),
+        stops_with: texts(&["Requires", "Requisite", "BindsTo", "PartOf", "StopPropagatedFrom"]),
+        dependencies: texts(&["Wants", "Requires", "BindsTo", "Upholds"]),
         working_folder: text("WorkingDirectory").filter(|it| it.starts_with('/')),
         is_oneshot: all.text("Type") == "oneshot",
         remains_after_exit: all.number("RemainAfterExit") != 0,

@@ -391,7 +391,7 @@ fn a_resource_that_is_active_twice() {
     let (nodes, at) = (vec!["n1".into(), "n2".into()], crate::model::Time::from_s(NOW));
     over.observed.ran_twice.push(crate::incident::RanTwice { resource: "web".into(), nodes, at });
     assert_eq!(over.lines()[0], "act multiple_active:web web ran on n1 and n2 at once.");
-    assert!(over.problems()[0].help.contains("run systemctl disable nginx on n1 and n2"));
+    assert!(over.problems()[0].help.contains("quorate doctor shows what starts nginx at boot"));
     let still = Cluster { observed: over.observed, ..twice("") };
     assert_eq!(still.lines(), [format!("wait {text}")]);
 }

@@ -1,8 +1,6 @@
 //! The problem of a resource that ran on several nodes. The CIB forgets that with the restart, but
 //! the data may be damaged, and the next boot may repeat it.
 
-use base::text::shell_word;
-
 use super::services::Service;
 use super::table::{names, row};
 use super::{Kind, Level, Observed, Problem, Subject};
@@ -20,7 +18,7 @@ pub(super) fn problems(
         let xml = &view.sched.rscs[services.iter().find(|it| it.id == *resource)?.first()].xml;
         let remedy = match (xml.get("class"), xml.get("type")) {
             (Some("systemd" | "service"), Some(unit)) => {
-                format!("run systemctl disable {} on {}", shell_word(unit), names(nodes))
+                format!("quorate doctor shows what starts {unit} at boot, and how to end that")
             }
             _ => "if a unit starts it at boot, turn that off with systemctl disable".to_owned(),
         };
