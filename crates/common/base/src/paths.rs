@@ -216,6 +216,20 @@ host_paths! {
     NOLOGIN_PERMANENT = "/etc/nologin";
     /// The file systems that the host mounts at boot.
     FSTAB = "/etc/fstab";
+    /// The network configuration of ifupdown.
+    INTERFACES = "/etc/network/interfaces";
+    /// The network configuration of systemd-networkd.
+    NETWORKD = "/etc/systemd/network";
+    /// The generated part of [`NETWORKD`].
+    NETWORKD_RUNTIME = "/run/systemd/network";
+    /// The profiles of NetworkManager.
+    NETWORK_MANAGER = "/etc/NetworkManager/system-connections";
+    /// The generated part of [`NETWORK_MANAGER`].
+    NETWORK_MANAGER_RUNTIME = "/run/NetworkManager/system-connections";
+    /// The `ifcfg` files of Red Hat's distributions.
+    IFCFG_RED_HAT = "/etc/sysconfig/network-scripts";
+    /// The `ifcfg` files of SUSE's distributions.
+    IFCFG_SUSE = "/etc/sysconfig/network";
     /// The PAM service of `quorate web`, if the administrator has created one.
     WEB_PAM_SERVICE = "/etc/pam.d/quorate-web";
     /// The socket of the privileged part of `quorate web`.

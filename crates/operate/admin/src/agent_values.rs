@@ -71,13 +71,34 @@ pub(crate) fn entered<'a>(before: &Element, after: &'a Element) -> BTreeSet<(Age
                     && it.error().is_some()
             })
         };
-        let error = new
-            .error()
-            .filter(|error| !is_old(error))
-            .or_else(|| own.check_new(new.address().filter(|it| !addresses.contains(it))?).err());
+        let own_address = || {
+            let address = new.address().filter(|it| !addresses.contains(it))?;
+            let must_be_free =
+                new.agent != Agent::OtherAddress && !may_be_floating(before, address);
+            own.check_new(address)
+                .err()
+                .or_else(|| must_be_free.then(|| own.check_unused(address).err())?)
+        };
+        let error = new.error().filter(|error| !is_old(error)).or_else(own_address);
         found.extend(error.map(|error| (new.agent, format!("{}: {error}", new.id))));
     }
     found
+}
+
+/// Whether an agent may have added the address to this host.
+fn may_be_floating(cib: &Element, address: std::net::IpAddr) -> bool {
+    let Some(resources) = cib.at(&["configuration", "resources"]) else { return true };
+    let names_it = |it: &Element| it.get("value").and_then(builtin::address_in) == Some(address);
+    // A resource that is deleted while it is unmanaged keeps its address.
+    let is_orphan = |it: &Element| {
+        it.name() == "lrm_resource"
+            && it.get("type").is_some_and(|it| it.starts_with("IP"))
+            && it.id().is_some_and(|id| resources.find_id(id).is_none())
+    };
+    // A file without a DC, such as an import's, does not describe what runs here.
+    !cib.has("dc-uuid")
+        || resources.descendants().any(names_it)
+        || cib.child("status").is_some_and(|it| it.descendants().any(is_orphan))
 }
 
 fn variants(cib: &Element) -> Vec<Variant<'_>> {

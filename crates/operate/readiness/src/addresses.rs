@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use agents::Class;
-use agents::builtin::{Network, Place};
+use agents::builtin::{Network, Place, address_in};
 use status::readiness::Note;
 use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
 
@@ -50,6 +50,15 @@ pub(crate) fn check(it: &Resource, network: &Network, maker: Option<&str>) -> Ve
         (_, Some(name)) if it.get("interface").is_some() => vec![crate::files::guess(card(name))],
         (_, named) => named.map(card).into_iter().collect(),
     }
+}
+
+/// A note if this node adds the resource's address at boot.
+pub(crate) fn configured(it: &Resource, network: &Network) -> Option<Note> {
+    let address = address_in(it.get("ip").filter(|_| it.is_address() && !it.config.is_cloned)?)?;
+    let file = network.configured_in(address)?.display();
+    Some(Risk.note(format!(
+        "{address} is a static address in {file}; remove it there, or choose a free address"
+    )))
 }
 
 /// Finds other hosts that use the addresses of these resources. No other node may be running them.

@@ -126,6 +126,7 @@ impl<'a> Checker<'a> {
             return vec![Unchecked.note("anything: its operation `readiness` is disabled")];
         }
         let mut found = risks(it, &self.units, &self.installed);
+        found.extend(self.network.iter().filter_map(|network| addresses::configured(it, network)));
         if it.config.is_allowed {
             found.extend(self.needs(at));
             // A program would repeat a failure in other words.
@@ -382,6 +383,7 @@ pub fn of_change(before: &Element, after: &Element) -> Vec<Problem> {
         network.iter().flat_map(|it| addresses::conflicts(all.iter().filter(is_new), it)).collect();
     for it in &all {
         let notes = network.iter().flat_map(|network| addresses::check(it, network, None));
+        let notes = notes.chain(network.iter().filter_map(|all| addresses::configured(it, all)));
         found.extend(notes.chain(risks(it, &units, &installed)).map(|note| (it.id(), note)));
     }
     found.retain(|(_, note)| note.verdict == Risk);

@@ -58,6 +58,8 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     survey.refusals.extend(
         held.map(|it| Fails.note(format!("{it} is in use by this node; choose a free address"))),
     );
+    let absent = all.iter().filter(|it| new_address(it).is_some_and(|it| !network.has(it)));
+    survey.refusals.extend(absent.filter_map(|it| addresses::configured(it, &network)));
     let checks = all.iter().filter(|it| is_member(it) && it.kind() == HEALTH_CHECK);
     survey
         .refusals

@@ -285,6 +285,44 @@ fn own_addresses_are_left_alone_and_those_of_other_agents_are_adopted() {
 }
 
 #[test]
+fn an_address_of_the_network_configuration_is_left_alone() {
+    let Some(node) = Node::enter() else { return };
+    let (networkd, profile) = ("systemd/network/a.network", "NetworkManager/system-connections/a");
+    let (ifcfg, interfaces) = ("sysconfig/network-scripts/ifcfg-eth0", "network/interfaces");
+    let stanza = "iface eth0 inet static\n address 10.0.0.1/24\n";
+    for (file, text, is_static) in [
+        (networkd, "[Network]\nAddress=10.0.0.1/24\nAddress = @", true),
+        ("systemd/network/a.network.d/b.conf", "[Address]\nAddress=@", true),
+        (networkd, "[Network]\n#Address=@\n[Neighbor]\nAddress=@", false),
+        (profile, "[ipv4]\naddress2=@,10.0.0.254", true),
+        (profile, "[connection]\nautoconnect=false\n[ipv4]\naddress1=@", false),
+        (ifcfg, "ONBOOT=yes\nIPADDR1=\"@\"", true),
+        (ifcfg, "ONBOOT=no\nIPADDR=@", false),
+        ("sysconfig/network/ifcfg-eth0.bak", "IPADDR_2='@'", false),
+        ("network/interfaces.d/a", "auto lo eth0:1\niface eth0:1 inet static\n address @", true),
+        (interfaces, &format!("allow-hotplug eth0\n{stanza} up ip addr add @ dev eth0"), true),
+        (interfaces, &format!("auto eth0\n{stanza}iface eth0:1 inet static\n address @"), false),
+    ] {
+        let file = node.0.join("etc").join(file);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        for (ip, nic) in [("10.0.0.9/24", ""), ("fd00::9/64", ""), ("10.9.0.9/24", "eth0")] {
+            fs::write(&file, text.replace("@", ip)).unwrap();
+            assert!(node.sh(&format!("ip address replace {ip} dev eth0")));
+            let codes = ["validate-all", "monitor", "start", "stop"]
+                .map(|action| node.run("IPaddr", action, &[("ip", ip), ("nic", nic)]));
+            let code = if is_static { NOT_CONFIGURED } else { 0 };
+            assert_eq!((codes, node.has(ip)), ([code, code, code, 0], is_static), "{ip}: {text}");
+        }
+        fs::remove_file(file).unwrap();
+    }
+    // If the stop left an address that the agent has added, two nodes would have it.
+    let run = |action| node.run("IPaddr", action, &[("ip", "10.0.0.100")]);
+    assert_eq!(run("start"), 0);
+    fs::write(node.0.join("etc").join(networkd), "[Network]\nAddress=10.0.0.100/24").unwrap();
+    assert_eq!((run("monitor"), run("stop"), node.has("10.0.0.100")), (0, 0, false));
+}
+
+#[test]
 fn an_address_does_not_divert_the_traffic_to_another_node() {
     let Some(node) = Node::enter() else { return };
     let check = |ip, nic, code| {

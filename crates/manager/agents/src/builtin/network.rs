@@ -1,10 +1,13 @@
 //! What a floating address would meet on this node. It changes nothing.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 
 use super::address::Settings;
 use super::ipaddr::{choose_interface, is_simulated};
+use super::own_address::configured;
 use super::rtnetlink::{Address, Interface, Rtnetlink};
 use super::{Params, arp, neighbours};
 
@@ -12,6 +15,7 @@ use super::{Params, arp, neighbours};
 pub struct Network {
     interfaces: Vec<Interface>,
     addresses: Vec<Address>,
+    configured: BTreeMap<IpAddr, PathBuf>,
 }
 
 /// Where a start would put an address.
@@ -30,7 +34,11 @@ pub enum Place {
 impl Network {
     pub fn read() -> io::Result<Network> {
         let mut socket = Rtnetlink::open()?;
-        Ok(Network { interfaces: socket.interfaces()?, addresses: socket.addresses()? })
+        Ok(Network {
+            interfaces: socket.interfaces()?,
+            addresses: socket.addresses()?,
+            configured: configured::addresses(),
+        })
     }
 
     fn interface(&self, name: &str) -> Option<&Interface> {
@@ -39,6 +47,11 @@ impl Network {
 
     pub fn has(&self, address: IpAddr) -> bool {
         self.addresses.iter().any(|it| it.address == address)
+    }
+
+    /// The file of the host's network configuration that has this address.
+    pub fn configured_in(&self, address: IpAddr) -> Option<&Path> {
+        self.configured.get(&address).map(PathBuf::as_path)
     }
 
     /// Whether the interface is up and has a link. `None` if it does not exist.

@@ -1,6 +1,8 @@
 //! Distinguishes the nodes' own addresses from floating ones. Moving or deleting an own address
 //! cuts its node off.
 
+pub(super) mod configured;
+
 use std::cell::OnceCell;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -50,6 +52,14 @@ impl OwnAddresses {
         // Where a sandbox forbids netlink, this is left to the agent.
         let present = Rtnetlink::open().and_then(|mut it| it.addresses()).unwrap_or_default();
         check_host(&Settings { address, nic: None, prefix: None, label: None }, &present)
+    }
+
+    /// Rejects any address that this host has, unless it is marked as floating. For an address that
+    /// no agent can have added.
+    pub fn check_unused(&self, address: IpAddr) -> Result<(), Invalid> {
+        let present = Rtnetlink::open().and_then(|mut it| it.addresses()).unwrap_or_default();
+        let is_used = present.iter().any(|it| it.address == address) && !marker(address).exists();
+        if is_used { Err(owned_by(&paths::host_name(), address)) } else { Ok(()) }
     }
 }
 
@@ -112,7 +122,8 @@ fn members() -> Vec<IpAddr> {
     words.filter_map(|word| word.parse().ok()).collect()
 }
 
-/// Rejects an address that is present although no start with these settings can have added it.
+/// Rejects a present address if the host's network configuration has it, or if no start with these
+/// settings can have added it.
 /// Earlier releases and `IPaddr2` leave no marker, so a missing one proves nothing.
 pub(super) fn check_host(settings: &Settings, present: &[Address]) -> Result<(), Invalid> {
     let address = settings.address;
@@ -128,8 +139,13 @@ pub(super) fn check_host(settings: &Settings, present: &[Address]) -> Result<(),
         it.flags.is_leased
             || !(it.flags.is_secondary || needs_no_neighbour || present.iter().any(is_neighbour))
     };
-    if present.iter().any(|it| it.address == address && is_own(it)) && !marker(address).exists() {
-        return Err(owned_by(&paths::host_name(), address));
+    let mut entries = present.iter().filter(|it| it.address == address).peekable();
+    if entries.peek().is_none() || marker(address).exists() {
+        return Ok(());
     }
-    Ok(())
+    if let Some(file) = configured::addresses().get(&address) {
+        let host = format!("{} (see {})", paths::host_name(), file.display());
+        return Err(owned_by(&host, address));
+    }
+    if entries.any(is_own) { Err(owned_by(&paths::host_name(), address)) } else { Ok(()) }
 }
