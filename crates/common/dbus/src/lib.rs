@@ -2,9 +2,11 @@
 //!
 //! Source: the D-Bus specification (dbus.freedesktop.org), "Message Protocol" and "Authentication".
 
+use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixStream};
+use std::path::Path;
 use std::time::Duration;
 
 /// Size limit for received messages. It is the protocol's: systemd lists all processes of a unit,
@@ -12,6 +14,10 @@ use std::time::Duration;
 const MESSAGE_MAX: usize = 1 << 27;
 /// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
 const AUTH_REPLY_MAX: usize = 512;
+/// How long systemd may take to accept a connection to its own socket.
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(5);
+const ADDRESS_VARIABLE: &str = "DBUS_SYSTEM_BUS_ADDRESS";
+const BEGIN: &str = "BEGIN\r\n";
 
 /// A D-Bus value. Each variant is documented with its type codes in a D-Bus signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -438,18 +444,61 @@ pub struct Bus {
     stream: UnixStream,
     serial: u32,
     /// Signals received while waiting for a reply.
-    signals: Vec<Message>,
+    signals: VecDeque<Message>,
     /// The sender of the last reply.
     answered_by: String,
+    is_direct: bool,
 }
 
 impl Bus {
+    fn new(stream: UnixStream, is_direct: bool) -> Bus {
+        Bus { stream, serial: 0, signals: VecDeque::new(), answered_by: String::new(), is_direct }
+    }
+
+    /// Connects to systemd. Like `systemctl`, root prefers systemd's own socket, which also works
+    /// while the system bus is full, hangs or restarts.
+    ///
+    /// # Errors
+    /// Neither that socket nor the system bus is available.
+    pub fn systemd() -> Result<Bus, CallError> {
+        if !rustix::process::geteuid().is_root() || std::env::var_os(ADDRESS_VARIABLE).is_some() {
+            return Bus::system();
+        }
+        Bus::direct(&base::paths::RUN.path().join("systemd/private")).or_else(|direct| {
+            Bus::system().map_err(|error| match error {
+                // Without a bus, only the first error shows whether systemd will return.
+                CallError::Io(error) if error.kind() == io::ErrorKind::NotFound => direct.into(),
+                error => error,
+            })
+        })
+    }
+
+    /// Connects to the socket of a program, without a bus in between.
+    ///
+    /// # Errors
+    /// The program does not accept the connection.
+    pub fn direct(socket: &Path) -> io::Result<Bus> {
+        let mut stream = UnixStream::connect(socket)?;
+        stream.set_read_timeout(Some(ACCEPT_TIMEOUT))?;
+        // If systemd reads BEGIN together with the first call, it may leave that call unanswered.
+        stream.write_all((auth_request(rustix::process::geteuid().as_raw()) + BEGIN).as_bytes())?;
+        read_auth_reply(&mut stream)?;
+        stream.set_read_timeout(None)?;
+        Ok(Bus::new(stream, true))
+    }
+
+    /// Whether there is no bus in between. Only one program then sends signals, and no rule selects
+    /// them.
+    pub fn is_direct(&self) -> bool {
+        self.is_direct
+    }
+
     /// Connects to the system bus.
     ///
     /// # Errors
     /// The bus is unavailable or rejects the authentication.
     pub fn system() -> Result<Bus, CallError> {
-        let address = std::env::var("DBUS_SYSTEM_BUS_ADDRESS");
+        let address = std::env::var(ADDRESS_VARIABLE);
         let default_address = || format!("unix:path={}", base::paths::SYSTEM_BUS);
         Bus::connect(&address.unwrap_or_else(|_| default_address()))
     }
@@ -465,8 +514,7 @@ impl Bus {
             match open(address) {
                 Ok(mut stream) => {
                     authenticate(&mut stream, rustix::process::geteuid().as_raw())?;
-                    let mut bus =
-                        Bus { stream, serial: 0, signals: Vec::new(), answered_by: String::new() };
+                    let mut bus = Bus::new(stream, false);
                     bus.call("org.freedesktop.DBus", "/org/freedesktop/DBus", None, "Hello", &[])?;
                     return Ok(bus);
                 }
@@ -502,7 +550,7 @@ impl Bus {
         loop {
             let answer = self.read()?;
             match answer.kind {
-                Kind::Signal => self.signals.push(answer),
+                Kind::Signal => self.signals.push_back(answer),
                 Kind::Return if answer.reply_to == self.serial => {
                     self.answered_by = answer.sender;
                     return Ok(answer.body);
@@ -564,8 +612,8 @@ impl Bus {
     /// # Errors
     /// The bus disconnected.
     pub fn signal(&mut self) -> io::Result<Message> {
-        if !self.signals.is_empty() {
-            return Ok(self.signals.remove(0));
+        if let Some(signal) = self.signals.pop_front() {
+            return Ok(signal);
         }
         loop {
             let message = self.read()?;
@@ -587,8 +635,16 @@ impl Bus {
 /// # Errors
 /// An I/O error, a rejection, or an invalid reply.
 pub fn authenticate(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
-    let hex = hex::encode(uid.to_string());
-    bus.write_all(format!("\0AUTH EXTERNAL {hex}\r\n").as_bytes())?;
+    bus.write_all(auth_request(uid).as_bytes())?;
+    read_auth_reply(bus)?;
+    bus.write_all(BEGIN.as_bytes())
+}
+
+fn auth_request(uid: u32) -> String {
+    format!("\0AUTH EXTERNAL {}\r\n", hex::encode(uid.to_string()))
+}
+
+fn read_auth_reply(bus: &mut impl Read) -> io::Result<()> {
     let mut answer = Vec::new();
     let mut byte = [0];
     // Read byte by byte, so as not to consume the message that follows the line.
@@ -602,7 +658,7 @@ pub fn authenticate(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
             "D-Bus authentication failed: {answer}; see `journalctl -u dbus`"
         )));
     }
-    bus.write_all(b"BEGIN\r\n")
+    Ok(())
 }
 
 fn open(address: &str) -> io::Result<UnixStream> {

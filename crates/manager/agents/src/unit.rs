@@ -1,5 +1,5 @@
-//! `quorate systemd-unit ACTION UNIT`: performs one action on a unit over the system bus. The
-//! executor runs it for resources of class systemd.
+//! `quorate systemd-unit ACTION UNIT`: performs one action on a unit over D-Bus. The executor runs
+//! it for resources of class systemd.
 //!
 //! It is a separate process so that timeouts and cancellation work as for any other agent. It exits
 //! with an OCF code, [`PENDING`], [`TIMED_OUT`] or [`NO_BUS`], and prints an OCF exit reason to
@@ -8,7 +8,7 @@
 //! Like Pacemaker 3, it waits for systemd's signal that a job has ended. Pacemaker 2.1 polls
 //! instead.
 //!
-//! systemd re-executes itself when it or the C library is upgraded. It then leaves the bus for
+//! systemd re-executes itself when it or the C library is upgraded. It is then unreachable for
 //! about a second, and signals are lost. Unanswered calls are therefore retried, and overdue jobs
 //! are polled.
 //!
@@ -16,6 +16,7 @@
 
 mod copy;
 mod definition;
+mod environment;
 mod log;
 mod service;
 mod shutdown;
@@ -68,8 +69,7 @@ const BUS: &str = "org.freedesktop.DBus";
 /// Exit status and exit reason.
 type Exit = (i32, String);
 
-/// How many times to try a start or stop while systemd is unavailable.
-const TRIES: u32 = 120;
+/// The pause between the attempts of a start or stop while systemd is unavailable.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// How long to wait for a job's completion signal before polling.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
@@ -88,7 +88,7 @@ struct Progress {
     before_stop: BTreeMap<String, Service>,
 }
 
-/// Opens a new connection to the bus.
+/// Opens a new connection to systemd.
 type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 
 /// Runs the command: `systemd-unit ACTION [UNIT]`.
@@ -102,7 +102,7 @@ pub fn main(args: &[String]) -> i32 {
     if matches!(action, "start" | "stop" | "restart") {
         waiting::report_in_background(unit.to_owned(), timeout);
     }
-    let (code, reason) = act_with_retries(&mut Bus::system, action, unit, timeout);
+    let (code, reason) = act_with_retries(&mut Bus::systemd, action, unit, timeout);
     if !reason.is_empty() {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
     }
@@ -112,9 +112,9 @@ pub fn main(args: &[String]) -> i32 {
 /// Asks systemd whether a unit exists. Transient and generated units have no permanent file.
 pub(crate) fn is_known(unit: &str) -> bool {
     let ask = || -> Result<bool, CallError> {
-        let mut bus = Bus::system()?;
+        let mut bus = Bus::systemd()?;
         bus.set_timeout(Duration::from_secs(5))?;
-        let mut systemd = Systemd { bus, connect: &mut Bus::system, peer: String::new() };
+        let mut systemd = Systemd { bus, connect: &mut Bus::systemd, peer: String::new() };
         let path = systemd.load(unit)?;
         let state = systemd.property(&path, "LoadState")?;
         Ok(state
@@ -128,7 +128,8 @@ pub(crate) fn is_known(unit: &str) -> bool {
 fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Duration) -> Exit {
     let deadline = Instant::now() + timeout * 4 / 5;
     let mut progress = Progress { deadline, before_stop: BTreeMap::new() };
-    let mut tries = TRIES;
+    // A stop that gives up gets the node fenced, so the attempts use nearly all of the time.
+    let last_attempt = Instant::now() + timeout * 19 / 20;
     loop {
         let done = match connect() {
             Ok(bus) => Systemd { bus, connect: &mut *connect, peer: String::new() }.act(
@@ -138,7 +139,6 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Dur
             ),
             Err(error) => Err(error),
         };
-        tries -= 1;
         match done {
             Ok(end) => return end,
             Err(error) if !is_unavailable(&error) => return failure(&error),
@@ -151,7 +151,7 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Dur
             {
                 return (PENDING, format!("systemd is temporarily unavailable: {error}; retrying"));
             }
-            Err(error) if tries == 0 => return failure(&error),
+            Err(error) if Instant::now() >= last_attempt => return failure(&error),
             // Start and stop are idempotent, so retrying is safe.
             Err(_) => std::thread::sleep(RETRY_DELAY),
         }
@@ -161,15 +161,15 @@ fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Dur
 /// Whether the error means that systemd or the bus is temporarily unavailable.
 fn is_unavailable(error: &CallError) -> bool {
     match error {
-        CallError::Io(error) => matches!(
+        // Only these errors last. Others include a lack of descriptors or memory.
+        CallError::Io(error) => !matches!(
             error.kind(),
-            ErrorKind::UnexpectedEof
-                | ErrorKind::NotConnected
-                | ErrorKind::ConnectionReset
-                | ErrorKind::ConnectionRefused
-                | ErrorKind::BrokenPipe
-                | ErrorKind::WouldBlock
-                | ErrorKind::TimedOut
+            ErrorKind::NotFound
+                | ErrorKind::PermissionDenied
+                | ErrorKind::Unsupported
+                | ErrorKind::InvalidInput
+                | ErrorKind::InvalidData
+                | ErrorKind::Other
         ),
         CallError::Refused(name, _) => {
             let name = name.strip_prefix("org.freedesktop.DBus.Error.").unwrap_or("");
@@ -182,6 +182,8 @@ fn is_unavailable(error: &CallError) -> bool {
                     | "NoServer"
                     | "Timeout"
                     | "TimedOut"
+                    | "LimitsExceeded"
+                    | "NoMemory"
             ) || name.starts_with("Spawn.")
         }
     }
@@ -258,7 +260,13 @@ impl Systemd<'_> {
         progress: &mut Progress,
     ) -> Result<Exit, CallError> {
         if action == "reload" {
-            return self.manager("Reload", &[]).map(|_| done());
+            return match self.manager("Reload", &[]) {
+                // Waiting out `ReloadLimitBurst` would use up the time of the start or stop.
+                Err(CallError::Refused(name, words)) if name.ends_with(".LimitsExceeded") => {
+                    Ok((NO_BUS, words))
+                }
+                answer => answer.map(|_| done()),
+            };
         }
         let path = match self.load(unit) {
             // A unit that does not exist, or whose name is invalid, counts as stopped.
@@ -333,6 +341,10 @@ impl Systemd<'_> {
 
     /// Subscribes to the signals for finished jobs.
     fn subscribe(&mut self) -> Result<(), CallError> {
+        // systemd sends all signals to the clients of its own socket.
+        if self.bus.is_direct() {
+            return Ok(());
+        }
         let job_rule = "type='signal',sender='org.freedesktop.systemd1',\
                     interface='org.freedesktop.systemd1.Manager',member='JobRemoved'";
         let rule = [Value::Str(job_rule.to_owned())];
@@ -413,7 +425,7 @@ impl Systemd<'_> {
             let signal = self.bus.signal().ok()?;
             // JobRemoved(id, job, unit, result)
             let is_ours = signal.member == "JobRemoved"
-                && signal.sender == self.peer
+                && (self.bus.is_direct() || signal.sender == self.peer)
                 && signal.body.get(1).and_then(Value::text) == Some(job);
             if is_ours {
                 return Some(
@@ -482,7 +494,12 @@ mod tests {
         Value::Path(path.into())
     }
 
-    fn serve(stream: UnixStream, connection: usize, script: Script) -> std::io::Result<()> {
+    fn serve(
+        stream: UnixStream,
+        connection: usize,
+        is_direct: bool,
+        script: Script,
+    ) -> std::io::Result<()> {
         let mut reader = BufReader::new(stream.try_clone()?);
         let mut writer = stream;
         let mut line = Vec::new();
@@ -491,6 +508,9 @@ mod tests {
         reader.read_until(b'\n', &mut line)?;
         while let Some(call) = read_message(&mut reader)? {
             let answer = match call.member.as_str() {
+                "Hello" | "AddMatch" if is_direct => {
+                    Answer::Failure("org.freedesktop.DBus.Error.UnknownObject")
+                }
                 "Hello" | "AddMatch" | "Subscribe" => Answer::Reply(Value::Str(":1.9".into())),
                 "Get" => script(connection, call.body[1].text().unwrap()),
                 method => script(connection, method),
@@ -539,17 +559,22 @@ mod tests {
 
     /// Runs an action against a mock bus.
     fn ask(action: &str, script: Script) -> Exit {
+        ask_over(false, action, script)
+    }
+
+    fn ask_over(is_direct: bool, action: &str, script: Script) -> Exit {
         let folder = tempfile::tempdir().unwrap();
         let socket = folder.path().join("bus");
         let listener = UnixListener::bind(&socket).unwrap();
         std::thread::spawn(move || {
             for (connection, stream) in listener.incoming().enumerate() {
-                std::thread::spawn(move || serve(stream.unwrap(), connection, script));
+                std::thread::spawn(move || serve(stream.unwrap(), connection, is_direct, script));
             }
         });
         let address = format!("unix:path={}", socket.display());
-        let end =
-            act_with_retries(&mut || Bus::connect(&address), action, "a.service", Duration::ZERO);
+        let mut connect =
+            || if is_direct { Ok(Bus::direct(&socket)?) } else { Bus::connect(&address) };
+        let end = act_with_retries(&mut connect, action, "a.service", needs::DEADLINE);
         std::fs::remove_file(socket).unwrap();
         end
     }
@@ -560,16 +585,48 @@ mod tests {
             |_, _| Answer::Close,
             |_, _| Answer::Failure("org.freedesktop.DBus.Error.NoReply"),
             |_, _| Answer::Failure("org.freedesktop.DBus.Error.ServiceUnknown"),
+            |_, _| Answer::Failure("org.freedesktop.DBus.Error.LimitsExceeded"),
+            |_, _| Answer::Failure("org.freedesktop.DBus.Error.NoMemory"),
             |_, method| match method {
                 "LoadUnit" => Answer::Reply(path("/unit/a")),
                 _ => Answer::Close,
             },
-        ] as [Script; 4]
+        ] as [Script; 6]
         {
             assert_eq!(ask("monitor", script).0, PENDING);
         }
         let refuses: Script = |_, _| Answer::Failure("org.freedesktop.DBus.Error.AccessDenied");
         assert_eq!(ask("monitor", refuses).0, NO_BUS);
+    }
+
+    #[test]
+    fn a_lack_of_descriptors_or_memory_is_no_answer() {
+        for errno in [libc::EMFILE, libc::ENFILE, libc::ENOMEM, libc::ENOBUFS] {
+            let mut connect = || Err(std::io::Error::from_raw_os_error(errno).into());
+            let mut act = |action| act_with_retries(&mut connect, action, "a", Duration::ZERO);
+            assert_eq!(["monitor", "stop"].map(|it| act(it).0), [PENDING, NO_BUS]);
+        }
+    }
+
+    #[test]
+    fn a_stop_waits_out_a_limit_and_a_reload_does_not() {
+        let script: Script = |connection, method| match (connection, method) {
+            (0, _) => Answer::Failure("org.freedesktop.DBus.Error.LimitsExceeded"),
+            (_, "LoadUnit") => Answer::Reply(path("/unit/a")),
+            (_, "StopUnit") => Answer::ReplyThenSignals(path("/job/7"), vec![(":1.1", "done")]),
+            _ => text("inactive"),
+        };
+        assert_eq!((ask("stop", script), ask("reload", script).0), (done(), NO_BUS));
+    }
+
+    #[test]
+    fn signals_on_the_socket_of_systemd_need_no_rule_and_no_sender() {
+        let end = ask_over(true, "start", |_, method| match method {
+            "LoadUnit" => Answer::Reply(path("/unit/a")),
+            "StartUnit" => Answer::ReplyThenSignals(path("/job/7"), vec![("", "timeout")]),
+            _ => text("inactive"),
+        });
+        assert_eq!(end.0, TIMED_OUT);
     }
 
     #[test]

@@ -22,8 +22,8 @@ pub(super) fn report_in_background(unit: String, timeout: Duration) {
 }
 
 fn describe(unit: &str) -> Option<String> {
-    let bus = Bus::system().ok()?;
-    let mut systemd = Systemd { bus, connect: &mut Bus::system, peer: String::new() };
+    let bus = Bus::systemd().ok()?;
+    let mut systemd = Systemd { bus, connect: &mut Bus::systemd, peer: String::new() };
     let path = systemd.load(unit).ok()?;
     let properties = systemd.properties(&path).ok()?;
     let [state, step] = ["ActiveState", "SubState"].map(|it| properties.text(it));
