@@ -12,9 +12,23 @@ use crate::host::{LocalAddress, same_network};
 /// This node's interface addresses. If several nodes share a machine (`QUORATE_ROOT`), these are
 /// only the addresses that the node's `/etc/hosts` lists for its name.
 pub fn interfaces() -> io::Result<Vec<LocalAddress>> {
-    let all: Vec<LocalAddress> = nix::ifaddrs::getifaddrs()?.filter_map(local_address).collect();
+    let all = settled(|| Ok(nix::ifaddrs::getifaddrs()?.filter_map(local_address).collect()))?;
     let own = paths::addresses_of(&paths::host_name());
     Ok(if own.is_empty() { all } else { assign_to_interfaces(&all, &own) })
+}
+
+/// Repeats `list` until two results agree. The kernel's list can skip an address while another is
+/// removed, and `getifaddrs` does not report that. The engine cannot wait, so the tries are limited.
+fn settled<T: PartialEq>(mut list: impl FnMut() -> io::Result<Vec<T>>) -> io::Result<Vec<T>> {
+    const TRIES: usize = 10;
+    let mut last = list()?;
+    for _ in 1..TRIES {
+        let before = std::mem::replace(&mut last, list()?);
+        if before == last {
+            break;
+        }
+    }
+    Ok(last)
 }
 
 fn local_address(entry: nix::ifaddrs::InterfaceAddress) -> Option<LocalAddress> {
@@ -60,6 +74,12 @@ mod tests {
             netmask: parse(mask),
             is_up: true,
         }
+    }
+
+    #[test]
+    fn a_list_that_changes_is_read_again() {
+        let mut lists = [vec![1, 3], vec![2, 3], vec![2, 3]].into_iter();
+        assert_eq!(settled(|| Ok(lists.next().unwrap())).unwrap(), [2, 3]);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::os::fd::OwnedFd;
+use std::time::{Duration, Instant};
 
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
 
@@ -13,12 +14,21 @@ const NLMSG_DONE: u16 = 3;
 const NLM_F_REQUEST: u16 = 1;
 /// Request an acknowledgement.
 const NLM_F_ACK: u16 = 4;
+/// In a reply: the list has changed between two of its parts, so entries may be missing.
+const NLM_F_DUMP_INTR: u16 = 0x10;
 /// Return all entries.
 const NLM_F_DUMP: u16 = 0x300;
 const NLM_F_EXCL: u16 = 0x200;
 const NLM_F_CREATE: u16 = 0x400;
 /// `struct nlmsghdr`: length, kind, flags, sequence, port.
 const HEADER: usize = 16;
+/// How long to repeat a request whose list keeps changing. An error would fail a monitor or a stop,
+/// so this exceeds their usual timeouts.
+const REPEAT_TIME: Duration = Duration::from_secs(60);
+const REPEAT_DELAY: Duration = Duration::from_millis(1);
+
+/// The type and body of each reply to a request.
+type Replies = Vec<(u16, Vec<u8>)>;
 
 /// What to do with the object that a message describes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,11 +93,12 @@ impl Message {
     }
 
     /// Returns the encoded message, with its length and sequence number filled in.
-    fn numbered(mut self, sequence: u32) -> Vec<u8> {
-        let length = u32::try_from(self.bytes.len()).unwrap_or(u32::MAX);
-        self.bytes[0..4].copy_from_slice(&length.to_ne_bytes());
-        self.bytes[8..12].copy_from_slice(&sequence.to_ne_bytes());
-        self.bytes
+    fn numbered(&self, sequence: u32) -> Vec<u8> {
+        let mut bytes = self.bytes.clone();
+        let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
+        bytes[0..4].copy_from_slice(&length.to_ne_bytes());
+        bytes[8..12].copy_from_slice(&sequence.to_ne_bytes());
+        bytes
     }
 }
 
@@ -115,36 +126,54 @@ impl Netlink {
         Ok(Netlink { socket, sequence: 0 })
     }
 
-    /// Sends a request and returns the type and body of each reply.
+    /// Sends a request and returns the type and body of each reply. Repeats it until the kernel
+    /// has sent a list without an interruption.
     ///
     /// # Errors
-    /// The kernel rejected the request.
-    pub fn request(&mut self, message: Message) -> io::Result<Vec<(u16, Vec<u8>)>> {
+    /// The kernel rejected the request, or the list keeps changing.
+    pub fn request(&mut self, message: Message) -> io::Result<Replies> {
+        let began = Instant::now();
+        loop {
+            if let Some(replies) = self.request_once(&message)? {
+                return Ok(replies);
+            }
+            if began.elapsed() >= REPEAT_TIME {
+                return Err(io::Error::other(
+                    "the kernel's list of addresses or links keeps changing; find the cause with \
+                     `ip monitor`",
+                ));
+            }
+            std::thread::sleep(REPEAT_DELAY);
+        }
+    }
+
+    /// `None` if the list was interrupted.
+    fn request_once(&mut self, message: &Message) -> io::Result<Option<Replies>> {
         self.sequence = self.sequence.wrapping_add(1);
-        let message = message.numbered(self.sequence);
-        rustix::net::send(&self.socket, &message, SendFlags::empty())?;
-        let mut answers = Vec::new();
+        rustix::net::send(&self.socket, &message.numbered(self.sequence), SendFlags::empty())?;
+        let (mut replies, mut is_complete) = (Vec::new(), true);
         let mut buffer = vec![0; 64 * 1024];
+        // The socket accepts no new request for a list before this one is read to its end.
         loop {
             let (read, _) = rustix::net::recv(&self.socket, &mut buffer[..], RecvFlags::empty())?;
             let mut rest = &buffer[..read];
             while let Some((kind, sequence, body, after)) = next_message(rest) {
+                let flags = u16_at(rest, 6).unwrap_or(0);
                 rest = after;
                 if sequence != self.sequence {
                     continue;
                 }
-                match kind {
-                    NLMSG_DONE => return Ok(answers),
-                    // Error code 0 is the acknowledgement; others are a negated errno.
-                    NLMSG_ERROR => {
-                        return match u32_at(body, 0).map(u32::cast_signed) {
-                            Some(0) => Ok(answers),
-                            Some(errno) => Err(io::Error::from_raw_os_error(errno.wrapping_neg())),
-                            None => Err(io::Error::from(io::ErrorKind::InvalidData)),
-                        };
-                    }
-                    kind => answers.push((kind, body.to_vec())),
+                is_complete &= flags & NLM_F_DUMP_INTR == 0;
+                if !matches!(kind, NLMSG_DONE | NLMSG_ERROR) {
+                    replies.push((kind, body.to_vec()));
+                    continue;
                 }
+                // Both carry a negated errno, or else mean success.
+                return match u32_at(body, 0).map(u32::cast_signed) {
+                    Some(0..) => Ok(is_complete.then_some(replies)),
+                    Some(errno) => Err(io::Error::from_raw_os_error(errno.wrapping_neg())),
+                    None => Err(io::Error::from(io::ErrorKind::InvalidData)),
+                };
             }
         }
     }
@@ -209,6 +238,38 @@ mod tests {
         assert_eq!(found[0], (3, &b"ab\0"[..]));
         assert_eq!(found[1].0, 18);
         assert_eq!(attributes(found[1].1), [(1, &[9][..]), (2, &[8; 4][..])]);
+    }
+
+    /// Requests a list from a mock kernel. Each part is sequence number, type, flags and body.
+    fn list(parts: &[(u32, u16, u16, i32)]) -> io::Result<Replies> {
+        let (socket, kernel) = std::os::unix::net::UnixDatagram::pair().unwrap();
+        for (sequence, kind, flags, body) in parts {
+            let mut part = Message::new(*kind, Operation::Get, &body.to_ne_bytes());
+            part.bytes[6..8].copy_from_slice(&flags.to_ne_bytes());
+            kernel.send(&part.numbered(*sequence)).unwrap();
+        }
+        let mut netlink = Netlink { socket: socket.into(), sequence: 0 };
+        netlink.request(Message::new(22, Operation::List, &[0; 8]))
+    }
+
+    #[test]
+    fn an_interrupted_list_is_requested_again() {
+        let replies = list(&[
+            (1, 20, NLM_F_DUMP_INTR, 1),
+            (1, 20, 0, 2),
+            (1, NLMSG_DONE, 0, 0),
+            (2, 20, 0, 3),
+            (2, NLMSG_DONE, NLM_F_DUMP_INTR, 0),
+            (3, 20, 0, 4),
+            (3, NLMSG_DONE, 0, 0),
+        ]);
+        assert_eq!(replies.unwrap(), [(20, 4_i32.to_ne_bytes().to_vec())]);
+    }
+
+    #[test]
+    fn a_list_that_ends_with_an_error_is_not_complete() {
+        let error = list(&[(1, 20, 0, 1), (1, NLMSG_DONE, 0, -libc::ENOMEM)]).unwrap_err();
+        assert_eq!(error.raw_os_error(), Some(libc::ENOMEM));
     }
 
     #[test]

@@ -95,8 +95,16 @@ impl Rtnetlink {
     }
 
     pub(crate) fn addresses(&mut self) -> io::Result<Vec<Address>> {
-        let answers = self.0.request(Message::new(RTM_GETADDR, Operation::List, &[0; 8]))?;
-        Ok(answers.iter().filter_map(|(kind, body)| address(*kind, body)).collect())
+        let mut found = Vec::new();
+        // In a list of all families, the kernel does not mark an interruption at a family's end.
+        for family in [AF_INET, AF_INET6] {
+            let header = [family, 0, 0, 0, 0, 0, 0, 0];
+            let answers = self.0.request(Message::new(RTM_GETADDR, Operation::List, &header))?;
+            // A kernel without IPv6 replies with the other families instead.
+            let own = answers.iter().filter(|(_, body)| body.first() == Some(&family));
+            found.extend(own.filter_map(|(kind, body)| address(*kind, body)));
+        }
+        Ok(found)
     }
 
     /// `None` if the address is unreachable.
