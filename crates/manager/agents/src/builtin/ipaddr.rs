@@ -9,17 +9,14 @@ use base::paths;
 use super::address::{Settings, address_in, can_float, width};
 use super::own_address::{MARKER_PREFIX, OwnAddresses, check_host, marker};
 use super::rtnetlink::{Address, Flags, Interface, Rtnetlink};
-use super::{Invalid, Params, arp, failed, instance, neighbours, usage};
+use super::{Invalid, Params, announce, failed, instance, usage};
 use crate::exit_status::ocf;
-
-/// The number of announcements after a start.
-const ANNOUNCEMENTS: u32 = 3;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="IPaddr" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces it to the other hosts. Uses netlink and needs no other program.
+Adds an IPv4 or IPv6 address to an interface of the node it runs on, and announces it to the other hosts for 5 s. Uses netlink and needs no other program.
 
 If several nodes share one host (QUORATE_ROOT), ip may be a loopback address, such as 127.0.0.100. Every process can already use such an address, so the agent does not add it and only records on which node it is active.
 </longdesc>
@@ -63,6 +60,7 @@ pub(super) fn main(args: &[String]) -> i32 {
             print!("{METADATA}");
             return ocf::OK;
         }
+        Some(announce::ACTION) => return announce::main(args.get(2)),
         Some("start" | "stop" | "monitor" | "status" | "validate-all") => {}
         other => return usage("IPaddr", other),
     }
@@ -275,32 +273,19 @@ fn start(settings: &Settings, own: &OwnAddresses) -> io::Result<i32> {
     }
     // A full /run must not prevent a failover. The parameters also identify the address.
     let _ = mark(settings.address);
-    let added = present(&mut socket, settings.address)?;
-    let Some(address) = added.first() else {
+    if present(&mut socket, settings.address)?.is_empty() {
         return Err(io::Error::other(
             "the address was added, but disappeared at once; check whether a network manager \
              controls the interface",
         ));
-    };
-    let mac = interfaces
-        .iter()
-        .find(|interface| interface.index == address.interface)
-        .and_then(|interface| interface.mac);
-    if let (ip, Some(mac)) = (settings.address, mac.filter(|mac| *mac != [0; 6])) {
-        for _ in 0..ANNOUNCEMENTS {
-            let sent = match ip {
-                IpAddr::V4(v4) => arp::announce(address.interface, mac, v4),
-                IpAddr::V6(v6) => neighbours::announce(address.interface, mac, v6),
-            };
-            // Not fatal: neighbours just take longer to notice the move.
-            if let Err(error) = sent {
-                eprintln!(
-                    "cannot announce {ip}: {error}; the address is active, but other hosts \
-                     may not reach it until their caches expire"
-                );
-                break;
-            }
-        }
+    }
+    // Not fatal: neighbours just take longer to notice the move.
+    if let Err(error) = announce::begin(settings.address) {
+        eprintln!(
+            "cannot announce {}: {error}; the address is active, but other hosts may not reach it \
+             until their caches expire",
+            settings.address
+        );
     }
     Ok(ocf::OK)
 }
@@ -323,6 +308,7 @@ fn remove(address: IpAddr) -> io::Result<()> {
             other => other?,
         }
     }
+    announce::wait_for_last(address);
     let _ = fs::remove_file(marker(address));
     Ok(())
 }

@@ -12,6 +12,7 @@
 //! Source: `spec/agents.md` §2.
 
 mod address;
+mod announce;
 mod arp;
 mod check;
 mod endpoint;
