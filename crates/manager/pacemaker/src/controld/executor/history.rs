@@ -141,8 +141,15 @@ impl OpRecord {
             | 11
             | status::INVALID => true,
             status::CANCELLED | status::PENDING => false,
-            _ => self.rc != self.target_rc(),
+            _ => self.rc != self.target_rc() && !self.is_degraded_monitor(),
         }
+    }
+
+    /// Such a monitor keeps its own entry. As the last failure, it would outlast its cancellation,
+    /// so the scheduler would not start it again after maintenance mode.
+    fn is_degraded_monitor(&self) -> bool {
+        let healthy = Code::from_number(self.rc).without_degradation().number();
+        self.interval_ms > 0 && healthy != self.rc && healthy == self.target_rc()
     }
 
     /// A completed reload is recorded as a start, any other reload as a monitor.
@@ -205,6 +212,7 @@ impl OpRecord {
             .to_string(),
         };
         let task = self.recorded_task();
+        let has_reason = self.did_fail() || self.is_degraded_monitor();
         let mut op = Element::new("lrm_rsc_op")
             .with("id", "")
             .with("operation_key", format!("{}_{task}_{}", self.rsc, self.interval_ms))
@@ -216,7 +224,7 @@ impl OpRecord {
             )
             .with("transition-key", key.as_str())
             .with("transition-magic", self.magic(&key))
-            .with("exit-reason", if self.did_fail() { self.exit_reason.as_str() } else { "" })
+            .with("exit-reason", if has_reason { self.exit_reason.as_str() } else { "" })
             .with("on_node", node)
             .with("call-id", self.call_id.to_string())
             .with("rc-code", self.rc.to_string())
@@ -257,7 +265,7 @@ impl OpRecord {
             op.set("op-restart-digest", digest(&restart, escaping));
         }
         // The executor has masked the secrets that it knows by name.
-        if self.did_fail() {
+        if self.did_fail() || self.is_degraded_monitor() {
             let marked = metadata.marked_private().filter_map(|name| all.get(name));
             op.set(
                 "exit-reason",
@@ -389,11 +397,20 @@ mod tests {
         assert_eq!(ids(&op("start", 0, 1)), ["D_last_failure_0", "D_last_0"]);
         assert_eq!(ids(&op("monitor", 10000, 0)), ["D_monitor_10000"]);
         assert_eq!(ids(&op("monitor", 10000, 7)), ["D_last_failure_0"]);
+        assert_eq!(ids(&op("monitor", 10000, 191)), ["D_last_failure_0"]);
         assert_eq!(ids(&op("migrate_to", 0, 0)), ["D_migrate_to_0"]);
         let mut notify = op("notify", 0, 0);
         notify.params =
             params(&[("CRM_meta_notify_type", "pre"), ("CRM_meta_notify_operation", "stop")]);
         assert_eq!(ids(&notify), ["D_pre_notify_stop_0"]);
+    }
+
+    #[test]
+    fn a_degraded_monitor_keeps_its_entry_and_its_reason() {
+        let degraded = OpRecord { exit_reason: "no TLS".into(), ..op("monitor", 10000, 190) };
+        let entries = degraded.to_xml("n1", "t", None, Escaping::Old);
+        let found = Vec::from_iter(entries.iter().map(|it| (it.id(), it.get("exit-reason"))));
+        assert_eq!(found, [(Some("D_monitor_10000"), Some("no TLS"))]);
     }
 
     #[test]
