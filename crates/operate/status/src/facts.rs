@@ -163,13 +163,18 @@ impl View {
     }
 
     /// Like [`failures`](Self::failures), with the probes that explain why a resource runs nowhere.
+    /// It omits degraded results, which must not fail a move or revert a change.
     pub fn failures_and_causes(&self) -> Vec<Failure> {
         let sched = &self.sched;
         let runs = |id: &str| {
             let is_it = |r: &Resource| scheduler::text::base_id(&r.id) == id;
             sched.rscs.iter().any(|r| is_it(r) && !r.active.is_empty())
         };
-        self.failures_with(&Show::everything(), |r| !runs(scheduler::text::base_id(&r.id)))
+        let mut failures =
+            self.failures_with(&Show::everything(), |r| !runs(scheduler::text::base_id(&r.id)));
+        let is_degraded = |code| matches!(code, Code::Degraded | Code::DegradedPromoted);
+        failures.retain(|it| !is_degraded(Code::from_number(it.rc)));
+        failures
     }
 
     /// A probe that returns 2 (invalid parameter) or 5 (not installed) only rules out the node. It

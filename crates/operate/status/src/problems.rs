@@ -14,6 +14,7 @@ use scheduler::{Plan, PlanOptions};
 use crate::View;
 
 mod cluster;
+mod degraded;
 pub mod evidence;
 mod kind;
 mod lasting;
@@ -108,6 +109,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     lasting::raise(&mut found, view, observed, &services);
     found.extend(resources::others(view, &services));
     found.extend(twice::problems(view, observed, &services, &found));
+    degraded::add(&mut found, view, &services);
     found.extend(cluster::others(view, observed));
     found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
     found.extend(nodes::others(view, observed, &services));

@@ -137,7 +137,7 @@ kinds! {
     FenceDeviceDown = "fence_device_down",
     /// A link from the local node is down.
     LinkDown = "link_down" in "ring",
-    /// A resource runs, but has failures that were not cleaned up.
+    /// A resource runs, but has failures that were not cleaned up, or its agent reports a problem.
     ResourceFailed = "resource_failed",
     /// A node's check of a fence device has failed.
     FenceDeviceUnusable = "fence_device_unusable" in "readiness",
