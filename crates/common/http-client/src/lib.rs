@@ -2,9 +2,11 @@
 
 mod address;
 mod dial;
+mod status;
 mod tls;
 
 use std::error::Error;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Full, Limited};
@@ -14,7 +16,7 @@ use hyper::http::request::Builder;
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::lookup_host;
 
 pub use address::Address;
 pub use hyper::body::Bytes;
@@ -22,6 +24,7 @@ pub use hyper::{Response, StatusCode, header};
 use tls::encrypt;
 pub use tls::provider;
 
+const USER_AGENT: &str = concat!("Quorate/", env!("CARGO_PKG_VERSION"));
 /// A longer reply is not read.
 const REPLY_MAX: usize = 16 << 10;
 
@@ -35,6 +38,14 @@ pub enum Failure {
     Other(Box<dyn Error>),
 }
 
+impl Failure {
+    /// Whether the server speaks TLS, but has no session with this client: their algorithms or
+    /// versions differ, or it requires a certificate. Other clients may still get their pages.
+    pub fn is_tls_mismatch(&self) -> bool {
+        matches!(self, Failure::Other(error) if tls::is_mismatch(error.as_ref()))
+    }
+}
+
 /// Blocks until the request has ended, or the time is over.
 pub fn within<T>(limit: Duration, request: impl Future<Output = Outcome<T>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -45,35 +56,23 @@ pub fn within<T>(limit: Duration, request: impl Future<Output = Outcome<T>>) -> 
     result.map_err(|_| Failure::Timeout(limit))?.map_err(Failure::Other)
 }
 
-async fn connect(host: &str, port: u16) -> Outcome<TcpStream> {
-    Ok(dial::any(lookup_host((host, port)).await?).await?)
+/// The addresses of a host.
+pub async fn look_up(host: &str, port: u16) -> Outcome<Vec<SocketAddr>> {
+    Ok(lookup_host((host, port)).await?.collect())
 }
 
-/// Opens a TCP connection, and closes it.
-pub async fn reach(host: &str, port: u16) -> Outcome<()> {
-    connect(host, port).await.map(drop)
+/// Opens a TCP connection to one of the addresses, and closes it.
+pub async fn reach(at: &[SocketAddr]) -> Outcome<()> {
+    Ok(dial::any(at.iter().copied()).await.map(drop)?)
 }
 
-/// Asks `host` for the page `to`, and returns the status. Accepts every certificate.
-pub async fn unverified_status(to: &Address, host: &str) -> Outcome<StatusCode> {
-    let stream = connect(host, to.port).await?;
-    let request = with_names(Request::get(&to.path), to).header(header::CONNECTION, "close");
-    let request = request.header(header::ACCEPT, "*/*").body(Full::default())?;
-    let reply = match to.is_https {
-        true => exchange(encrypt(stream, to, tls::AnyServer).await?, request).await?,
-        false => exchange(stream, request).await?,
-    };
-    let status = reply.status();
-    // A server logs an error if its client leaves early.
-    let body = Limited::new(reply.into_body(), REPLY_MAX).collect();
-    let _ = tokio::time::timeout(Duration::from_millis(100), body).await;
-    Ok(status)
-}
-
-fn with_names(request: Builder, to: &Address) -> Builder {
-    request
-        .header(header::HOST, &to.authority)
-        .header(header::USER_AGENT, concat!("Quorate/", env!("CARGO_PKG_VERSION")))
+/// Asks one of the addresses for the page `to`, and returns the status. Accepts every certificate.
+pub async fn unverified_status(to: &Address, at: &[SocketAddr]) -> Outcome<StatusCode> {
+    let stream = dial::any(at.iter().copied()).await?;
+    match to.is_https {
+        true => status::ask(encrypt(stream, to, tls::AnyServer).await?, to).await,
+        false => status::ask(stream, to).await,
+    }
 }
 
 /// Posts `body`. Returns the reply, whose body is empty if it is too long.
@@ -85,7 +84,7 @@ pub async fn post(
     body: String,
 ) -> Outcome<Response<Bytes>> {
     let first = proxy.unwrap_or(to);
-    let stream = connect(&first.host(), first.port).await?;
+    let stream = dial::any(lookup_host((first.host(), first.port)).await?).await?;
     let with_proxy_login = |request: Builder| {
         let login = proxy.and_then(|proxy| proxy.login.as_ref());
         login.into_iter().fold(request, |it, login| it.header(header::PROXY_AUTHORIZATION, login))
@@ -96,7 +95,8 @@ pub async fn post(
         }
         _ => Request::post(&to.path),
     };
-    let request = with_names(request, to);
+    let request =
+        request.header(header::HOST, &to.authority).header(header::USER_AGENT, USER_AGENT);
     let request = headers.iter().fold(request, |it, (name, value)| it.header(*name, value));
     let request = request.body(Full::new(Bytes::from(body)))?;
     let reply = match proxy {

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::{
+    AlertDescription, DigitallySignedStruct, InvalidMessage, RootCertStore, SignatureScheme,
+};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::address::Address;
@@ -30,6 +32,21 @@ pub(crate) async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_no_client_auth();
     Ok(tokio_rustls::TlsConnector::from(Arc::new(config)).connect(to.host.clone(), stream).await?)
+}
+
+/// See [`Failure::is_tls_mismatch`](crate::Failure::is_tls_mismatch).
+pub(crate) fn is_mismatch(error: &(dyn Error + 'static)) -> bool {
+    use AlertDescription::{InternalError, UnrecognisedName};
+    use InvalidMessage::{InvalidContentType, UnknownProtocolVersion};
+    let inner = error.downcast_ref::<std::io::Error>().and_then(std::io::Error::get_ref);
+    inner.and_then(|it| it.downcast_ref::<rustls::Error>()).is_some_and(|error| {
+        // Every client gets these: the server is broken, lacks the site, or does not speak TLS.
+        !matches!(
+            error,
+            rustls::Error::AlertReceived(InternalError | UnrecognisedName)
+                | rustls::Error::InvalidMessage(InvalidContentType | UnknownProtocolVersion)
+        )
+    })
 }
 
 /// The TLS algorithms of `ring`. rustls deprecates them because none is post-quantum.
@@ -126,6 +143,11 @@ impl ServerCertVerifier for AnyServer {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        provider().signature_verification_algorithms.supported_schemes()
+        // No signature is verified, so the server's key may also be one that `ring` lacks: P-521,
+        // Ed448, RSA-PSS, Brainpool or ML-DSA. The numbers are from IANA's registry for TLS.
+        let others = [0x0603..=0x0603, 0x0808..=0x080b, 0x081a..=0x081c, 0x0904..=0x0906];
+        let mut schemes = provider().signature_verification_algorithms.supported_schemes();
+        schemes.extend(others.into_iter().flatten().map(SignatureScheme::from));
+        schemes
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the built-in agents that start users' commands, as the executor does.
+//! Runs the built-in agents, as the executor does.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 const NOT_RUNNING: i32 = 7;
+const DEGRADED: i32 = 190;
 
 /// A node's root folder, which is also the working directory of the commands.
 struct Node(PathBuf);
@@ -217,6 +218,154 @@ fn serve(statuses: &'static [u16]) -> u16 {
         }
     });
     port
+}
+
+/// Answers each request with these bytes.
+fn serve_bytes(reply: Vec<u8>) -> u16 {
+    use std::io::{Read, Write};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            _ = (stream.read(&mut [0; 9999]), stream.write_all(&reply));
+        }
+    });
+    port
+}
+
+#[test]
+fn no_header_fails_a_health_check() {
+    let node = Node::new("headers");
+    for head in [
+        "HTTP/1.1 200 OK\r\nContent-Security-Policy: default-src *;\n    img-src *\r\n",
+        "HTTP/1.1 200 OK\r\nA b: c\r\nD : e\r\n",
+        "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n",
+        "HTTP/1.1 103 Early Hints\r\nA b: c\r\n\r\nHTTP/1.1 200 OK\r\n",
+        &format!("HTTP/1.1 200 OK\r\n{}", "Set-Cookie: a=b\r\n".repeat(120)),
+    ] {
+        let url = format!("http://127.0.0.1:{}/", serve_bytes(format!("{head}\r\n").into()));
+        assert_eq!(node.run("HealthCheck", "start", &[("url", &url)]), 0, "{head}");
+    }
+}
+
+#[test]
+fn a_health_check_that_tls_excludes_is_degraded() {
+    use std::io::{BufRead, BufReader};
+    if !needs::program("openssl") {
+        return;
+    }
+    let node = Node::new("tls");
+    let openssl = |words: String| {
+        let mut command = Command::new("openssl");
+        command.args(words.split_whitespace()).current_dir(&node.0).stderr(Stdio::null());
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap()
+    };
+    let curve = |name| format!("ec -pkeyopt ec_paramgen_curve:{name}");
+    for (key, options, code) in [
+        (curve("P-521"), "", 0),
+        ("rsa-pss".into(), "", 0),
+        (curve("P-256"), "-groups P-521", DEGRADED),
+        (curve("P-256"), "-tls1_2 -cipher ECDHE-ECDSA-AES128-SHA256", DEGRADED),
+        (curve("P-256"), "-tls1_1", DEGRADED),
+        (curve("P-256"), "-Verify 1", DEGRADED),
+    ] {
+        let request = format!("req -x509 -newkey {key} -nodes -subj /CN=a -keyout key -out cert");
+        assert!(openssl(request).wait().unwrap().success());
+        let mut server =
+            openssl(format!("s_server -www -accept 127.0.0.1:0 -cert cert -key key {options}"));
+        let mut lines = BufReader::new(server.stdout.take().unwrap()).lines().map(Result::unwrap);
+        let url = lines.find_map(|it| Some(format!("https://{}", it.strip_prefix("ACCEPT ")?)));
+        let params = [("url", url.as_deref().unwrap())];
+        let codes = ["start", "monitor"].map(|action| node.run("HealthCheck", action, &params));
+        server.kill().unwrap();
+        server.wait().unwrap();
+        assert_eq!(codes, [0, code], "{key} {options}");
+    }
+    // No client gets a page from these: plain HTTP, and the alert "internal error".
+    for reply in [&b"HTTP/1.1 400 Bad Request\r\n\r\n"[..], b"\x15\x03\x03\0\x02\x02\x50"] {
+        let url = format!("https://127.0.0.1:{}/", serve_bytes(reply.into()));
+        let params = [("url", url.as_str()), ("CRM_meta_timeout", "1000")];
+        assert_eq!(node.run("HealthCheck", "monitor", &params), 1);
+    }
+}
+
+/// Runs a script with its own network and processes. The agents are in its working directory.
+fn in_own_network(name: &str, script: &str) {
+    let unshare = || {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"]);
+        command.env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+        command
+    };
+    let trial = unshare().args(["ip", "link", "add", "type", "veth"]).output();
+    if !needs::check(trial.is_ok_and(|it| it.status.success()), "namespaces with `ip` and veth") {
+        return;
+    }
+    let node = Node::new(name);
+    for agent in ["IPaddr", "HealthCheck"] {
+        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate"), node.0.join(agent)).unwrap();
+    }
+    let mut command = unshare();
+    command.args(["timeout", &needs::DEADLINE.as_secs().to_string(), "sh", "-exc", script]);
+    let output = command.current_dir(&node.0).env("QUORATE_ROOT", &node.0).output().unwrap();
+    let trace = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{:#?}", Vec::from_iter(trace.lines().rev().take(20)));
+}
+
+#[test]
+fn a_health_check_without_a_name_server_is_degraded() {
+    let script = "export OCF_RESKEY_url=http://shop.invalid/
+        ./HealthCheck start
+        ./HealthCheck monitor || code=$?
+        test $code = 190";
+    in_own_network("names", script);
+}
+
+#[test]
+fn a_monitor_finds_its_address_while_others_are_removed() {
+    if !needs::program("strace") {
+        return;
+    }
+    // The first part of the list has about 50 addresses. The kernel prepares it at the request.
+    let script = r#"ip link add eth0 type veth peer name eth1
+        export OCF_RESOURCE_INSTANCE=a OCF_RESKEY_ip=10.0.0.58
+        for count in 90 60; do
+            seq $count | sed 's|.*|address add 10.0.0.&/24 dev eth0|' | ip -batch -
+            ./IPaddr monitor
+            strace -D -o $count -e trace=sendto -e inject=sendto:signal=STOP:when=1 ./IPaddr monitor &
+            until grep -qs 'stopped by' $count; do sleep 0.05; done
+            seq 2 21 | sed 's|.*|address del 10.0.0.&/24 dev eth0|' | ip -batch -
+            kill -CONT $!
+            wait $!
+            ip address flush dev eth0
+        done"#;
+    in_own_network("list", script);
+}
+
+#[test]
+fn an_address_is_announced_for_seconds_and_not_after_its_stop() {
+    // The counter of IPv4 includes all packets, so IPv6 is off. Each announcement has two.
+    let ipv4 = "echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6; ip=10.0.0.9
+        count() { awk '/eth1/ { print int($3 / 2) }' /proc/net/dev; }";
+    let ipv6 = "ip=fd00::9
+        count() { awk '/InNeighborAdv/ { print $2 }' /proc/net/dev_snmp6/eth1; }";
+    let script = r#"ip link add eth0 type veth peer name eth1
+        ip link set eth0 up; ip link set eth1 up
+        until ip -6 route show table local | grep -q 'ff00.*eth0' || [ $ip = 10.0.0.9 ]; do sleep 0.1; done
+        export OCF_RESKEY_ip=$ip OCF_RESKEY_nic=eth0
+        repeats() { grep -qas '[I]Paddr.announce' /proc/[0-9]*/cmdline; }
+        began=$(date +%s%3N)
+        ./IPaddr start
+        while repeats && [ $(count) -lt 6 ]; do sleep 0.05; done
+        test $(count) -ge 6
+        test $(($(date +%s%3N) - began)) -ge 1000
+        ./IPaddr stop
+        sent=$(count)
+        while repeats; do sleep 0.05; done
+        test $(count) = $sent"#;
+    for family in [ipv4, ipv6] {
+        in_own_network("announce", &format!("{family}\n{script}"));
+    }
 }
 
 #[test]

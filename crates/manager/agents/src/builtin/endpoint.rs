@@ -1,9 +1,10 @@
 //! What a health check asks over the network: a page, or a TCP port.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
 
-use http_client::{Address, reach, unverified_status, within};
+use http_client::{Address, look_up, reach, unverified_status, within};
 
 use super::params::{Invalid, Params};
 
@@ -11,6 +12,13 @@ use super::params::{Invalid, Params};
 enum Protocol {
     Http,
     Tcp,
+}
+
+/// The result of a check that has not failed.
+pub(super) enum Verdict {
+    Passed,
+    /// The application could not be asked, for this reason. It may work for its clients.
+    Unknown(String),
 }
 
 pub struct Endpoint {
@@ -60,10 +68,14 @@ impl Endpoint {
         Ok(Endpoint { protocol, url, host })
     }
 
-    /// Like [`ask`](Self::ask), for the parameters of a check.
+    /// Asks once, with the parameters of a check. Only an answer that passes is a success.
     pub fn ask_once(params: &BTreeMap<String, String>, limit: Duration) -> Result<(), String> {
         let endpoint = Endpoint::of(&params.iter().collect()).map_err(|it| it.why)?;
-        endpoint.ok_or("the check is a command")?.ask(limit)
+        let (endpoint, began) = (endpoint.ok_or("the check is a command")?, Instant::now());
+        match endpoint.ask(&endpoint.look_up(limit)?, limit.saturating_sub(began.elapsed()))? {
+            Verdict::Passed => Ok(()),
+            Verdict::Unknown(why) => Err(why),
+        }
     }
 
     pub fn host(&self) -> &str {
@@ -78,19 +90,34 @@ impl Endpoint {
         }
     }
 
+    /// The addresses to [`ask`](Self::ask). An error says nothing about the application.
+    pub(super) fn look_up(&self, limit: Duration) -> Result<Vec<SocketAddr>, String> {
+        within(limit, look_up(&self.host, self.url.port)).map_err(|failure| {
+            format!(
+                "cannot look up {} ({failure}); check the name and the name servers, or set the \
+                 parameter `address`",
+                self.host
+            )
+        })
+    }
+
     /// Asks once. The error says what was wrong with the answer.
-    pub fn ask(&self, limit: Duration) -> Result<(), String> {
+    pub(super) fn ask(&self, at: &[SocketAddr], limit: Duration) -> Result<Verdict, String> {
         let (host, port) = (&self.host, self.url.port);
         let status = match self.protocol {
-            Protocol::Tcp => within(limit, reach(host, port)).map(|()| None),
+            Protocol::Tcp => within(limit, reach(at)).map(|()| None),
             // Neither a restart nor a move would renew an expired certificate.
-            Protocol::Http => within(limit, unverified_status(&self.url, host)).map(Some),
+            Protocol::Http => within(limit, unverified_status(&self.url, at)).map(Some),
         };
         match status {
             Ok(Some(status)) if !status.is_success() && !status.is_redirection() => {
                 Err(format!("{host} port {port} replied with status {status}"))
             }
-            Ok(_) => Ok(()),
+            Ok(_) => Ok(Verdict::Passed),
+            Err(failure) if failure.is_tls_mismatch() => Ok(Verdict::Unknown(format!(
+                "cannot check {host} port {port}: the server's TLS settings exclude this check \
+                 ({failure}); check with a command such as curl instead"
+            ))),
             Err(failure) => Err(format!("{host} port {port}: {failure}")),
         }
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::endpoint::Endpoint;
+use super::endpoint::{Endpoint, Verdict};
 use super::shell::{Completion, Shell, command_in};
 use super::{Invalid, Params, failed, guard, instance, time_for_commands, usage, write_state};
 use crate::exit_status::{COMMAND_FAILED, ocf};
@@ -13,7 +13,7 @@ pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="HealthCheck" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Checks that an application answers. The start and the monitor repeat the check until it passes, and fail shortly before their timeout. Put this resource after the application in its group, and set the meta attribute "container" to the application's resource, so that a failure restarts the application.
+Checks that an application answers. The start and the monitor repeat the check until it passes, and fail shortly before their timeout. Put this resource after the application in its group, and set the meta attribute "container" to the application's resource, so that a failure restarts the application. If a name cannot be looked up, or the server's TLS settings exclude the check, the start succeeds and the monitor reports "degraded", which restarts nothing.
 </longdesc>
 <shortdesc lang="en">Health check over HTTP, HTTPS, TCP or a command</shortdesc>
 <parameters>
@@ -101,9 +101,15 @@ pub(super) fn main(args: &[String]) -> i32 {
         return ocf::OK;
     }
     let time = time_for_commands().unwrap_or(DEFAULT_TIME);
-    match repeat(time, |limit| test.run(user, &marker, limit)) {
-        Ok(()) if action == "start" => write_state(&marker, ""),
-        Ok(()) => ocf::OK,
+    match test.run(user, &marker, time) {
+        Ok(Verdict::Passed) if action == "start" => write_state(&marker, ""),
+        Ok(Verdict::Passed) => ocf::OK,
+        // Neither a restart nor a move would help. The first monitor reports the problem.
+        Ok(Verdict::Unknown(why)) if action == "start" => {
+            eprintln!("{why}");
+            write_state(&marker, "")
+        }
+        Ok(Verdict::Unknown(why)) => failed(ocf::DEGRADED, &why),
         Err(why) if action == "start" => failed(ocf::UNKNOWN_ERROR, &why),
         Err(why) => match (count_failure(&marker), params.integer("move_after")) {
             // This is the most general of the codes that ban a resource from one node.
@@ -131,24 +137,36 @@ fn count_failure(marker: &Path) -> usize {
 }
 
 impl Test {
-    fn run(&self, user: Option<&str>, lock: &Path, limit: Duration) -> Result<(), String> {
-        let command = match self {
-            Test::Endpoint(endpoint) => return endpoint.ask(limit),
-            Test::Command(command) => command,
-        };
-        let shell = Shell { user, lock, timeout: Some(limit) };
-        match shell.run(command, std::process::Stdio::inherit)? {
-            Completion::Ended(0) => Ok(()),
-            Completion::Ended(code) => Err(format!("{COMMAND_FAILED} with exit status {code}")),
-            Completion::TimedOut => {
-                Err(format!("the command did not end within {:.1} s", limit.as_secs_f64()))
-            }
+    fn run(&self, user: Option<&str>, lock: &Path, time: Duration) -> Result<Verdict, String> {
+        let began = Instant::now();
+        match self {
+            Test::Endpoint(endpoint) => match endpoint.look_up(time / 2) {
+                Ok(at) => {
+                    repeat(time.saturating_sub(began.elapsed()), |limit| endpoint.ask(&at, limit))
+                }
+                Err(why) => Ok(Verdict::Unknown(why)),
+            },
+            Test::Command(command) => repeat(time, |limit| {
+                let shell = Shell { user, lock, timeout: Some(limit) };
+                match shell.run(command, std::process::Stdio::inherit)? {
+                    Completion::Ended(0) => Ok(Verdict::Passed),
+                    Completion::Ended(code) => {
+                        Err(format!("{COMMAND_FAILED} with exit status {code}"))
+                    }
+                    Completion::TimedOut => {
+                        Err(format!("the command did not end within {:.1} s", limit.as_secs_f64()))
+                    }
+                }
+            }),
         }
     }
 }
 
-/// Repeats `attempt` until it passes. Each gets half of the time, so one lost request is harmless.
-fn repeat(time: Duration, attempt: impl Fn(Duration) -> Result<(), String>) -> Result<(), String> {
+/// Repeats `attempt` while it fails. Each gets half of the time, so one lost request is harmless.
+fn repeat(
+    time: Duration,
+    attempt: impl Fn(Duration) -> Result<Verdict, String>,
+) -> Result<Verdict, String> {
     let began = Instant::now();
     let mut result = attempt(time / 2);
     while result.is_err() {
