@@ -12,7 +12,7 @@ install_packages() {
     can_be_root || { skip 'neither root nor sudo without a password'; return; }
     command -v apt-get >/dev/null || { skip 'no apt-get: what is missing has to be installed by hand'; return; }
     install_all resource-agents fence-agents apache2 iproute2 iputils-arping nftables procps curl python3 bzip2 libxml2-utils \
-        valgrind shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
+        valgrind strace shellcheck flake8 mypy openssl zsh fish gcc libc6-dev libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev ||
         return
     # Debian's stack, for mixed clusters.
     install_all corosync || skip 'no Debian corosync for mixed rings'
