@@ -21,19 +21,24 @@ pub(crate) fn obstacle(
     }
 }
 
-/// Whether each client that another lists as a member reports the same ring.
-pub(crate) fn agree(algorithm: Algorithm, all: &[Report]) -> bool {
-    all.iter().all(|one| {
+/// Two nodes whose reports contradict each other, or twice a node whose report is incomplete. Each
+/// client that another lists as a member must report the same ring.
+pub(crate) fn conflict(algorithm: Algorithm, all: &[Report]) -> Option<(u32, u32)> {
+    if let Some(late) = all.iter().find(|it| it.members.is_empty() || it.configured.is_empty()) {
+        return Some((late.node, late.node));
+    }
+    all.iter().find_map(|one| {
         let fits = |other: &Report| {
             (algorithm == Algorithm::Lms || one.configured == other.configured)
                 && (!one.members.contains(&other.node)
                     || (one.ring, &one.members) == (other.ring, &other.members))
         };
-        !one.members.is_empty() && !one.configured.is_empty() && all.iter().all(fits)
+        let other = all.iter().find(|other| !fits(other))?;
+        Some((one.node.min(other.node), one.node.max(other.node)))
     })
 }
 
-/// The partition that wins, if any. The reports must [`agree`].
+/// The partition that wins, if any. The reports must have no [`conflict`].
 pub(crate) fn choose<'a>(
     algorithm: Algorithm,
     tie_breaker: TieBreaker,
@@ -96,7 +101,7 @@ mod tests {
             all.push(report);
         }
         all.retain(|it| !it.members.is_empty());
-        assert!(agree(algorithm, &all));
+        assert_eq!(conflict(algorithm, &all), None);
         choose(algorithm, TieBreaker::Lowest, None, &Partition::all(&all)).map(|it| it.ring.node)
     }
 

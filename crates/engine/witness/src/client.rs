@@ -21,6 +21,8 @@ pub use ballot::Memory;
 use test_run::TestRun;
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+/// The most characters that are kept of a witness's text.
+const TEXT_MAX: usize = 300;
 const ABSTAINS: &str =
     "a job adds or removes the witness, so the missing nodes may have quorum without it";
 
@@ -99,7 +101,7 @@ pub enum Output {
     Share(bool),
     /// Keep this for [`Client::resume`], for as long as the engine runs.
     Remember(Memory),
-    /// Why the witness does not serve this node; `None` once it does.
+    /// Why the witness does not serve this node, or could not serve its next ring; `None` once it does.
     Trouble(Option<String>),
 }
 
@@ -133,6 +135,8 @@ pub struct Client {
     has_leases: bool,
     /// Why the connection has failed, until the next one is ready.
     failure: Option<String>,
+    /// Why the witness could not pass the vote on, according to its last echo.
+    hindrance: Option<String>,
     has_mixed_votes: bool,
     ballot: Ballot,
     /// What the shell has received last.
@@ -168,6 +172,7 @@ impl Client {
             revision: Revision::default(),
             has_leases: false,
             failure: None,
+            hindrance: None,
             has_mixed_votes: false,
             polled: None,
             shared: None,
@@ -181,6 +186,11 @@ impl Client {
     /// Whether the witness has accepted the current connection.
     pub fn is_connected(&self) -> bool {
         matches!(self.link, Link::Ready { .. })
+    }
+
+    /// Whether the witness has granted the vote to this ring, on the current connection.
+    pub fn is_granted(&self) -> bool {
+        self.ballot.is_granted()
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -356,6 +366,10 @@ impl Client {
             }
             (Kind::EchoReply, Link::Ready { echo: Some(alive), next_echo, .. }) => {
                 self.link = Link::Ready { alive, echo: None, next_echo };
+                self.hindrance = message.hindrance.as_ref().map(|why| {
+                    let why = why.chars().filter(|it| !it.is_control()).take(TEXT_MAX);
+                    format!("it cannot pass the vote on, because {}", String::from_iter(why))
+                });
             }
             (_, Link::Ready { .. }) => {
                 match message.vote.filter(|_| message.ring == self.ring() && self.is_reported) {
@@ -511,7 +525,8 @@ impl Client {
             // The engine keeps a vote for `timeout`. Most of that is left for a restart of the client.
             self.next_poll = Some(now + self.settings.timeout / 6);
         }
-        let trouble = self.failure.as_deref().or(self.ballot.explanation());
+        let trouble =
+            self.failure.as_deref().or(self.ballot.explanation()).or(self.hindrance.as_deref());
         if self.trouble.as_deref() != trouble {
             self.trouble = trouble.map(str::to_owned);
             self.outputs.push_back(Output::Trouble(self.trouble.clone()));

@@ -11,6 +11,7 @@ pub mod client;
 pub mod conf;
 pub mod lease;
 mod partition;
+mod removed;
 pub mod server;
 #[cfg(test)]
 mod tests;

@@ -15,6 +15,7 @@ use crate::partition::{Nodes, Report};
 use crate::wire::{
     self, Algorithm, Denial, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
 };
+pub use decision::Hindrance;
 use decision::Record;
 
 /// A connection must complete its `Init` within this time.
@@ -39,6 +40,8 @@ pub enum Input {
     Closed(Id),
     /// Answers [`Output::Store`]: whether the lease would now survive a power cut.
     Stored(ClusterId, bool),
+    /// The error with which a write would fail now, if any. The shell tests that regularly.
+    DiskFailure(Option<String>),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,6 +65,8 @@ pub struct Status {
     pub members: Vec<u32>,
     pub has_vote: Option<bool>,
     pub denial: Option<Denial>,
+    /// The other nodes no longer list it.
+    pub is_removed: bool,
 }
 
 #[derive(Debug)]
@@ -87,6 +92,7 @@ struct Session {
     votes_sent: u32,
     /// The number of a NACK that the client has not confirmed.
     unconfirmed: Option<u32>,
+    is_removed: bool,
 }
 
 impl Session {
@@ -105,6 +111,7 @@ pub struct Server {
     tls: Tls,
     connections: BTreeMap<Id, Connection>,
     records: BTreeMap<ClusterId, Record>,
+    disk_failure: Option<String>,
     outputs: VecDeque<Output>,
 }
 
@@ -114,6 +121,7 @@ impl Server {
             tls,
             connections: BTreeMap::new(),
             records: BTreeMap::new(),
+            disk_failure: None,
             outputs: VecDeque::new(),
         }
     }
@@ -134,6 +142,12 @@ impl Server {
 
     pub fn leases(&self) -> impl Iterator<Item = (&ClusterId, &Lease)> {
         self.records.iter().filter_map(|(cluster, it)| Some((cluster, it.lease.as_ref()?)))
+    }
+
+    /// Why no new ring of this cluster would get the vote now.
+    pub fn hindrance(&self, now: Time, cluster: &ClusterId) -> Option<Hindrance> {
+        let disk = self.disk_failure.clone().map(|error| Hindrance::Disk(Some(error)));
+        disk.or_else(|| self.records.get(cluster)?.hindrance(now))
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -179,6 +193,7 @@ impl Server {
             members: it.report.members.iter().copied().collect(),
             has_vote: it.vote.map(|vote| vote.is_ok()),
             denial: it.vote.and_then(Result::err),
+            is_removed: it.is_removed,
         };
         let mut all: Vec<Status> = self.sessions().map(status).collect();
         all.sort_by(|a, b| (&a.cluster, a.node).cmp(&(&b.cluster, b.node)));
@@ -218,6 +233,7 @@ impl Server {
                     self.decide(now, &cluster);
                 }
             }
+            Input::DiskFailure(error) => self.disk_failure = error,
             Input::Message(id, message) => self.on_message(now, id, message.map(|it| *it)),
         }
     }
@@ -286,11 +302,11 @@ impl Server {
                 Ok(Some(reply))
             }
             (_, _, None) => Err(Fault::InitRequired),
-            (_, _, Some(session)) => self.serve(session, request),
+            (_, _, Some(session)) => self.serve(now, session, request),
         }
     }
 
-    fn admit(&self, now: Time, cluster: ClusterId, init: &Message) -> Result<Session, Fault> {
+    fn admit(&mut self, now: Time, cluster: ClusterId, init: &Message) -> Result<Session, Fault> {
         let Message {
             node: Some(node),
             algorithm: Some(algorithm),
@@ -302,6 +318,8 @@ impl Server {
         else {
             return Err(Fault::MissingOption);
         };
+        let report = Report { node, ring, ..Report::default() };
+        self.make_way(&cluster, &report, (algorithm, tie_breaker));
         let others = || self.sessions().filter(|it| it.cluster == cluster);
         let is_unknown = cluster.1.is_none() && !self.records.contains_key(&cluster);
         let faults = [
@@ -318,7 +336,6 @@ impl Server {
         if let Some((_, fault)) = faults.iter().find(|(is_true, _)| *is_true) {
             return Err(*fault);
         }
-        let report = Report { node, ring, ..Report::default() };
         Ok(Session {
             cluster,
             since: now,
@@ -330,14 +347,53 @@ impl Server {
             vote: None,
             votes_sent: 0,
             unconfirmed: None,
+            is_removed: false,
         })
     }
 
-    fn serve(&self, session: &mut Session, request: Message) -> Result<Option<Message>, Fault> {
+    /// A removed node that has connected first must not keep the cluster's nodes out, with its old
+    /// settings or with an id that a new node has got since.
+    fn make_way(&mut self, cluster: &ClusterId, new: &Report, settings: (Algorithm, TieBreaker)) {
+        let lease = self.records.get(cluster).and_then(|it| it.lease.as_ref());
+        let is_holder = |node| lease.is_some_and(|it| it.members.contains(&node));
+        let is_in_ring = self.sessions().any(|it| {
+            it.cluster == *cluster
+                && it.report.ring == new.ring
+                && it.report.members.contains(&new.node)
+        });
+        let is_in_the_way = |it: &Session| match it.report.node == new.node {
+            true => is_in_ring && it.report.ring != new.ring,
+            false => {
+                (it.algorithm, it.tie_breaker) != settings
+                    && is_holder(new.node)
+                    && !is_holder(it.report.node)
+            }
+        };
+        let gone = self.connections.extract_if(.., |_, it| {
+            it.session.as_ref().is_some_and(|it| it.cluster == *cluster && is_in_the_way(it))
+        });
+        for (id, connection) in gone {
+            let text = format!("is dropped: it conflicts with a new client of node {}", new.node);
+            self.outputs.extend(connection.session.map(|it| it.log(&text)));
+            self.outputs.push_back(Output::Close(id));
+        }
+    }
+
+    fn serve(
+        &self,
+        now: Time,
+        session: &mut Session,
+        request: Message,
+    ) -> Result<Option<Message>, Fault> {
         let reply = |kind| Message::new(kind, request.number);
         let report = &mut session.report;
         let (kind, vote) = match request.kind {
-            Kind::Echo => return Ok(Some(Message { kind: Kind::EchoReply, ..request })),
+            Kind::Echo => {
+                let hindrance =
+                    self.hindrance(now, &session.cluster).filter(|_| session.has_leases);
+                let hindrance = hindrance.map(|it| it.to_string());
+                return Ok(Some(Message { kind: Kind::EchoReply, hindrance, ..request }));
+            }
             Kind::SetOption => {
                 let wanted = request.heartbeat_ms.unwrap_or(session.heartbeat_ms);
                 session.heartbeat_ms = HEARTBEATS_MS

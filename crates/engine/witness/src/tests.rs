@@ -16,6 +16,8 @@ struct Node {
     client: Option<Client>,
     memory: Memory,
     membership: (Ring, Vec<u32>),
+    /// The node's id and its node list, if they differ from the cluster's.
+    old_file: Option<(u32, Vec<u32>)>,
     revision: Revision,
     is_cut: bool,
     test_time: Duration,
@@ -83,6 +85,31 @@ impl Cluster {
         self.nodes.entry(id).or_default()
     }
 
+    fn ids(&self) -> std::vec::IntoIter<u32> {
+        Vec::from_iter(self.nodes.keys().copied()).into_iter()
+    }
+
+    /// Removes the last node while it is off.
+    fn remove_last(&mut self) {
+        self.power_off(self.count);
+        self.count -= 1;
+        let rest = Vec::from_iter(1..=self.count);
+        self.rings(&[&rest]);
+        self.ids().for_each(|id| self.input(id, client::Input::Configuration(rest.clone(), None)));
+    }
+
+    /// Boots a host alone, as the last of `count` nodes.
+    fn boot_removed(&mut self, host: u32, count: u32) {
+        let node = self.node(host);
+        node.old_file = Some((count, Vec::from_iter(1..=count)));
+        node.membership = (Ring { node: count, seq: 1002 }, vec![count]);
+        self.restart_client(host);
+    }
+
+    fn trouble(&mut self, id: u32) -> &str {
+        self.node(id).trouble.as_deref().unwrap_or_default()
+    }
+
     fn input(&mut self, id: u32, input: client::Input) {
         if let Some(client) = self.nodes.get_mut(&id).and_then(|it| it.client.as_mut()) {
             client.handle_input(self.now, input);
@@ -102,7 +129,7 @@ impl Cluster {
 
     fn stop_witness(&mut self) {
         self.server = None;
-        (1..=self.count).for_each(|id| self.input(id, client::Input::Closed("closed".into())));
+        self.ids().for_each(|id| self.input(id, client::Input::Closed("closed".into())));
     }
 
     fn power_off(&mut self, id: u32) {
@@ -112,11 +139,13 @@ impl Cluster {
 
     fn restart_client(&mut self, id: u32) {
         self.request(server::Input::Closed(id.into()));
-        let settings = Settings { node: id, ..self.settings.clone() };
+        let file = (id, Vec::from_iter(1..=self.count));
+        let (node, configured) = self.node(id).old_file.clone().unwrap_or(file);
+        let settings = Settings { node, ..self.settings.clone() };
         let node = self.node(id);
         node.client = Some(Client::resume(settings, node.memory.clone()));
         let (ring, members) = node.membership.clone();
-        self.input(id, client::Input::Configuration((1..=self.count).collect(), None));
+        self.input(id, client::Input::Configuration(configured, None));
         self.input(id, client::Input::Membership(ring, members));
     }
 
@@ -147,9 +176,7 @@ impl Cluster {
             self.server.iter_mut().for_each(|it| it.handle_timeout(self.now));
             let clients = self.nodes.values_mut().flat_map(|it| &mut it.client);
             clients.for_each(|it| it.handle_timeout(self.now));
-            while self.step_witness().is_some()
-                || (1..=self.count).any(|id| self.step(id).is_some())
-            {}
+            while self.step_witness().is_some() || self.ids().any(|id| self.step(id).is_some()) {}
         }
         self.nodes.iter().filter(|(_, it)| it.vote == Some(true)).map(|(id, _)| *id).collect()
     }
@@ -160,6 +187,11 @@ impl Cluster {
                 id as u32,
                 client::Input::Message(Message::take(&mut it.encode())?.map(Box::new)),
             ),
+            server::Output::Close(id)
+                if self.nodes.get(&(id as u32)).is_some_and(|it| !it.is_cut) =>
+            {
+                self.input(id as u32, client::Input::Closed("closed".into()))
+            }
             server::Output::Store(cluster, lease) => {
                 if !self.is_disk_full {
                     self.disk = Some(lease);
@@ -488,4 +520,106 @@ fn a_minority_that_may_not_use_the_vote_leaves_it_to_the_others() {
     assert_eq!(it.run(10), [1, 3]);
     it.input(2, client::Input::Force(vec![2]));
     assert!((0..50).all(|_| it.run(0) == [1, 3]), "the witness still rejects the command");
+}
+
+#[test]
+fn the_nodes_learn_that_the_witness_cannot_write() {
+    let mut it = Cluster::new(Ffsplit, 2);
+    it.request(server::Input::DiskFailure(Some("I/O\n error".into())));
+    assert_eq!(it.run(1), [1, 2]);
+    let why = "it cannot pass the vote on, because it cannot write to its disk";
+    assert_eq!(it.trouble(1), format!("{why}: I/O error"));
+    it.request(server::Input::DiskFailure(None));
+    it.run(1);
+    assert_eq!(it.trouble(1), "");
+    // The test of the disk may pass although a longer lease has no room.
+    it.is_disk_full = true;
+    (1..=2).for_each(|id| it.set_cib(id, 7, 4));
+    assert_eq!((it.run(1), it.trouble(2)), (vec![1, 2], why));
+    it.is_disk_full = false;
+    assert_eq!((it.run(2), it.trouble(2)), (vec![1, 2], ""));
+}
+
+#[test]
+fn a_client_without_leases_gets_upstreams_echo() {
+    let mut it = Cluster::with(Ffsplit, 2, |it| it.has_leases = false);
+    it.request(server::Input::DiskFailure(Some("I/O error".into())));
+    assert_eq!((it.run(2), it.trouble(1)), (vec![1, 2], ""));
+}
+
+#[test]
+fn the_nodes_learn_that_their_lists_differ_for_longer_than_a_change_takes() {
+    let mut it = Cluster::new(Ffsplit, 2);
+    it.input(2, client::Input::Configuration(vec![1, 2, 3], None));
+    assert_eq!((it.run(2), it.trouble(1)), (vec![1, 2], ""));
+    it.run(3);
+    assert!(it.trouble(1).contains("ids 1 and 2 report different node lists"));
+    it.input(1, client::Input::Configuration(vec![1, 2, 3], None));
+    assert_eq!((it.run(1), it.trouble(1)), (vec![1, 2], ""));
+}
+
+#[test]
+fn a_removed_node_neither_blocks_the_vote_nor_gets_it() {
+    for (algorithm, has_leases) in [(Ffsplit, true), (Ffsplit, false), (Lms, true)] {
+        for misses_removal in [false, true] {
+            let mut it = Cluster::with(algorithm, 3, |it| it.has_leases = has_leases);
+            if misses_removal {
+                it.stop_witness();
+            }
+            it.remove_last();
+            it.run(1);
+            it.boot_removed(3, 3);
+            if misses_removal {
+                it.start_witness();
+            }
+            assert_eq!((it.run(25), it.trouble(1)), (vec![1, 2], ""));
+            it.power_off(2);
+            it.rings(&[&[1]]);
+            assert_eq!(it.run(0), [1], "{algorithm:?} {has_leases} {misses_removal}");
+            it.input(3, client::Input::Force(vec![3]));
+            assert_eq!(it.run(5), [1]);
+            it.power_off(1);
+            assert_eq!(it.run(30), NO_NODE);
+        }
+    }
+}
+
+#[test]
+fn an_outdated_survivor_can_be_forced_next_to_a_removed_node() {
+    let mut it = Cluster::new(Ffsplit, 3);
+    it.remove_last();
+    it.run(1);
+    let mut it = it.split();
+    it.power_off(2);
+    it.boot_removed(3, 3);
+    assert_eq!(it.run(10), NO_NODE);
+    it.input(1, client::Input::Force(vec![1]));
+    assert_eq!(it.run(0), [1]);
+}
+
+#[test]
+fn a_removed_node_that_connects_first_does_not_keep_the_others_out() {
+    // It has other settings, or the id of a node that has joined since.
+    for (algorithm, id) in [(Lms, 3), (Ffsplit, 2)] {
+        let mut it = Cluster::new(Ffsplit, 2);
+        it.stop_witness();
+        (it.node(1).is_cut, it.node(2).is_cut, it.settings.algorithm) = (true, true, algorithm);
+        it.boot_removed(9, id);
+        it.start_witness();
+        assert_eq!(it.run(1), NO_NODE);
+        (it.node(1).is_cut, it.node(2).is_cut) = (false, false);
+        assert_eq!(it.run(5), [1, 2], "{algorithm:?}");
+    }
+}
+
+#[test]
+fn the_only_node_keeps_its_vote_until_a_new_witness_grants_it() {
+    let mut it = Cluster::new(Ffsplit, 1);
+    it.stop_witness();
+    it.disk = Some(Lease::default());
+    it.restart_client(1);
+    let is_granted = |it: &mut Cluster| it.node(1).client.as_ref().unwrap().is_granted();
+    assert_eq!((it.run(10), is_granted(&mut it)), (vec![1], false));
+    it.start_witness();
+    assert_eq!((it.run(1), is_granted(&mut it), it.node(1).has_lost), (vec![1], true, false));
 }

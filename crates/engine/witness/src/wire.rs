@@ -313,6 +313,9 @@ message! {
     /// An administrator has confirmed that all nodes outside the membership are off.
     0x5104 is_forced: bool,
     0x5105 denial: Denial,
+    /// In an echo's reply: why the witness could not pass the vote on now. It is only for people,
+    /// so that a later release can add reasons.
+    0x5106 hindrance: String,
 }
 
 /// The numbers of upstream's messages and options, all of which are supported.
@@ -365,6 +368,9 @@ impl Fault {
     /// What the witness means, for a person on a node.
     pub fn explanation(self) -> String {
         match self {
+            Fault::Internal => {
+                "it has an error of its own, such as a full disk; see its log".into()
+            }
             Fault::TlsRequired => "it requires TLS".into(),
             Fault::UnsupportedAlgorithm => "it does not support the algorithm".into(),
             Fault::TieBreakerDiffers => "another node uses another tie breaker".into(),

@@ -9,6 +9,7 @@ mod change;
 pub(crate) mod command;
 mod control;
 mod daemon;
+mod disk;
 mod force;
 mod heuristics;
 pub(crate) mod qdevice;

@@ -92,6 +92,10 @@ impl Ballot {
         matches!(self.answer, Answer::Granted | Answer::Denied(_))
     }
 
+    pub fn is_granted(&self) -> bool {
+        self.answer == Answer::Granted
+    }
+
     fn was_granted(&self) -> bool {
         self.had_vote() && self.memory.granted == self.ring
     }

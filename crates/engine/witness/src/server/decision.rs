@@ -3,19 +3,51 @@
 //! Source: `spec/witness.md` §4, §8.
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::time::Duration;
 
 use base::Time;
 
 use super::{Id, Output, Session};
-use crate::choice;
 use crate::lease::Lease;
-use crate::partition::Partition;
+use crate::partition::{Nodes, Partition, Report};
 use crate::wire::{Denial, Kind, Message, Vote};
+use crate::{choice, removed};
 
 const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 type Sessions<'a> = [(Id, &'a mut Session)];
+
+/// Why no new ring would get the vote.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Hindrance {
+    /// With the system's error, if that is known.
+    Disk(Option<String>),
+    /// The ids of two nodes whose reports contradict each other, or twice that of a node without one.
+    Disagreement(u32, u32),
+    /// The lease has no members yet.
+    NeverWhole,
+}
+
+impl fmt::Display for Hindrance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Hindrance::Disk(None) => write!(f, "it cannot write to its disk"),
+            Hindrance::Disk(Some(error)) => write!(f, "it cannot write to its disk: {error}"),
+            Hindrance::Disagreement(one, other) if one == other => {
+                write!(f, "the node with the id {one} does not report its membership")
+            }
+            Hindrance::Disagreement(one, other) => write!(
+                f,
+                "the nodes with the ids {one} and {other} report different node lists or rings; \
+                 compare their corosync.conf"
+            ),
+            Hindrance::NeverWhole => {
+                write!(f, "all nodes must first be connected at the same time")
+            }
+        }
+    }
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Record {
@@ -24,6 +56,9 @@ pub(super) struct Record {
     /// The lease that is being written. Nothing is decided meanwhile.
     storing: Option<Lease>,
     next_store: Time,
+    has_failed_store: bool,
+    /// What the reports lack, and from when that is more than a change in progress.
+    stall: Option<(Hindrance, Time)>,
     pub last_closed: Time,
     /// When to decide again.
     pub deadline: Option<Time>,
@@ -34,7 +69,13 @@ impl Record {
         self.lease.is_none() && self.storing.is_none()
     }
 
+    pub fn hindrance(&self, now: Time) -> Option<Hindrance> {
+        let stall = self.stall.as_ref().filter(|(_, from)| *from <= now).map(|it| it.0.clone());
+        stall.or(self.has_failed_store.then_some(Hindrance::Disk(None)))
+    }
+
     pub fn on_stored(&mut self, now: Time, is_stored: bool) {
+        self.has_failed_store = !is_stored;
         match self.storing.take() {
             Some(lease) if is_stored => self.lease = Some(lease),
             _ => self.next_store = now + STORE_RETRY_DELAY,
@@ -43,14 +84,29 @@ impl Record {
 
     pub fn decide(&mut self, now: Time, sessions: &mut Sessions<'_>, out: &mut VecDeque<Output>) {
         self.deadline = None;
-        let Some((_, any)) = sessions.first().filter(|_| self.storing.is_none()) else { return };
+        let stalled_from = self.stall.take().map(|it| it.1);
+        let Some((_, any)) = sessions.first() else { return };
         let (cluster, algorithm, lease) = (any.cluster.clone(), any.algorithm, self.lease.as_ref());
-        let reports = Vec::from_iter(sessions.iter().map(|(_, it)| it.report.clone()));
-        if !choice::agree(algorithm, &reports) {
+        let (tie_breaker, stalled_from) =
+            (any.tie_breaker, stalled_from.unwrap_or(now + any.silence_max()));
+        let all = Vec::from_iter(sessions.iter().map(|(_, it)| it.report.clone()));
+        let removed = removed::find(lease, &all);
+        let (ignored, reports): (Vec<Report>, _) =
+            all.into_iter().partition(|it| removed.contains(&it.node));
+        let conflict = choice::conflict(algorithm, &reports);
+        let stall = conflict.map(|(one, other)| Hindrance::Disagreement(one, other));
+        let is_new = lease.is_some_and(|it| it.members.is_empty());
+        self.stall = stall.or(is_new.then_some(Hindrance::NeverWhole)).map(|it| (it, stalled_from));
+        if conflict.is_some() || self.storing.is_some() {
             return;
         }
+        mark_removed(&removed, sessions, out);
+        for partition in Partition::all(&ignored).iter().filter(|it| !it.members.is_empty()) {
+            // Clients of earlier releases reject a new reason.
+            send_vote(partition, Err(Denial::Outdated), sessions, out);
+        }
         let partitions = Partition::all(&reports);
-        let winner = choice::choose(algorithm, any.tie_breaker, lease, &partitions);
+        let winner = choice::choose(algorithm, tie_breaker, lease, &partitions);
         self.deadline = winner.and_then(|it| self.rivals_due(it, sessions)).filter(|at| now < *at);
         if self.deadline.is_some() {
             return;
@@ -68,6 +124,7 @@ impl Record {
             send_vote(winner, Err(Denial::NotStored), sessions, out);
         }
         if lease == Some(&next) {
+            self.has_failed_store = false;
             return;
         }
         if now < self.next_store {
@@ -84,7 +141,8 @@ impl Record {
         let lease = self.lease.as_ref();
         let is_holder =
             |it: &Lease| it.is_held_by(winner) || (it.is_within(winner) && winner.had_vote());
-        let are_all_here = sessions.len() >= winner.configured.len();
+        let connected = sessions.iter().filter(|(_, it)| !it.is_removed).count();
+        let are_all_here = connected >= winner.configured.len();
         if are_all_here || winner.is_majority() || lease.is_some_and(is_holder) {
             return None;
         }
@@ -107,6 +165,15 @@ impl Record {
             "a vote is not on the disk: {self:?}, {sessions:?}"
         );
         debug_assert!(self.lease.iter().all(|it| it.newcomers.is_subset(&it.members)));
+    }
+}
+
+fn mark_removed(removed: &Nodes, sessions: &mut Sessions<'_>, out: &mut VecDeque<Output>) {
+    for (_, session) in sessions {
+        let is_removed = removed.contains(&session.report.node);
+        if !std::mem::replace(&mut session.is_removed, is_removed) && is_removed {
+            out.push_back(session.log("is ignored: the other nodes no longer list it"));
+        }
     }
 }
 

@@ -63,7 +63,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .or_else(|| std::thread::available_parallelism().ok().map(NonZero::get))
         .unwrap_or(1);
     let state = State::read(location, "survive", parsed)?;
-    let quorum = match state.observed(location).spare_nodes(false) {
+    let observed = state.observed(location);
+    let quorum = match observed.spare_nodes(false) {
         _ if parsed.has("keep-quorum") => Quorum::Always,
         Some(spare) => Quorum::Spare(spare.unwrap_or(0)),
         None => Quorum::Count,
@@ -72,9 +73,20 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let baseline = status::survival::baseline(&state.cib, state.input(), quorum, &readiness);
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
+    let lost_witness = observed.witness.filter(|it| it.is_lost() && !parsed.has("keep-quorum"));
+    let note = lost_witness.map(|it| {
+        let lacking = || format!("it gives no vote to {}", it.without_vote.join(", "));
+        let why = it.trouble.clone().unwrap_or_else(lacking);
+        format!("The witness {} counts as lost: {why}.", it.host)
+    });
     if parsed.has("json") {
-        out.line(&base::json::pretty(&survival_json(&baseline, failures, &verdicts)));
+        let mut json = survival_json(&baseline, failures, &verdicts);
+        if let (Some(fields), Some(note)) = (json.as_object_mut(), note) {
+            fields.insert("witness_lost".into(), note.into());
+        }
+        out.line(&base::json::pretty(&json));
     } else {
+        note.iter().for_each(|note| out.line(&base::text::escape_line(note)));
         out.text(&as_text(&baseline, &verdicts, parsed.has("verbose")));
     }
     Ok(if baseline.survives(&verdicts) { CrmExit::Ok } else { CrmExit::Error })

@@ -133,7 +133,10 @@ fn start_unit() -> Result<(), Error> {
 }
 
 fn ask(request: &Request) -> Result<Reply, Error> {
-    let reply = UnixStream::connect(daemon::control_socket()).and_then(|mut socket| {
+    let [first, second] = daemon::control_sockets();
+    let socket =
+        UnixStream::connect(first).or_else(|error| UnixStream::connect(second).or(Err(error)));
+    let reply = socket.and_then(|mut socket| {
         socket.set_read_timeout(Some(CONTROL_TIMEOUT * 10))?;
         message::send(&mut socket, request)?;
         message::receive(&mut socket, message::REPLY_MAX)
@@ -149,6 +152,9 @@ fn ask(request: &Request) -> Result<Reply, Error> {
 fn print_cluster(cluster: &Cluster) {
     let id = cluster.id.as_deref().unwrap_or("without TLS");
     println!("{} ({id})", escape_for_terminal(&cluster.name));
+    if let Some(why) = &cluster.hindrance {
+        println!("  the witness cannot pass the vote on, because {why}");
+    }
     if cluster.clients.is_empty() {
         println!("  no node is connected");
     }

@@ -2,27 +2,27 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write as _};
 use std::net::{IpAddr, TcpListener};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use base::Time;
 use base::os_error::with_remedy;
-use base::paths::WITNESS_STATE;
+use base::paths::{RUN, WITNESS_STATE};
 use member::Error;
-use member::files::{FileTransaction, NewFile};
 use qb::mainloop::now;
 use ring::rand::{SystemRandom, generate};
 use rustix::event::{PollFd, PollFlags};
 use serde::{Deserialize, Serialize};
 use witness::lease::Lease;
 use witness::server::{ClusterId, Id, Input, Output, Server};
-use witness::wire::{Fault, Kind, Message, Tls};
+use witness::wire::{Denial, Fault, Kind, Message, Tls};
 
+use super::disk::{self, Disk};
 use super::stream::{self, Stream};
 use crate::code::{Fingerprint, JoinCode, Secret};
 use crate::message;
@@ -68,6 +68,9 @@ pub(super) struct Cluster {
     /// Those of them that have not received the configuration yet.
     #[serde(default)]
     pub newcomers: Vec<u32>,
+    /// Why the witness cannot pass the vote on.
+    #[serde(default)]
+    pub hindrance: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -95,20 +98,23 @@ impl State {
         WITNESS_STATE.path().join("state.json")
     }
 
-    fn open() -> Result<State, Error> {
-        match fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => State {
-                identity: Identity::generate()?,
-                clusters: BTreeMap::new(),
-                leases: Vec::new(),
-            }
-            .saved(),
-            read => read
-                .map_err(|error| {
-                    format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
-                })
-                .map_err(Error::Refused),
-        }
+    /// Only a new witness needs a disk that works.
+    fn open() -> Result<(State, Disk), Error> {
+        let read = fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+        let is_new = read.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+        let state = if is_new {
+            State { identity: Identity::generate()?, clusters: BTreeMap::new(), leases: Vec::new() }
+        } else {
+            read.map_err(|error| {
+                format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
+            })?
+        };
+        let mut disk = Disk::new(State::path(), state.bytes()?);
+        Ok((if is_new { state.saved(&mut disk)? } else { state }, disk))
+    }
+
+    fn bytes(&self) -> Result<Vec<u8>, Error> {
+        serde_json::to_vec(self).map_err(Error::refused)
     }
 
     fn with_lease(&self, cluster: &ClusterId, lease: Option<Lease>) -> State {
@@ -118,20 +124,42 @@ impl State {
         state
     }
 
-    fn saved(self) -> Result<State, Error> {
-        let bytes = serde_json::to_vec(&self).map_err(Error::refused)?;
-        FileTransaction::stage(&[NewFile::new(State::path(), &bytes, 0o600)])?.apply()?.commit();
+    fn saved(self, disk: &mut Disk) -> Result<State, Error> {
+        disk.save(self.bytes()?).map_err(|error| {
+            format!("cannot write {}: {}", State::path().display(), with_remedy(&error))
+        })?;
         Ok(self)
     }
 }
 
-pub(super) fn control_socket() -> PathBuf {
-    WITNESS_STATE.path().join("socket")
+/// The first needs no disk. The second serves users who cannot create it, and earlier releases.
+pub(super) fn control_sockets() -> [PathBuf; 2] {
+    [RUN.path().join("quorate-witness/socket"), WITNESS_STATE.path().join("socket")]
+}
+
+fn listen_for_commands() -> io::Result<UnixListener> {
+    let [first, second] = control_sockets();
+    // An earlier run may have left them.
+    let _ = (fs::remove_file(&first), fs::remove_file(&second));
+    let folder = first.parent().map_or(Ok(()), create_folder);
+    folder.and_then(|()| UnixListener::bind(&first)).or_else(|_| UnixListener::bind(second))
+}
+
+fn create_folder(path: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Unlike `eprintln!`, it survives a log on a full disk.
+fn log(line: &str) {
+    let _ = writeln!(io::stderr(), "{}", base::text::escape_for_terminal(line));
 }
 
 struct Daemon {
     server: Server,
     state: State,
+    disk: Disk,
+    /// The disk's failure that the core and the log have.
+    failure: Option<String>,
     port: u16,
     /// `None` without TLS.
     tls: Option<Arc<rustls::ServerConfig>>,
@@ -143,35 +171,37 @@ struct Daemon {
 
 pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
     let in_folder = |error| format!("cannot use {WITNESS_STATE}: {}", with_remedy(&error));
-    let mut folder = fs::DirBuilder::new();
-    folder.recursive(true).mode(0o700).create(WITNESS_STATE.path()).map_err(in_folder)?;
+    create_folder(WITNESS_STATE.path()).map_err(in_folder)?;
     let lock = File::open(WITNESS_STATE.path()).map_err(in_folder)?;
     lock.try_lock().map_err(|_| "a witness is already running on this host")?;
-    let state = State::open()?;
+    let (state, disk) = State::open()?;
     let listener = base::listen::everywhere(port)
         .and_then(|listener| listener.set_nonblocking(true).map(|()| listener))
         .map_err(|error| format!("cannot listen on TCP port {port}: {}", with_remedy(&error)))?;
-    // An earlier run may have left it.
-    let _ = fs::remove_file(control_socket());
-    let control = UnixListener::bind(control_socket()).map_err(in_folder)?;
+    let control = listen_for_commands().map_err(in_folder)?;
     let mut server = Server::new(tls);
     state.leases.iter().cloned().for_each(|(cluster, lease)| server.restore(cluster, lease));
     let mut daemon = Daemon {
         server,
         tls: (tls != Tls::Off).then(|| tls::server_for_any_client(&state.identity)).transpose()?,
         state,
+        disk,
+        failure: None,
         port,
         connections: BTreeMap::new(),
         last_id: 0,
         codes: Vec::new(),
     };
+    daemon.check_disk();
     base::systemd::notify_ready();
     loop {
         let mut fds =
             vec![PollFd::new(&listener, PollFlags::IN), PollFd::new(&control, PollFlags::IN)];
         fds.extend(daemon.connections.values().map(|(_, stream)| stream.poll_fd()));
-        stream::wait(&mut fds, daemon.server.next_deadline().map(|at| at.since(now())));
+        let limit = daemon.server.next_deadline().map_or(Duration::MAX, |at| at.since(now()));
+        stream::wait(&mut fds, Some(limit.min(disk::RETRY_DELAY)));
         let is_ready: Vec<bool> = fds.iter().map(|fd| !fd.revents().is_empty()).collect();
+        daemon.check_disk();
         let ready =
             daemon.connections.keys().zip(&is_ready[2..]).filter(|(_, is_ready)| **is_ready);
         for id in Vec::from_iter(ready.map(|(id, _)| *id)) {
@@ -183,7 +213,7 @@ pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
         if is_ready[1]
             && let Err(error) = control.accept().and_then(|(it, _)| daemon.control(it))
         {
-            eprintln!("cannot answer `quorate witness`: {error}");
+            log(&format!("cannot answer `quorate witness`: {error}"));
         }
         daemon.server.handle_timeout(now());
         daemon.perform();
@@ -191,6 +221,23 @@ pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
 }
 
 impl Daemon {
+    fn check_disk(&mut self) {
+        self.disk.check(now());
+        if self.failure.as_deref() == self.disk.failure() {
+            return;
+        }
+        self.failure = self.disk.failure().map(str::to_owned);
+        let path = State::path();
+        log(&match &self.failure {
+            Some(error) => format!(
+                "cannot write {}: {error}. No new partition gets the vote until that is repaired",
+                path.display()
+            ),
+            None => format!("{} can be written again", path.display()),
+        });
+        self.server.handle_input(now(), Input::DiskFailure(self.failure.clone()));
+    }
+
     fn accept(&mut self, listener: &TcpListener) {
         let Ok((stream, peer)) =
             listener.accept().and_then(|(it, peer)| Ok((Stream::new(it)?, peer)))
@@ -263,12 +310,10 @@ impl Daemon {
             match output {
                 Output::Send(id, message) => self.send(id, &message),
                 Output::Close(id) => drop(self.connections.remove(&id)),
-                Output::Log(line) => eprintln!("{}", base::text::escape_for_terminal(&line)),
+                Output::Log(line) => log(&line),
                 Output::Store(cluster, lease) => {
-                    let saved = self.state.with_lease(&cluster, Some(lease)).saved();
-                    let saved = saved.map(|state| self.state = state).inspect_err(|why| {
-                        eprintln!("{why}. No new partition gets the vote until that is repaired")
-                    });
+                    let saved = self.state.with_lease(&cluster, Some(lease)).saved(&mut self.disk);
+                    let saved = saved.map(|state| self.state = state);
                     self.server.handle_input(now(), Input::Stored(cluster, saved.is_ok()));
                 }
                 Output::StartTls(id) => {
@@ -293,11 +338,11 @@ impl Daemon {
         let cluster = (name.to_owned(), Some(peer.to_string()));
         let mut state = self.state.with_lease(&cluster, Some(Lease::default()));
         state.clusters.insert(peer.to_string(), name.to_owned());
-        self.state = state.saved().map_err(|why| {
-            eprintln!("{why}");
+        self.state = state.saved(&mut self.disk).map_err(|why| {
+            log(&why.to_string());
             Fault::Internal
         })?;
-        eprintln!("the cluster {} is enrolled", base::text::escape_for_terminal(name));
+        log(&format!("the cluster {name} is enrolled"));
         self.server.restore(cluster, Lease::default());
         Ok(())
     }
@@ -330,7 +375,8 @@ impl Daemon {
         let leases = BTreeMap::from_iter(self.server.leases());
         all.extend(leases.keys().map(|cluster| ((*cluster).clone(), Vec::new())));
         for it in self.server.status() {
-            let reason = it.denial.map(|denial| denial.explanation().to_owned());
+            let removed = it.is_removed.then_some("the other nodes no longer list it");
+            let reason = removed.or(it.denial.map(Denial::explanation)).map(str::to_owned);
             let client =
                 ClientStatus { node: it.node, members: it.members, has_vote: it.has_vote, reason };
             all.entry((it.cluster, it.certificate)).or_default().push(client);
@@ -338,7 +384,8 @@ impl Daemon {
         let cluster = |(key, clients): (ClusterId, _)| {
             let lease = leases.get(&key).copied().cloned().unwrap_or_default();
             let [holders, newcomers] = [lease.members, lease.newcomers].map(Vec::from_iter);
-            Cluster { name: key.0, id: key.1, clients, holders, newcomers }
+            let hindrance = self.server.hindrance(now(), &key).map(|it| it.to_string());
+            Cluster { name: key.0, id: key.1, clients, holders, newcomers, hindrance }
         };
         all.into_iter().map(cluster).collect()
     }
@@ -364,7 +411,7 @@ impl Daemon {
                 .leases
                 .extract_if(.., |((name, id), _)| *id == gone && (id.is_some() || name == word)),
         );
-        self.state = state.saved()?;
+        self.state = state.saved(&mut self.disk)?;
         leases.iter().for_each(|(cluster, _)| self.server.forget(cluster));
         let Some(gone) = gone else { return Ok(Reply::LeaseForgotten) };
         let is_gone = |stream: &Stream| stream.peer().is_some_and(|it| it.to_string() == gone);

@@ -213,7 +213,9 @@ fn run(
             session.step(&control)?;
             control.serve(|| session.status());
             if let Ok(mut voting) = voting.lock() {
-                *voting = session.has_vote.then(|| session.wanted.clone());
+                // The engine may still have the vote of the previous witness.
+                let has_vote = session.has_vote && session.client.is_granted();
+                *voting = has_vote.then(|| session.wanted.clone());
             }
             for update in updates.try_iter() {
                 match update {
@@ -225,8 +227,9 @@ fn run(
                 break;
             }
         }
-        // Like a restart of the client: a ring that forms meanwhile waits for the vote.
-        if matches!(&duty, Duty::Vote(next) if next.witness() == session.wanted.witness()) {
+        // Like a restart of the client: a ring that forms meanwhile waits for the vote. This ring has
+        // all nodes, so it may keep its vote until another witness answers. A single node needs that.
+        if matches!(duty, Duty::Vote(_)) {
             continue;
         }
         patiently(|| session.engine.qdevice_unregister(NAME))?;
