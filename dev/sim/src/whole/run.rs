@@ -81,7 +81,10 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
     let all = faults::families(&mix);
     let families: Vec<Family> =
         (0..random.random_range(2..=5)).map(|_| pick(&mut random, &all)).collect();
-    let cluster = Cluster::new(mix, random, config.verbose);
+    let mut cluster = Cluster::new(mix, random, config.verbose);
+    if let Some(device) = cluster.setups[0].device.as_ref().filter(|_| config.seed % 3 == 1) {
+        cluster.witness.boot_removed_node(Time::ZERO, &device.client);
+    }
     let mut run = Run::new(cluster, driver, config.extra, !config.seed);
     if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
         run.cluster

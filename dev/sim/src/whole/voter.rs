@@ -36,6 +36,8 @@ pub(super) struct Voter {
     testing: Option<(Time, Ring, Vec<u32>)>,
     /// The last vote that was logged.
     logged: Option<(Ring, bool)>,
+    /// What the status would show.
+    pub trouble: Option<String>,
 }
 
 impl Voter {
@@ -69,6 +71,7 @@ impl Voter {
             connecting: None,
             testing: None,
             logged: None,
+            trouble: None,
             memory,
             revision: Revision::default(),
         })
@@ -243,7 +246,12 @@ impl Voter {
                     world.with_services(host.at, |it| it.request(now, self.engine, &request));
                 }
                 Output::Remember(memory) => self.memory = memory,
-                Output::StartTls | Output::Trouble(_) => {}
+                Output::Trouble(why) => {
+                    if std::mem::replace(&mut self.trouble, why) != self.trouble {
+                        host.log(env, format_args!("voter: trouble: {:?}", self.trouble));
+                    }
+                }
+                Output::StartTls => {}
             }
         }
     }

@@ -1,18 +1,26 @@
 //! Runs the witness's core on a simulated host.
 
+mod removed;
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::Time;
+use witness::client::{self, Settings};
 use witness::lease::Lease;
 use witness::server::{ClusterId, Id, Input, Output, Server};
 use witness::wire::{Message, Tls};
 
 use super::tcp::{Path, Segment, host_of};
+use removed::RemovedNode;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum State {
     Running,
+    /// It runs, but each write to its disk fails.
+    ReadOnly,
     Paused,
     /// Its host refuses connections.
     Stopped,
@@ -29,6 +37,7 @@ pub(super) struct Witness {
     /// The writes that are not synced yet, and when they will be.
     writes: VecDeque<(Time, Lease)>,
     pub sync_time: Duration,
+    removed: Option<RemovedNode>,
     verbose: bool,
 }
 
@@ -46,12 +55,17 @@ impl Witness {
             disk: Lease::default(),
             writes: VecDeque::new(),
             sync_time,
+            removed: None,
             verbose,
         }
     }
 
     pub fn is_reached_by(&self, at: usize) -> bool {
         self.state == State::Running && !self.paths[at].is_cut
+    }
+
+    pub fn boot_removed_node(&mut self, now: Time, settings: &Settings) {
+        self.removed = Some(RemovedNode::boot(now, settings, self.paths.len()));
     }
 
     pub fn lease(&self) -> &Lease {
@@ -62,21 +76,25 @@ impl Witness {
     pub fn forget(&mut self, now: Time) {
         let state = self.state;
         self.set_state(now, State::Off);
-        self.disk = Lease::default();
+        // The removed node lacks the new certificate.
+        (self.disk, self.removed) = (Lease::default(), None);
         self.set_state(now, state);
     }
 
     pub fn set_state(&mut self, now: Time, state: State) {
         self.state = state;
-        if matches!(state, State::Running | State::Paused) {
-            self.core.get_or_insert_with(|| {
+        if matches!(state, State::Running | State::ReadOnly | State::Paused) {
+            let core = self.core.get_or_insert_with(|| {
                 let mut core = Server::new(Tls::Off);
                 core.restore(cluster(), self.disk.clone());
                 core
             });
+            let error = (state == State::ReadOnly).then(|| "Read-only file system".into());
+            core.handle_input(now, Input::DiskFailure(error));
             return;
         }
         self.core = None;
+        self.removed.iter_mut().for_each(|it| it.disconnect(now));
         // The kernel keeps what a process has written, unless the power fails.
         if let Some((_, lease)) = self.writes.drain(..).next().filter(|_| state != State::Off) {
             self.disk = lease;
@@ -95,7 +113,9 @@ impl Witness {
         }
         let segments =
             self.paths.iter().filter(|it| !it.is_cut).filter_map(|it| it.to_witness.next());
+        let removed = self.core.as_ref().and(self.removed.as_ref());
         segments
+            .chain(removed.and_then(|it| it.client.next_deadline()))
             .chain(self.writes.front().map(|it| it.0))
             .chain(self.core.as_ref().and_then(Server::next_deadline))
             .min()
@@ -124,12 +144,28 @@ impl Witness {
         }
         let Some(core) = &mut self.core else { return };
         if let Some((_, lease)) = self.writes.pop_front_if(|it| it.0 <= now) {
-            self.disk = lease;
-            core.handle_input(now, Input::Stored(cluster(), true));
+            let is_stored = self.state != State::ReadOnly;
+            if is_stored {
+                self.disk = lease;
+            }
+            core.handle_input(now, Input::Stored(cluster(), is_stored));
         }
         core.handle_timeout(now);
+        if let Some(removed) = &mut self.removed {
+            removed.client.handle_timeout(now);
+            removed.perform(now, core);
+        }
         while let Some(output) = core.poll_output() {
             match output {
+                Output::Send(removed::CONNECTION, it) => {
+                    if let Some(removed) = &mut self.removed {
+                        removed.client.handle_input(now, client::Input::Message(Ok(it)));
+                        removed.perform(now, core);
+                    }
+                }
+                Output::Close(removed::CONNECTION) => {
+                    self.removed.iter_mut().for_each(|it| it.disconnect(now))
+                }
                 Output::Send(id, it) => {
                     self.paths[host_of(id)].to_node.push(now, id, Segment::Data(it.encode()))
                 }
