@@ -99,7 +99,7 @@ fn collect(
 
 /// Instructions for changing the timeout by hand, for a cluster in which `--apply` cannot do it.
 fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Measurements>) -> String {
-    let recommended = local.and_then(|local| token::advise(&local, facts.node_count()).timeout());
+    let recommended = local.and_then(|local| token::advise(&local, facts).timeout());
     let value = match chosen.or(recommended) {
         Some(ms) => format!("`token: {ms}`"),
         None => format!("`token` ({LAN_MS} on a quiet LAN)"),
@@ -121,7 +121,7 @@ fn change(
     measurements: &Measurements,
     nodes: &mut dyn Nodes,
 ) -> Result<Option<u32>, Box<Problem>> {
-    let timeout_ms = match (chosen, token::advise(measurements, facts.node_count())) {
+    let timeout_ms = match (chosen, token::advise(measurements, facts)) {
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
         (None, Advice::Keep) => {
             return nodes.adapt_fencing().map(|()| None).map_err(|why| {
@@ -175,7 +175,7 @@ fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Problem
         );
         found.push(Problem::note(CHECK, what));
     }
-    found.push(match token::advise(&after, facts.node_count()) {
+    found.push(match token::advise(&after, facts) {
         Advice::Keep | Advice::Shorten(_) => {
             Problem::good(CHECK, measured(&after, facts.node_count()))
         }

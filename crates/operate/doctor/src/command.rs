@@ -25,9 +25,9 @@ interfaces, the key, votes, the clock, the ring and fencing, and lists the probl
 cluster. All nodes check again whether they could take over. Changes nothing without --apply.
 
 The token timeout decides how soon a failed node is detected. The doctor compares it with the
-longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms.
---apply also adapts the timeouts of the witness, sbd and fencing. If those of sbd change, it
-restarts the cluster's daemons on one node at a time.
+longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms,
+and 3000 ms on a virtual machine. --apply also adapts the timeouts of the witness, sbd and fencing.
+If those of sbd change, it restarts the cluster's daemons on one node at a time.
 
 To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
 `quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
@@ -174,8 +174,7 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
     }
     if args.json {
         let measurements = facts.engine.as_ref().and_then(|engine| engine.measurements);
-        let token =
-            measurements.map(|measurements| token_json(&measurements, facts.node_count(), None));
+        let token = measurements.map(|measurements| token_json(&measurements, &facts, None));
         println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
     } else {
         print!("{}", finding::text(&findings, args.verbose));
@@ -197,7 +196,7 @@ pub(crate) fn add_problems(facts: &mut Facts, afresh: Option<Scope>) {
         }
     } else if facts.engine.is_some() {
         facts.problems = problems::without_pacemaker();
-        facts.problems.retain(|problem| problem.kind.is_sickness());
+        facts.problems.retain(|it| it.kind.is_sickness() || it.kind == Kind::WitnessLost);
     }
 }
 
@@ -228,8 +227,7 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
     let apply::Outcome { findings, measurements, applied_ms } =
         apply::apply(facts, args.token, nodes);
     if args.json {
-        let token = measurements
-            .map(|measurements| token_json(&measurements, facts.node_count(), applied_ms));
+        let token = measurements.map(|measurements| token_json(&measurements, facts, applied_ms));
         println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
     } else {
         print!("{}", finding::lines(&findings, true));
@@ -237,8 +235,8 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
     exit_status(&findings)
 }
 
-fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>) -> Value {
-    let advice = token::advise(measurements, nodes);
+fn token_json(measurements: &Measurements, facts: &Facts, applied_ms: Option<u32>) -> Value {
+    let advice = token::advise(measurements, facts);
     let word = match advice {
         Advice::TooFewMeasurements => "too-few-measurements",
         Advice::Keep => "keep",
@@ -250,7 +248,7 @@ fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>
     json!({
         "timeout_ms": measurements.timeout_ms,
         "observed_ms": measurements.observed_ms,
-        "longest_delay_ms": token::longest_delay_ms(measurements, nodes),
+        "longest_delay_ms": token::longest_delay_ms(measurements, facts.node_count()),
         "advice": word,
         "recommended_ms": advice.timeout(),
         "applied_ms": applied_ms,
@@ -290,7 +288,7 @@ mod tests {
 
     #[test]
     fn the_token_in_json() {
-        let json = token_json(&token::tests::measurements(3650, 12), 3, None);
+        let json = token_json(&token::tests::measurements(3650, 12), &Facts::default(), None);
         assert_eq!(
             json.to_string().replace([' ', '\n'], ""),
             concat!(

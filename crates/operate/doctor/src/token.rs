@@ -6,8 +6,10 @@ use corosync_conf::timeouts::Timeouts;
 
 use crate::facts::Facts;
 
-/// The timeout for a LAN, and the shortest that is recommended.
-pub const LAN_MS: u32 = 1000;
+/// The timeout of a new cluster, as with Corosync. It tolerates loaded hosts and virtual machines.
+pub const DEFAULT_MS: u32 = 3000;
+/// The timeout for a quiet LAN, and the shortest that is recommended.
+pub(crate) const LAN_MS: u32 = 1000;
 /// The timeouts that `--token` accepts. With a shorter one, the timers that the engine derives from
 /// it are too short.
 const ACCEPTED_MS: std::ops::RangeInclusive<u32> = 200..=300_000;
@@ -69,10 +71,12 @@ pub(crate) fn longest_delay_ms(measurements: &Measurements, nodes: usize) -> u64
     measurements.silence_max_ms.max(measurements.pause_max_ms).max(rotation).max(1)
 }
 
-pub(crate) fn advise(measurements: &Measurements, nodes: usize) -> Advice {
-    let needed = longest_delay_ms(measurements, nodes).saturating_mul(SAFETY_FACTOR);
+pub(crate) fn advise(measurements: &Measurements, facts: &Facts) -> Advice {
+    // No measurement predicts the next snapshot or migration.
+    let least_ms = if facts.is_virtual { DEFAULT_MS } else { LAN_MS };
+    let needed = longest_delay_ms(measurements, facts.node_count()).saturating_mul(SAFETY_FACTOR);
     let rounded = needed.div_ceil(STEP_MS).saturating_mul(STEP_MS);
-    let recommended = u32::try_from(rounded).unwrap_or(u32::MAX).max(LAN_MS);
+    let recommended = u32::try_from(rounded).unwrap_or(u32::MAX).max(least_ms);
     if measurements.has_bad_link {
         Advice::FixLink
     } else if needed > measurements.timeout_ms {
@@ -177,10 +181,22 @@ pub(crate) mod tests {
             (barely_observed(measurements(3650, 12)), 3, Advice::TooFewMeasurements),
             (barely_observed(measurements(1000, 300)), 3, Advice::Raise(1500)),
             (measurements(1000, 7501), 3, Advice::FixDelay),
-            (measurements(1000, u64::MAX), usize::MAX, Advice::FixDelay),
+            (
+                Measurements { link_round_trip_us: u64::MAX, ..measurements(1000, u64::MAX) },
+                3,
+                Advice::FixDelay,
+            ),
         ] {
-            assert_eq!(advise(&measurements, nodes), advice, "{measurements:?}");
+            assert_eq!(advise(&measurements, &facts(&conf(nodes, ""))), advice, "{measurements:?}");
         }
+    }
+
+    #[test]
+    fn a_virtual_machine_gets_no_less_than_the_default() {
+        let guest = Facts { is_virtual: true, ..facts(&conf(3, "")) };
+        assert_eq!(advise(&measurements(3000, 12), &guest), Advice::Keep);
+        assert_eq!(advise(&measurements(5000, 12), &guest), Advice::Shorten(3000));
+        assert_eq!(advise(&measurements(1000, 300), &guest), Advice::Raise(3000));
     }
 
     #[test]

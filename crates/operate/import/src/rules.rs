@@ -20,6 +20,8 @@ pub const PINGS_MAX: usize = 9;
 /// reaches.
 pub const PING: &str = "100000";
 
+/// The token timeout of a new cluster, in milliseconds. It replaces a shorter default of the old one.
+pub const TOKEN_DEFAULT: u64 = 3000;
 /// The shortest token timeout that is stable under load, in milliseconds.
 const TOKEN_MIN: u64 = 1000;
 /// Milliseconds that the engine adds to the token timeout for each node beyond the second.

@@ -50,7 +50,7 @@ pub(crate) fn command() -> Command {
                 "token",
                 ' ',
                 "MS",
-                "the token timeout (default 1000); a failure is detected after 2.2 times this",
+                "the token timeout (default 3000); a failure is detected after 2.2 times this",
             ),
             yes(),
         ]),
@@ -410,7 +410,10 @@ fn clear_unfinished() -> Result<(), Error> {
 }
 
 fn token_timeout(args: &Args) -> Result<u32, Error> {
-    args.token.as_deref().map_or(Ok(token::LAN_MS), token::parse_timeout).map_err(Error::Refused)
+    args.token
+        .as_deref()
+        .map_or(Ok(token::DEFAULT_MS), token::parse_timeout)
+        .map_err(Error::Refused)
 }
 
 /// Prints the findings about the token timeout that the administrator can act on.

@@ -7,8 +7,7 @@ use crate::finding::{Kind, Problem};
 use crate::token::{self, Advice, Measurements, OBSERVED_MIN_MS, SAFETY_FACTOR, seconds};
 
 pub(crate) const CHECK: Kind = Kind::Token;
-/// Corosync's default token timeout, which tolerates loaded hosts and virtual machines.
-const TOLERANT_MS: u64 = 3000;
+const TOLERANT_MS: u64 = token::DEFAULT_MS as u64;
 const HOUR_MS: u64 = 3_600_000;
 
 pub(crate) fn check(facts: &Facts) -> Vec<Problem> {
@@ -18,11 +17,9 @@ pub(crate) fn check(facts: &Facts) -> Vec<Problem> {
                     is Corosync or an earlier release of Quorate)";
         return vec![Problem::note(CHECK, what)];
     };
-    let recommended = token::advise(measurements, facts.node_count()).timeout();
-    let timeout_ms = recommended.map_or(measurements.timeout_ms, u64::from);
     let mut found = vec![judge_timeout(facts, measurements)];
     found.extend(scheduling(measurements));
-    found.extend(virtualization(facts.is_virtual, timeout_ms));
+    found.extend(virtualization(facts.is_virtual, measurements.timeout_ms));
     found
 }
 
@@ -30,7 +27,7 @@ pub(crate) fn check(facts: &Facts) -> Vec<Problem> {
 /// timeout if necessary.
 pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Problem {
     let measured = measured(measurements, facts.node_count());
-    match token::advise(measurements, facts.node_count()) {
+    match token::advise(measurements, facts) {
         Advice::TooFewMeasurements => Problem::note(
             CHECK,
             format!(
@@ -41,6 +38,10 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Probl
                 span(OBSERVED_MIN_MS)
             ),
         ),
+        // The warning about the virtual machine follows.
+        Advice::Keep if virtualization(facts.is_virtual, measurements.timeout_ms).is_some() => {
+            Problem::note(CHECK, measured)
+        }
         Advice::Keep => Problem::note(CHECK, format!("{measured}; no change is needed")),
         Advice::Shorten(ms) => {
             let what = format!(
@@ -147,20 +148,14 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Problem> {
     })
 }
 
-/// Notes that a hypervisor can pause a virtual machine for longer than a short timeout.
+/// Warns that a hypervisor can pause a virtual machine for longer than a short timeout.
 pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Problem> {
-    (is_virtual && timeout_ms < TOLERANT_MS).then(|| Problem {
-        help: format!(
-            "if you use either, set at least {TOLERANT_MS} ms with `quorate doctor --apply --token \
-             {TOLERANT_MS}`, or turn on maintenance-mode before each snapshot or migration"
-        ),
-        ..Problem::note(
-            CHECK,
-            format!(
-                "this host is a virtual machine: snapshots and live migrations can pause it for \
-                 longer than {timeout_ms} ms"
-            ),
-        )
+    (is_virtual && timeout_ms < TOLERANT_MS).then(|| {
+        let what = format!(
+            "this host is a virtual machine: snapshots and live migrations can pause it for longer \
+             than {timeout_ms} ms, and so get it fenced"
+        );
+        Problem::warning(CHECK, what, format!("run `quorate doctor --apply --token {TOLERANT_MS}`"))
     })
 }
 
@@ -210,7 +205,10 @@ mod tests {
         let unlocked = Measurements { is_memory_locked: false, ..measurements(1000, 1) };
         assert!(second(&running(Some(unlocked))).contains("not locked"));
         let guest = |measurements| Facts { is_virtual: true, ..running(Some(measurements)) };
-        assert!(second(&guest(measurements(3650, 1))).ends_with("longer than 1000 ms"));
-        assert_eq!(second(&guest(measurements(3650, 800))), "");
+        for delay in [1, 800] {
+            let found = second(&guest(measurements(1000, delay)));
+            assert!(found.starts_with("warning: this host is a virtual machine"), "{found}");
+        }
+        assert_eq!(second(&guest(measurements(3000, 1))), "");
     }
 }

@@ -13,6 +13,8 @@ use crate::ledger::{List, Risk};
 use crate::model::pair;
 use crate::rules;
 
+const TIMERS: [&str; 2] = ["advert_int", "down_timer_adverts"];
+
 /// Uses the node names given by the user, or else the parts of the paths that differ.
 pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
     let words = |path: &str| -> Vec<String> {
@@ -208,16 +210,23 @@ pub(super) fn import(
     Ok(())
 }
 
-/// Sets `token` from the shortest failure detection time of all instances.
+/// Sets `token` from the shortest failure detection time of all instances, if any sets a timer.
 fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
     let Draft { cluster, ledger, .. } = draft;
     let all: Vec<_> = groups.iter().flat_map(|group| &group.instances).collect();
-    // 3500 ms is the detection time with the default `advert_int`.
-    let silence = all.iter().map(|one| one.silence).min().unwrap_or(3500);
-    let (token, was_raised) = rules::token(silence, cluster.nodes.len());
+    let is_timed = |one: &&Instance<'_>| TIMERS.iter().any(|name| one.tree.get(name).is_some());
+    let shortest = all.iter().map(|one| one.silence).min().filter(|_| all.iter().any(is_timed));
+    let (token, was_raised) =
+        shortest.map_or((rules::TOKEN_DEFAULT, false), |it| rules::token(it, cluster.nodes.len()));
+    let silence = shortest.unwrap_or_default();
+    if shortest.is_none() {
+        let what = "no advert_int is set, so token: 3000. A failed node is detected later than with \
+                    keepalived";
+        ledger.note(List::Carried, Risk::Low, what);
+    }
     cluster.totem.push(pair("token", token));
     for one in all {
-        for name in ["advert_int", "down_timer_adverts"] {
+        for name in TIMERS {
             let Some(statement) = one.tree.get(name) else { continue };
             if was_raised {
                 let what = format!(

@@ -9,10 +9,7 @@ use crate::draft::Draft;
 use crate::input::{ImportError, Input, placeholder};
 use crate::ledger::{Directive, Ledger, List, Risk};
 use crate::model::{Node, Settings, pair};
-use crate::rules;
-
-/// Corosync 1's default token timeout, in milliseconds.
-const TOKEN: u64 = 1000;
+use crate::rules::{self, TOKEN_DEFAULT};
 
 /// Sections of real files nest three deep.
 const DEPTH_MAX: usize = 16;
@@ -333,11 +330,12 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
         totem.value("crypto_cipher") != "none" || !matches!(totem.value("crypto_hash"), "" | "none")
     };
     if totem.get("token").is_none() {
-        cluster.totem.push(pair("token", TOKEN));
+        cluster.totem.push(pair("token", TOKEN_DEFAULT));
         ledger.note(
             List::Carried,
             Risk::Low,
-            "no token is set: Corosync 1's default was 1 s, today's is 3 s, so token: 1000",
+            "no token is set, so token: 3000. With Corosync 1's default of 1 s, a short pause gets \
+             a node fenced",
         );
     }
     if is_old && cluster.is_encrypted {
@@ -351,7 +349,7 @@ fn convert_totem(draft: &mut Draft, input: &Input, totem: &Section) -> Result<()
         let wrong = format!("{} needs a number, not `{}`", key.name, key.value);
         key.value.parse().map_err(|_| ImportError::at(&input.file(), key.line, wrong))
     };
-    let token = totem.get("token").map(number).transpose()?.unwrap_or(TOKEN);
+    let token = totem.get("token").map(number).transpose()?.unwrap_or(TOKEN_DEFAULT);
     for key in &totem.keys {
         let id = key.directive;
         match key.name.as_str() {

@@ -354,7 +354,7 @@ fn plug_in() {
         "a CIB of 1.0",
         &[("corosync.conf", conf), ("cib.xml", cib)],
         &[
-            "token: 1000",
+            "token: 3000",
             "name: a nodeid: 1",
             "promotable=true promoted-max=1",
             "role=Promoted",

@@ -42,8 +42,9 @@ fn top_of(first: &str, second: &str) -> String {
 #[test]
 fn priorities_and_failback() {
     let has =
-        ["100: a", "cidr_netmask=32 nic=eth0", "token: 1590", "multiple-active=stop_unexpected"];
+        ["100: a", "cidr_netmask=32 nic=eth0", "token: 3000", "multiple-active=stop_unexpected"];
     both("", "", &has, &["100: b"]);
+    both("", "advert_int 1", &["token: 1590"], &["token: 3000"]);
     both("", "nopreempt\nstate BACKUP", &["resource-stickiness=1000"], &["only some nodes"]);
     let has = ["resource-stickiness=1 ", "with `state MASTER` it has no effect"];
     both("", "nopreempt\nstate MASTER", &has, &[]);
