@@ -460,8 +460,18 @@ impl EngineHandler<'_> {
         self.engine.request_pass();
     }
 
-    /// Fails the actions that a lost node can no longer complete.
+    /// Fails the actions that a lost cluster node can no longer complete, in every graph.
     pub fn fail_incompletable(&mut self, uuid: &str, name: &str) {
+        self.fail_in_graphs(uuid, name, |_| true);
+    }
+
+    /// Likewise for a remote or guest node. A graph that has taken the node down itself continues,
+    /// because its remaining actions there follow the next connection.
+    pub fn fail_on_remote_node(&mut self, name: &str) {
+        self.fail_in_graphs(name, name, |graph| graph.down_action(name).is_none());
+    }
+
+    fn fail_in_graphs(&mut self, uuid: &str, name: &str, is_affected: impl Fn(&Graph) -> bool) {
         if !self.engine.in_transition() {
             return;
         }
@@ -473,7 +483,7 @@ impl EngineHandler<'_> {
             .filter_map(|peer| Some((peer.name.clone()?.to_ascii_lowercase(), peer.uuid())))
             .collect();
         let router_uuid = |router: &str| by_name.get(&router.to_ascii_lowercase()).cloned();
-        let graphs = self.engine.transitions.active_mut();
+        let graphs = self.engine.transitions.active_mut().filter(|it| is_affected(it));
         let n: usize = graphs.map(|it| it.fail_node(uuid, router_uuid)).sum();
         if n > 0 {
             let text = format!(

@@ -166,7 +166,15 @@ impl Controller {
 
     /// Updates the join round, the transition and the node's state in the CIB.
     fn on_verdict(&mut self, peer: &Peer, verdict: Verdict, ring_changed: bool) {
-        let (name, uuid) = (peer.label(), peer.uuid());
+        self.apply_verdict(peer, verdict, ring_changed);
+        // Whatever the reason, no controller will report the results of the node's actions.
+        if verdict != Verdict::Appeared {
+            self.engine().fail_incompletable(&peer.uuid(), peer.label());
+        }
+    }
+
+    fn apply_verdict(&mut self, peer: &Peer, verdict: Verdict, ring_changed: bool) {
+        let name = peer.label();
         let mut fields =
             StateFields { cluster: ring_changed, peer: true, ..StateFields::default() };
         match verdict {
@@ -174,9 +182,7 @@ impl Controller {
                 let text =
                     format!("Controller of {name} exited; waiting {GRACE:?} for it to restart");
                 self.out.log(Priority::Warning, text);
-                self.join().check_state(ORIGIN);
-                // The restarted controller will not report the results of pending actions.
-                return self.engine().fail_incompletable(&uuid, name);
+                return self.join().check_state(ORIGIN);
             }
             _ if !self.flags.is_dc => return,
             Verdict::Appeared if peer.is_active() => {
@@ -196,16 +202,11 @@ impl Controller {
                     self.out.log(Priority::Notice, format!("Shutdown of {name} is complete"));
                     self.engine.confirm_action(action);
                 }
-                // In maintenance, the shutdown does not wait for the cancellation of monitors.
-                if !peer.online {
-                    self.engine().fail_incompletable(&uuid, name);
-                }
             }
             Verdict::Fenced => {
                 self.out.log(Priority::Info, format!("{name} left because it was fenced"));
                 (fields.join, fields.expected) = (true, true);
                 self.join().check_state(ORIGIN);
-                self.engine().fail_incompletable(&uuid, name);
             }
             Verdict::Failed => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
@@ -213,7 +214,6 @@ impl Controller {
                 fields.join = true;
                 self.join().check_state(ORIGIN);
                 self.engine().abort("Node failure");
-                self.engine().fail_incompletable(&uuid, name);
             }
         }
         if let Some(state) = self.nodes.node_state(peer, fields, self.feature_set.current(), ORIGIN)

@@ -1,6 +1,7 @@
 //! Tests with several controllers: elections, joins, DC takeover and transitions. Messages are
 //! delivered in total order, and the simulated daemons reply immediately.
 
+mod departure;
 mod fencing;
 mod growth;
 mod progress;
@@ -22,7 +23,7 @@ use super::fsm::State;
 use super::output::{CibRequest, Output, RemoteAction, Service};
 use crate::cluster::envelope;
 use crate::cluster::group::{Address, Event, Group};
-use crate::schedulerd::{DRAIN_ANSWER, DRAIN_NODE};
+use crate::schedulerd::{DRAIN_ANSWER, DRAIN_NODE, PARTIAL};
 
 struct Node {
     core: Controller,
@@ -55,6 +56,8 @@ struct Cluster {
     epoch: i64,
     /// The synapses that the simulated scheduler returns.
     graph: String,
+    /// Whether they may run next to those of earlier graphs. They are then returned only once.
+    is_partial: bool,
     /// The CIB's feature set.
     document_set: &'static str,
     /// The content of the CIB's status section.
@@ -124,6 +127,7 @@ impl Cluster {
             now: Time::from_millis(1000),
             epoch: 1000,
             graph: String::new(),
+            is_partial: false,
             document_set: "3.16.1",
             status: String::new(),
             planned: Element::new("cib"),
@@ -228,6 +232,10 @@ impl Cluster {
                     if let Some(id) = request.get(DRAIN_NODE) {
                         let answer = Answer { node: id.parse().unwrap(), drain: self.answer };
                         reply.set(DRAIN_ANSWER, answer.format());
+                    }
+                    if self.is_partial && request.child("quorate-busy").is_some() {
+                        reply.set(PARTIAL, "1");
+                        self.graph.clear();
                     }
                     self.next_graph += 1;
                     let graph = xml::parse(&text).unwrap();

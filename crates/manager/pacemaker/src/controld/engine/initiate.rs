@@ -166,7 +166,7 @@ impl EngineHandler<'_> {
         for (transition, id) in Vec::from_iter(overdue) {
             let graph = self.engine.transitions.graph_mut(transition);
             let Some(action) = graph.action_mut(id) else { continue };
-            action.failed = true;
+            (action.failed, action.timed_out) = (true, true);
             let action = action.clone();
             let node = action.on_node().to_owned();
             let router = action.router().to_owned();

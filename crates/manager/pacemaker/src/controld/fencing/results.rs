@@ -179,12 +179,14 @@ impl FencingHandler<'_> {
         verdict == FencingEffect::Down
     }
 
-    /// Records in the peer cache and the CIB that a node is confirmed down.
+    /// Records in the peer cache and the CIB that a node is confirmed down, and ends its actions.
     fn mark_down(&mut self, target: &str, uuid: &str) {
         if self.operations().is_remote_node(target) {
+            self.engine().fail_on_remote_node(target);
             self.operations().remote_node_fenced(target);
             return;
         }
+        self.engine().fail_incompletable(uuid, target);
         let mut state = Element::new("node_state").with("id", uuid).with("uname", target);
         if let Ok(id) = uuid.parse() {
             self.nodes.mark_down(self.cx.group.peers_mut(), id, target);

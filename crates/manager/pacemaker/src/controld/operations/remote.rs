@@ -303,10 +303,12 @@ impl OperationsHandler<'_> {
         );
         if up {
             self.engine().abort("Pacemaker Remote node integrated");
-        } else if self.engine.down_action(name).is_none() {
-            self.engine().abort("Node failure");
-            self.engine().fail_incompletable(name, name);
+            return;
         }
+        if self.engine.down_action(name).is_none() {
+            self.engine().abort("Node failure");
+        }
+        self.engine().fail_on_remote_node(name);
     }
 
     /// Adds the host of each remote connection to a join acknowledgement.

@@ -28,7 +28,7 @@ pub(super) struct FenceDevice {
     history_query: Option<u64>,
 }
 
-const FENCE_N3: &str = "<synapse id='0'><action_set><crm_event id='1' operation='stonith' \
+pub(super) const FENCE_N3: &str = "<synapse id='0'><action_set><crm_event id='1' operation='stonith' \
     operation_key='stonith-n3-reboot' on_node='n3' on_node_uuid='3'><attributes \
     CRM_meta_on_node='n3' CRM_meta_stonith_action='reboot'/><downed><node id='3'/></downed>\
     </crm_event></action_set><inputs/></synapse>";
@@ -73,7 +73,7 @@ impl FenceDevice {
 
 impl Cluster {
     /// An idle three-node cluster in which node 3 can be fenced.
-    fn with_power() -> Cluster {
+    pub(super) fn with_power() -> Cluster {
         let mut cluster = Cluster::new(3);
         cluster.device.on = true;
         cluster.start();
@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// Completes the fencing of node 3: replies to pending requests and notifies all nodes.
-    fn fencing_ends(&mut self, client: &str) {
+    pub(super) fn fencing_ends(&mut self, client: &str) {
         self.device.busy = false;
         let now = self.now();
         for (at, tag) in std::mem::take(&mut self.device.waiting) {
@@ -115,7 +115,7 @@ impl Cluster {
         self.run();
     }
 
-    fn restart_n3(&mut self) {
+    pub(super) fn restart_n3(&mut self) {
         self.nodes[2] = Node::new(3, self.nodes[2].address.pid + 1000, 3);
         let now = self.now();
         self.nodes[2].core.handle_input(now, Input::Start);

@@ -10,7 +10,7 @@ const REMOTE: &str = "<primitive id='rem1' class='ocf' provider='pacemaker' type
 const DUMMY: &str = "<primitive id='D' class='ocf' provider='heartbeat' type='Dummy'/>";
 
 /// A synapse with one action. `node` and `more` are XML attributes: its target and its parameters.
-fn action(id: u32, task: &str, rsc: &str, node: &str, more: &str) -> String {
+pub(super) fn action(id: u32, task: &str, rsc: &str, node: &str, more: &str) -> String {
     let of = if rsc == "D" { DUMMY } else { REMOTE };
     format!(
         "<synapse><action_set><rsc_op id='{id}' operation='{task}' operation_key='{rsc}_{task}_0' \
@@ -19,12 +19,12 @@ fn action(id: u32, task: &str, rsc: &str, node: &str, more: &str) -> String {
     )
 }
 
-const ON_N2: &str = "on_node='n2' on_node_uuid='2'";
-const ON_REMOTE: &str = "on_node='rem1' on_node_uuid='rem1' router_node='n2'";
+pub(super) const ON_N2: &str = "on_node='n2' on_node_uuid='2'";
+pub(super) const ON_REMOTE: &str = "on_node='rem1' on_node_uuid='rem1' router_node='n2'";
 
 impl Cluster {
     /// The DC executes a graph.
-    fn execute(&mut self, graph: &str) {
+    pub(super) fn execute(&mut self, graph: &str) {
         self.graph = graph.to_owned();
         self.nodes[1].cib.clear();
         self.nodes[1].attrd.clear();
@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// A cluster in which node 1 is the DC and node 2 is connected to the remote node `rem1`.
-    fn connected() -> Cluster {
+    pub(super) fn connected() -> Cluster {
         let mut cluster = Cluster::new(2);
         cluster.start();
         cluster.wait(Duration::from_secs(1));

@@ -30,6 +30,8 @@ pub struct GraphAction {
     /// Its result is known.
     pub confirmed: bool,
     pub failed: bool,
+    /// The DC has stopped waiting for its result.
+    pub timed_out: bool,
     /// A failure does not block dependent synapses of priority `INFINITY`.
     pub can_fail: bool,
 }
@@ -69,6 +71,7 @@ impl GraphAction {
             initiated_at: Time::ZERO,
             confirmed: false,
             failed: false,
+            timed_out: false,
             can_fail: xml
                 .child("attributes")
                 .and_then(|attributes| attributes.get("CRM_meta_can_fail"))

@@ -89,6 +89,8 @@ impl Graph {
             return match record.interval_ms {
                 0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
                 0 if self.complete => ResultKind::Unexpected("Inactive graph"),
+                // The DC's own record of the timeout, or the late result.
+                0 if action.is_some_and(|it| it.timed_out) => ResultKind::Unexpected("Action lost"),
                 0 => ResultKind::AlreadyConfirmed,
                 _ if record.status == status::CANCELLED => ResultKind::Cancelled,
                 _ => ResultKind::Unexpected("Change in recurring result"),
